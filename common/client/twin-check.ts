@@ -11,6 +11,7 @@
 import { StatusRequest } from '../api/generated/messages.ts';
 import { methods } from '../api/generated/service.ts';
 import type { Clock } from '../runtime/clock.ts';
+import type { GrpcClient } from '../wire/grpc/client.ts';
 import { type Endpoint, EndpointRefusal } from './endpoint.ts';
 
 /**
@@ -70,7 +71,7 @@ export class TwinCheck {
       this.#seen.set(endpoint, { ...sighting, kind: 'only' });
       return undefined;
     }
-    const order = await this.#compare(other, logIndex);
+    const order = await this.#compare(endpoint, other, logIndex);
     if (order === 'apart' || before?.kind === 'twin') return this.#refuseOne(endpoint, other, sighting);
     if (order === 'shorter') {
       return new EndpointRefusal(`its log is shorter than that of ${other.address.url}, which has the same ids`);
@@ -122,22 +123,35 @@ export class TwinCheck {
   }
 
   /** `apart`: proven to be two logs. `shorter`: possibly, but the other member cannot be asked. */
-  async #compare(other: Endpoint, logIndex: number): Promise<'apart' | 'shorter' | 'fits'> {
+  async #compare(endpoint: Endpoint, other: Endpoint, logIndex: number): Promise<'apart' | 'shorter' | 'fits'> {
     const seen = this.#seen.get(other)!;
     const isShorter = logIndex < seen.logIndex;
     const client = other.state === 'ready' ? other.client : undefined;
     if (client === undefined) return isShorter ? 'shorter' : 'fits';
-    if (isShorter) return 'apart';
+    if (isShorter) return this.#compareShorter(endpoint, seen.logIndex);
     try {
-      const { raftIndex } = await client.unary(methods.status, StatusRequest.create(), {
-        timeoutMs: this.#options.timeoutMs,
-      });
+      const raftIndex = await this.#logIndexOf(client);
       // For the next comparison: a log that has been written to since is longer than its twin's.
       this.#seen.set(other, { ...seen, logIndex: raftIndex });
       return logIndex > raftIndex ? 'apart' : 'fits';
     } catch {
       return 'fits';
     }
+  }
+
+  /**
+   * Two inspections may overlap, so that the answer with the shorter log is merely the older one.
+   * Only an answer to a later question is proof.
+   */
+  async #compareShorter({ inspected }: Endpoint, knownIndex: number): Promise<'apart' | 'shorter' | 'fits'> {
+    const logIndex = inspected && (await this.#logIndexOf(inspected).catch(() => undefined));
+    if (logIndex === undefined) return 'shorter';
+    return logIndex < knownIndex ? 'apart' : 'fits';
+  }
+
+  async #logIndexOf(client: GrpcClient): Promise<number> {
+    const { timeoutMs } = this.#options;
+    return (await client.unary(methods.status, StatusRequest.create(), { timeoutMs })).raftIndex;
   }
 }
 

@@ -135,6 +135,21 @@ test('two addresses of one member are allowed: one is used, and the other one re
   t.deepEqual(log, [`warn endpoint failed`]);
 });
 
+test('two addresses of one member are not taken for two clusters because one answer was late', async (t) => {
+  const one = { memberId: 5n, raftIndex: 40 };
+  const { network, log, whoAnswers, refuse, client } = connected({ 'a:1': one, 'b:1': one }, { inOrder: true });
+  t.is(await whoAnswers(), 'a:1');
+  const status = network.status.bind(network);
+  network.status = (endpoint) => {
+    network.status = status;
+    return { ...status(endpoint), raftIndex: 39 };
+  };
+  await client.inspectEndpoints(100);
+  refuse('a:1');
+  t.is(await whoAnswers(), 'b:1');
+  t.deepEqual(log, ['warn endpoint failed']);
+});
+
 test('a learner is skipped unless there is no other member', async (t) => {
   const learner = { isLearner: true };
   t.is(await connected({ 'a:1': learner, 'b:1': {} }, { inOrder: true }).whoAnswers(), 'b:1');

@@ -223,15 +223,31 @@ withEtcd('a half-open connection is detected by keepalive pings, and calls use a
 
 withEtcd('a dead endpoint first in the list costs nothing, and one that returns is used again', async (t) => {
   const etcd = await Etcd.start(t);
-  const link = await FaultLink.start(t, etcd.port);
   const dead = `http://127.0.0.1:${await freePort()}`;
-  const { client, put, get } = clientTo(t, `${dead},${etcd.endpoint},${link.endpoint}`, { failureWaitMs: 1_000 });
+  const { client, put, get } = clientTo(t, `${dead},${etcd.endpoint}`, { failureWaitMs: 1_000 });
   await put('k', '1');
   await etcd.kill();
   await etcd.restart();
+  const states = () => client.endpointStatus().map(({ state }) => state);
   await put('k', '2');
   t.is(await get('k'), '2');
+  t.is(states()[1], 'ready');
+  t.not(states()[0], 'ready');
+});
+
+withEtcd('of two paths to one member, the one that returns later is a spare, and takes over', async (t) => {
+  const etcd = await Etcd.start(t);
+  const [first, second] = [await FaultLink.start(t, etcd.port), await FaultLink.start(t, etcd.port)];
+  const { client, get } = clientTo(t, `${first.endpoint},${second.endpoint}`, { failureWaitMs: 100 });
   const states = () => client.endpointStatus().map(({ state }) => state);
-  await eventually('the endpoint is back', () => states()[1] === 'ready');
-  t.is(states()[0], 'failed');
+  second.refuse();
+  await get('k');
+  first.refuse();
+  second.heal();
+  await get('k');
+  first.heal();
+  await eventually('the first path is a spare', () => states().join() === 'idle,ready');
+  second.refuse();
+  await get('k');
+  t.is(states()[0], 'ready');
 });
