@@ -79,8 +79,9 @@ export async function deleteOwned(
 }
 
 /**
- * Reads revision and lease of each existing key, but not the values, with one call per
- * keysPerObservation keys.
+ * Reads revision and lease of each existing key, with one call per keysPerObservation keys. The
+ * values are read as well, because etcd 3.7 leaves the lease out of keys-only reads
+ * (etcd-io/etcd#22209).
  */
 export async function observeKeys(
   service: Service,
@@ -90,7 +91,7 @@ export async function observeKeys(
   for (let start = 0; start < keys.length; start += keysPerObservation) {
     const success = keys
       .slice(start, start + keysPerObservation)
-      .map((key) => RequestOp.create({ requestRange: RangeRequest.create({ key: Buffer.from(key), keysOnly: true }) }));
+      .map((key) => RequestOp.create({ requestRange: RangeRequest.create({ key: Buffer.from(key) }) }));
     const { responses } = await service.txn(TxnRequest.create({ success }), outgoingCall({ timeoutMs: callTimeoutMs }));
     for (const { responseRange } of responses) {
       const kv = responseRange?.kvs[0];

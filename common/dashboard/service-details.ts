@@ -97,7 +97,8 @@ export async function leasesOf(
   call: Call,
 ): Promise<ReadonlyMap<string, bigint>> {
   const prefix = servicePrefix(name);
-  const request = RangeRequest.create({ ...prefixRange(prefix), keysOnly: true, serializable: true, limit: 1_000 });
+  // With values: etcd 3.7 leaves the lease out of keys-only reads.
+  const request = RangeRequest.create({ ...prefixRange(prefix), serializable: true, limit: 1_000 });
   try {
     const { kvs } = await service.range(request, call);
     return new Map(kvs.map(({ key, lease }) => [key.toString().slice(prefix.length), lease]));

@@ -15,9 +15,12 @@ import {
   LeaseRevokeResponse,
   LeaseTimeToLiveResponse,
   PutRequest,
+  type RangeRequest,
+  type RangeResponse,
   RequestOp,
   ResponseHeader,
   TxnRequest,
+  type TxnResponse,
   type WatchCreateRequest,
   type WatchRequest,
   WatchResponse,
@@ -299,10 +302,10 @@ export class ModelEtcd {
     const own: Partial<Service> = {
       watch: (call, out) => this.#watch(call, out),
       leaseKeepAlive: (call, out) => this.#leaseKeepAlive(call, out),
-      range: (request) => this.#unary('range', () => this.model.range(request)),
+      range: (request) => this.#unary('range', () => asNewestEtcd(request, this.model.range(request))),
       put: (request) => this.#unary('put', () => this.model.put(request)),
       deleteRange: (request) => this.#unary('deleteRange', () => this.model.deleteRange(request)),
-      txn: (request) => this.#unary('txn', () => this.model.txn(request)),
+      txn: (request) => this.#unary('txn', () => txnAsNewestEtcd(request, this.model.txn(request))),
       leaseGrant: ({ id: wanted, ttl }) =>
         this.#unary('leaseGrant', () => {
           const id = wanted || this.#nextLease++;
@@ -346,4 +349,23 @@ function putRequest(key: string, value: string, lease: bigint): PutRequest {
 export function describeEvent({ type, kv }: Event): string {
   const what = type === EventEventType.PUT ? `put ${kv!.key}=${kv!.value}` : `delete ${kv!.key}`;
   return `${what} @${kv!.modRevision}`;
+}
+
+/** etcd 3.7 leaves the lease out of keys-only reads, so no code may depend on it. */
+function asNewestEtcd<Answer extends Pick<RangeResponse, 'kvs'>>({ keysOnly }: RangeRequest, answer: Answer): Answer {
+  return keysOnly ? { ...answer, kvs: answer.kvs.map((kv) => ({ ...kv, lease: 0n })) } : answer;
+}
+
+function txnAsNewestEtcd<Answer extends Pick<TxnResponse, 'succeeded' | 'responses'>>(
+  request: TxnRequest,
+  answer: Answer,
+): Answer {
+  const operations = answer.succeeded ? request.success : request.failure;
+  const responses = answer.responses.map((response, index) => {
+    const range = operations[index]?.requestRange;
+    return range === undefined
+      ? response
+      : { ...response, responseRange: asNewestEtcd(range, response.responseRange!) };
+  });
+  return { ...answer, responses };
 }
