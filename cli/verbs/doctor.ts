@@ -1,6 +1,7 @@
 // `doctor`: looks for what usually goes wrong in a cluster and on this host, and says what to do.
 // It works as far as it can while the cluster is away.
 
+import { isApiError } from '../../common/api/errors.ts';
 import {
   type Member,
   MemberListRequest,
@@ -8,6 +9,7 @@ import {
   StatusRequest,
   type StatusResponse,
 } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
 import type { AskedMember } from '../../common/dashboard/cluster-facts.ts';
@@ -19,6 +21,7 @@ import { type Instance, isServing } from '../../common/registry/instance.ts';
 import { keeperKey } from '../../common/registry/keeper/keeper-keys.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
+import { apiVersion } from '../../common/version.ts';
 import { certificateEnd } from '../doctor/certificate-end.ts';
 import {
   type AskedEndpoint,
@@ -26,6 +29,7 @@ import {
   endpointFindings,
   memberFindings,
 } from '../doctor/cluster-findings.ts';
+import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
 import { nodeFindings, serviceFindings } from '../doctor/loss-findings.ts';
 import {
@@ -97,9 +101,39 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
     const request = MemberListRequest.create({ linearizable: false });
     const { members } = await client.memberList(request, session.call(answerMs));
     const statuses = await Promise.all(members.map((member) => memberStatus(session, member)));
-    return memberFindings(statuses, session.clock.wallMs());
+    const versions = etcdVersions(asked, statuses);
+    return [
+      ...memberFindings(statuses, session.clock.wallMs()),
+      ...etcdVersionFindings(versions),
+      ...(versions.length === 0 ? [] : await historyFindings(session, client)),
+    ];
   } catch (error) {
     return [problem('quorum', `cannot read the members: ${messageOf(error)}`, 'start the members that are down')];
+  }
+}
+
+/** Empty for core nodes, whose status has the version of the API. An endpoint may be a proxy. */
+function etcdVersions(asked: readonly AskedEndpoint[], members: readonly AskedMember[]): string[] {
+  const reported = [...asked, ...members].map(({ status }) => (status instanceof Error ? '' : status.version));
+  return [
+    ...asked.flatMap(({ facts }) => facts.etcdVersion ?? []),
+    ...reported.filter((version) => version !== '' && version !== apiVersion),
+  ];
+}
+
+/** etcd does not report its settings, so this reads at an old revision. */
+async function historyFindings(session: Session, client: Service): Promise<Finding[]> {
+  const readAt = (revision: number) => {
+    const request = RangeRequest.create({ key: Buffer.from(keeperKey()), revision, serializable: true });
+    return client.range(request, session.call(answerMs));
+  };
+  try {
+    const old = Math.max(1, ((await readAt(0)).header?.revision ?? 0) - historyRevisionsMax);
+    await readAt(old);
+    return [etcdHistoryFinding(old)];
+  } catch (error) {
+    // Why the registry cannot be read is a finding of its own.
+    return isApiError(error, 'compacted') ? [etcdHistoryFinding(undefined)] : [];
   }
 }
 

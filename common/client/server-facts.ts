@@ -1,5 +1,5 @@
-// Adapter: what one HTTP request to an endpoint tells besides its answer: the clock of the server,
-// and when its certificate ends.
+// Adapter: what one HTTP request to an endpoint tells: the clock of the server, when its
+// certificate ends, and whether it is an etcd.
 
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -11,10 +11,12 @@ export interface ServerFacts {
   /** Wall-clock ms, with a resolution of a second. */
   readonly clockMs?: number;
   readonly certificateEndsMs?: number;
+  /** Absent for Rollcall's own ports, which report a version of etcd too. */
+  readonly etcdVersion?: string;
 }
 
 const timeoutMs = 3_000;
-const headBytesMax = 16_384;
+const answerBytesMax = 16_384;
 
 /** Never rejects: what is unknown is missing. */
 export function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFacts> {
@@ -22,7 +24,7 @@ export function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFac
     const { host, port, path, scheme, authority } = parseEndpoint(endpoint, tls.isAsked ? 'https' : 'http');
     const place = path === undefined ? { host, port } : { path };
     let certificateEndsMs: number | undefined;
-    let head = '';
+    let answer = '';
     const socket: Duplex =
       scheme === 'https'
         ? connectTls({ ...place, secureContext: tls.context(), rejectUnauthorized: false, ALPNProtocols: ['http/1.1'] })
@@ -30,10 +32,12 @@ export function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFac
     const finish = (): void => {
       clearTimeout(timer);
       socket.destroy();
-      const clockMs = Date.parse(/\r\ndate: ([^\r]+)\r\n/i.exec(head)?.[1] ?? '');
+      const clockMs = Date.parse(/\r\ndate: ([^\r]+)\r\n/i.exec(answer)?.[1] ?? '');
+      const etcdVersion = answer.includes('"rollcall"') ? undefined : /"etcdserver":"([^"]+)"[^}]*\}/.exec(answer)?.[1];
       resolve({
         ...(Number.isNaN(clockMs) ? {} : { clockMs }),
         ...(certificateEndsMs === undefined ? {} : { certificateEndsMs }),
+        ...(etcdVersion === undefined ? {} : { etcdVersion }),
       });
     };
     const timer = setTimeout(finish, timeoutMs);
@@ -42,10 +46,16 @@ export function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFac
       socket.write(`GET /version HTTP/1.1\r\nHost: ${authority}\r\nConnection: close\r\n\r\n`);
     });
     socket.on('data', (chunk: Buffer) => {
-      head += chunk.toString('latin1');
-      if (head.includes('\r\n\r\n') || head.length > headBytesMax) finish();
+      answer += chunk.toString('latin1');
+      if (isComplete(answer) || answer.length > answerBytesMax) finish();
     });
     socket.once('error', finish);
     socket.once('end', finish);
   });
+}
+
+/** The body is one flat JSON object. That of an error is of no interest. */
+function isComplete(answer: string): boolean {
+  const bodyAt = answer.indexOf('\r\n\r\n');
+  return bodyAt >= 0 && (!/^HTTP\/1\.[01] 200/.test(answer) || answer.includes('}', bodyAt));
 }

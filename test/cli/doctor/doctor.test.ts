@@ -3,12 +3,14 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
 import { endpointFindings, memberFindings } from '../../../cli/doctor/cluster-findings.ts';
+import { etcdVersionFindings } from '../../../cli/doctor/etcd-findings.ts';
 import type { Finding } from '../../../cli/doctor/finding.ts';
 import { agentFindings, keeperFinding, resolverFindings } from '../../../cli/doctor/registry-findings.ts';
 import { apiError } from '../../../common/api/errors.ts';
 import { Member, ResponseHeader, StatusResponse } from '../../../common/api/generated/messages.ts';
 import { serverFacts } from '../../../common/client/server-facts.ts';
 import { defaultClientTls } from '../../../common/tls/client-tls.ts';
+import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { Etcd, etcdctl } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
@@ -145,4 +147,33 @@ withEtcd('doctor finds unreadable keys and ports on which nothing listens, and w
     findings.map(({ subject }) => subject),
     ['endpoints', 'registry'],
   );
+});
+
+test('versions of etcd with known bugs in permissions get a warning', (t) => {
+  const states = (...versions: string[]) => etcdVersionFindings(versions).map(({ state }) => state);
+  for (const version of ['3.3.27', '3.4.23', '3.4.44', '3.5.32', '3.6.0', '3.6.13', '3.7.0-rc.0', '3.7.0']) {
+    t.deepEqual(states(version, version), ['warning'], version);
+  }
+  for (const version of ['3.5.33', '3.6.14', '3.7.1', '3.7.4', '3.8.0', '4.0.0']) t.deepEqual(states(version), ['ok']);
+  t.deepEqual(states('unknown'), []);
+});
+
+async function etcdFindingsAt(endpoint: string): Promise<string[]> {
+  const { stdout } = await runToEnd(['--endpoints', endpoint, '-w', 'json', 'doctor']);
+  const findings = (JSON.parse(stdout) as Finding[]).filter(({ subject }) => subject === 'etcd');
+  return findings.map(({ state, text }) => `${state}: ${text}`);
+}
+
+withEtcd('doctor judges the version of an etcd, and warns until it has compacted its history', async (t) => {
+  const etcd = await Etcd.start(t);
+  await etcdctl(etcd.endpoint, 'put', 'a', '1');
+  const [version, history] = await etcdFindingsAt(etcd.endpoint);
+  t.regex(version!, /version 3\.\d+\.\d+ has (no )?known bugs in permissions/);
+  t.regex(history!, /^warning: it has never compacted its history/);
+  await etcdctl(etcd.endpoint, 'compaction', '2');
+  t.deepEqual(await etcdFindingsAt(etcd.endpoint), [version, 'ok: its history is compacted']);
+});
+
+test('doctor does not take a core node for the etcd whose version it reports', async (t) => {
+  t.deepEqual(await etcdFindingsAt(await rollcallEndpoint(t)), []);
 });
