@@ -7,6 +7,7 @@ import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { basename, join } from 'node:path';
 import { type BuildOptions, build, type Metafile } from 'esbuild';
 import { inAscii, leanLibraries } from './lean-libraries.ts';
+import { sourceCommit } from './source-commit.ts';
 
 const compiled = join(import.meta.dirname, '..');
 const program = join(compiled, 'program');
@@ -48,7 +49,8 @@ export async function programFiles(
   options: Pick<BuildOptions, 'external' | 'plugins' | 'sourcemap'> = {},
 ): Promise<{ readonly files: readonly ProgramFile[]; readonly metafile: Metafile }> {
   const plugins = [leanLibraries, ...(options.plugins ?? [])];
-  const { metafile, outputFiles } = await build({ ...programOptions, ...options, plugins, write: false });
+  const define = { bundledCommit: JSON.stringify(sourceCommit(join(compiled, '..'))) };
+  const { metafile, outputFiles } = await build({ ...programOptions, ...options, plugins, define, write: false });
   const files = outputFiles.map(({ path, contents, text }) => ({
     name: basename(path),
     contents: Buffer.from(path.endsWith('.js') ? inAscii(text) : contents),

@@ -11,8 +11,10 @@ import { productVersion } from '../common/version.ts';
 export const versionedFiles = [
   'common/version.ts',
   'README.md',
+  'deploy/kubernetes/README.md',
   'deploy/kubernetes/core.yaml',
   'deploy/kubernetes/node.yaml',
+  'deploy/kubernetes/web.yaml',
 ];
 const changelog = 'CHANGELOG.md';
 const branch = 'main';

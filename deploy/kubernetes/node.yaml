@@ -34,7 +34,7 @@ spec:
       initContainers:
         # Kubernetes creates the directory as root.
         - name: owner
-          image: rollcall:0.1.0
+          image: rollcall:0.2.0
           command: [/usr/lib/rollcall/bin/node, -e]
           args: ["fs.chownSync('/var/lib/rollcall', 10001, 10001)"]
           securityContext:
@@ -48,7 +48,7 @@ spec:
       containers:
         # It has no readiness probe: DNS must go on answering while the core nodes are away.
         - name: agent
-          image: rollcall:0.1.0
+          image: rollcall:0.2.0
           args: [agent]
           env:
             - name: ROLLCALL_ENDPOINTS
@@ -81,7 +81,7 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/rollcall }
         - name: dns
-          image: rollcall:0.1.0
+          image: rollcall:0.2.0
           args: [dns]
           env:
             - name: ROLLCALL_ENDPOINTS
