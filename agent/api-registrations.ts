@@ -36,6 +36,7 @@ import {
  * because it has no extension.
  */
 export const apiSource = 'api';
+const unknownLoggedMax = 5;
 
 /** What the data directory lacks, and how long it is replaced. */
 export interface Losses extends Evidence {
@@ -274,7 +275,14 @@ export class ApiRegistrations {
     await Promise.all(gone.map((id) => this.#options.store.setMaintenance(id, undefined)));
   }
 
-  async #save({ definition, fields, ignored, problems, requestedChecks }: ConsulRegistration): Promise<void> {
+  async #save({
+    definition,
+    fields,
+    ignored,
+    problems,
+    requestedChecks,
+    unknown = [],
+  }: ConsulRegistration): Promise<void> {
     const { log, store } = this.#options;
     if (definition === undefined) throw refused(problems);
     const { id, service } = definition;
@@ -282,6 +290,16 @@ export class ApiRegistrations {
     this.#warnOfShared(definition);
     if (ignored.length > 0) {
       log.warn('a registration has fields without effect', { service: id, fields: ignored.join(' ') });
+    }
+    if (unknown.length > 0) {
+      const named = unknown
+        .slice(0, unknownLoggedMax)
+        .map(({ field, message }) => `${field.slice(0, 100)}: ${message}`);
+      log.warn('ignoring unknown fields of a registration', {
+        service: id,
+        count: unknown.length,
+        fields: named.join(', '),
+      });
     }
     const label = dnsLabel(service, serviceOctetsMax);
     if (label !== service.toLowerCase() && !this.#services.has(id)) {

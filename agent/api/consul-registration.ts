@@ -17,6 +17,8 @@ export interface ConsulRegistration {
   readonly requestedChecks: ReadonlySet<string>;
   /** Accepted fields without effect, for the log. */
   readonly ignored: readonly string[];
+  /** Fields that Consul does not have either. Accepted, because clients of 0.1 may send them. */
+  readonly unknown?: readonly Problem[];
 }
 
 export const requestSource = 'request body';
@@ -36,7 +38,18 @@ export function readConsulRegistration(
   defaults: DefinitionDefaults,
   earlierOf: (id: string) => DefinitionFields | undefined = () => undefined,
 ): ConsulRegistration {
-  const reader = new FieldReader(requestSource);
+  const unknown: Problem[] = [];
+  const read = readFields(body, new FieldReader(requestSource, { unknownFields: unknown }), defaults, earlierOf);
+  // A misspelled field often explains the other problems.
+  return read.problems.length > 0 ? { ...read, problems: [...unknown, ...read.problems] } : { ...read, unknown };
+}
+
+function readFields(
+  body: unknown,
+  reader: FieldReader,
+  defaults: DefinitionDefaults,
+  earlierOf: (id: string) => DefinitionFields | undefined,
+): ConsulRegistration {
   const service = translateService(body, [], reader);
   if (service === undefined || reader.problems.length > 0) return result(reader, {}, undefined, []);
   const { checks, originOf } = service;

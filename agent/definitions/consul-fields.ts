@@ -1,5 +1,5 @@
 // Reads an object with Consul's field names, as its HTTP API and its definition files have them.
-// Like Consul, it ignores case, and refuses fields that it does not know. Underscores are ignored
+// Like Consul, it ignores case, and reports fields that it does not know. Underscores are ignored
 // too, because files write `service_id` where the API has `ServiceID`.
 
 import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';

@@ -54,6 +54,8 @@ export interface FieldReaderOptions {
    * effect.
    */
   readonly wasAccepted?: boolean;
+  /** Collects the unknown fields, which then are no problems. */
+  readonly unknownFields?: Problem[];
 }
 
 export class FieldReader {
@@ -117,7 +119,10 @@ export class FieldReader {
   unknownField(path: FieldPath, keys: readonly string[]): undefined {
     if (this.#options.wasAccepted) return undefined;
     const near = nearestName(String(path.at(-1)), keys);
-    return this.fail(path, near === undefined ? 'unknown field' : `unknown field; did you mean ${near}?`);
+    const { unknownFields } = this.#options;
+    const reader = unknownFields === undefined ? this : new FieldReader(this.#source, {}, unknownFields);
+    reader.#originOf = this.#originOf;
+    return reader.fail(path, near === undefined ? 'unknown field' : `unknown field; did you mean ${near}?`);
   }
 
   list(value: unknown, path: FieldPath, countMax: number): readonly unknown[] | undefined {

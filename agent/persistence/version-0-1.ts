@@ -1,7 +1,7 @@
 // Handles registrations that version 0.1 stored. It stored them with all defaults, including the
 // address of the host, which then never changed with the host. An address that equals the default
 // of that time may also have been chosen; both mean this host, so it is removed. Any other address
-// was chosen and stays.
+// was chosen and stays. It had one weight, which also counted with the status `warning`.
 
 import { networkInterfaces } from 'node:os';
 import type { DefinitionFields } from '../definitions/service-definition.ts';
@@ -21,6 +21,7 @@ export function defaultAddress01(): string {
  */
 export function withoutFilledDefaults(fields: DefinitionFields, address01: string | undefined): DefinitionFields {
   if (!('protocol' in fields)) return fields;
-  const { protocol, priority, address, ...rest } = fields;
+  const { protocol, priority, address, ...given } = fields;
+  const rest = given.weight === undefined || given.weight === 1 ? given : { ...given, warning_weight: given.weight };
   return address === address01 ? rest : { ...rest, address };
 }

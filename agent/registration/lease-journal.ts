@@ -3,7 +3,7 @@
 // revokes the rest, instead of leaving stale keys until the TTL expires. The file is not essential:
 // if it is lost or damaged, nothing else is. A copied data directory must not end the registrations
 // of the original agent, so the journal is valid only in the home where it was written
-// (data-home.ts).
+// (data-home.ts). The journal of data format 1 has the name of the node instead.
 
 import type { Logger } from '../../common/log.ts';
 import type { DataHome } from '../../common/runtime/data-home.ts';
@@ -29,15 +29,20 @@ export const noLeaseJournal: LeaseJournal = { last: undefined, save: async () =>
 
 const fileName = 'leases.json';
 
-export async function openLeaseJournal(files: DataFiles, home: DataHome, log: Logger): Promise<LeaseJournal> {
+interface Owner {
+  readonly home: DataHome;
+  readonly node: string;
+}
+
+export async function openLeaseJournal(files: DataFiles, owner: Owner, log: Logger): Promise<LeaseJournal> {
   return {
-    last: readEntry(await files.read(fileName), home, log),
+    last: readEntry(await files.read(fileName), owner, log),
     save: ({ clusterId, formerIds = [], leaseIds }) =>
       files.write(
         fileName,
         JSON.stringify({
           clusterId: clusterId.toString(16),
-          home: home.id,
+          home: owner.home.id,
           leaseIds: leaseIds.map((id) => id.toString(16)),
           formerIds: formerIds.map((id) => id.toString(16)),
         }),
@@ -45,16 +50,17 @@ export async function openLeaseJournal(files: DataFiles, home: DataHome, log: Lo
   };
 }
 
-function readEntry(text: string | undefined, home: DataHome, log: Logger): LeaseEntry | undefined {
+function readEntry(text: string | undefined, { home, node }: Owner, log: Logger): LeaseEntry | undefined {
   if (text === undefined) return undefined;
   try {
     const parsed = JSON.parse(text) as {
       readonly clusterId: string;
-      readonly home: string;
+      readonly home?: string;
+      readonly node?: string;
       readonly leaseIds: readonly string[];
       readonly formerIds?: readonly string[];
     };
-    if (parsed.home !== home.id) return undefined;
+    if (parsed.home === undefined ? parsed.node !== node : parsed.home !== home.id) return undefined;
     return {
       clusterId: BigInt(`0x${parsed.clusterId}`),
       leaseIds: parsed.leaseIds.map((id) => BigInt(`0x${id}`)),

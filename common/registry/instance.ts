@@ -112,7 +112,8 @@ export function formatInstance(instance: Instance): string {
     instance;
   return JSON.stringify({
     service,
-    ...(id === slot ? { id } : { localId: id }),
+    id: slot,
+    ...(id === slot ? {} : { localId: id }),
     address,
     port,
     protocol,

@@ -64,6 +64,7 @@ test('records carry status and check output under the key of the instance', asyn
   const [[key, record]] = [...services.records()] as unknown as [[string, { value: string }]];
   t.regex(key, /^\/rollcall\/services\/web\/host-a~web-1~[0-9a-z]{8}$/);
   t.deepEqual(JSON.parse(record.value), {
+    id: key.split('/').at(-1),
     ...{ service: 'web', localId: 'web-1', address: '10.0.0.9', port: 80, protocol: 'tcp', tags: [], meta: {} },
     ...{ weight: 1, priority: 1, status: 'passing', since, node: 'host-a' },
     checks: [

@@ -197,11 +197,13 @@ const refused: readonly [title: string, body: unknown, expected: readonly string
       'request body: Checks[1].TCP: expected HOST:PORT such as 10.0.0.5:8080, or :8080 on the address of the service, got "x"',
     ],
   ],
-  ['an unknown field', { Name: 'web', Port: 80, Prot: 'x' }, ['request body: Prot: unknown field; did you mean Port?']],
   [
-    'an unknown field of a check',
-    { Name: 'web', Check: { TTL: '5s', Intervall: '5s' } },
-    ['request body: Check.Intervall: unknown field; did you mean Interval?'],
+    'a misspelled field without which the rest is invalid',
+    { Name: 'web', Weights: { Pasing: 3 } },
+    [
+      'request body: Weights.Pasing: unknown field; did you mean Passing?',
+      'request body: Weights.Passing: must be at least 1',
+    ],
   ],
   [
     'a TTL with an interval',
@@ -229,3 +231,15 @@ for (const [title, body, expected] of refused) {
     t.deepEqual(problems, expected);
   });
 }
+
+test('unknown fields are reported, but are neither refused nor stored', (t) => {
+  const body = { Name: 'web', Port: 80, Prot: 'x', Check: { TTL: '5s', Intervall: '5s' } };
+  const { definition, fields, problems, unknown } = readConsulRegistration(body, defaults);
+  t.deepEqual(problems, []);
+  t.like(definition, { service: 'web', port: 80 });
+  t.notRegex(JSON.stringify(fields), /Prot|Intervall/);
+  t.deepEqual(unknown?.map(formatProblem), [
+    'request body: Prot: unknown field; did you mean Port?',
+    'request body: Check.Intervall: unknown field; did you mean Interval?',
+  ]);
+});

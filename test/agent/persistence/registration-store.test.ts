@@ -191,26 +191,41 @@ test('what cannot be written is kept, reported, and written later', async (t) =>
 test('the lease journal remembers the last entry; a broken one is as good as none', async (t) => {
   const dataDir = await directory(t);
   const home = await dataHome(dataDir);
-  const journal = await openLeaseJournal(filesIn(t, dataDir), home, silentLogger);
+  const journal = await openLeaseJournal(filesIn(t, dataDir), { home, node: 'host-a' }, silentLogger);
   t.is(journal.last, undefined);
   const entry = { clusterId: 0xcdf818194e3a8c32n, leaseIds: [1n, 0x14cf07f939f1ca3cn], formerIds: [2n] };
   void journal.save({ ...entry, leaseIds: [1n] });
   await journal.save(entry);
-  t.deepEqual((await openLeaseJournal(filesIn(t, dataDir), home, silentLogger)).last, entry);
+  t.deepEqual((await openLeaseJournal(filesIn(t, dataDir), { home, node: 'host-a' }, silentLogger)).last, entry);
   for (const text of ['', '{', '{}', `{"clusterId":"x","home":"${home.id}","leaseIds":[]}`, 'null']) {
     await writeFile(join(dataDir, 'leases.json'), text);
-    t.is((await openLeaseJournal(filesIn(t, dataDir), home, silentLogger)).last, undefined, text);
+    t.is((await openLeaseJournal(filesIn(t, dataDir), { home, node: 'host-a' }, silentLogger)).last, undefined, text);
   }
 });
 
 test('the lease journal of a copied data directory, or from before the host started again, is ignored', async (t) => {
   const [dataDir, copy] = [await directory(t), await directory(t)];
   const home = await dataHome(dataDir);
-  const journal = await openLeaseJournal(filesIn(t, dataDir), home, silentLogger);
+  const journal = await openLeaseJournal(filesIn(t, dataDir), { home, node: 'host-a' }, silentLogger);
   await journal.save({ clusterId: 7n, leaseIds: [1n] });
   await copyFile(join(dataDir, 'leases.json'), join(copy, 'leases.json'));
-  t.is((await openLeaseJournal(filesIn(t, copy), await dataHome(copy), silentLogger)).last, undefined);
+  t.is(
+    (await openLeaseJournal(filesIn(t, copy), { home: await dataHome(copy), node: 'host-a' }, silentLogger)).last,
+    undefined,
+  );
   const rebooted = { ...home, id: `another boot:${home.id.split(':')[1]}` };
-  t.is((await openLeaseJournal(filesIn(t, dataDir), rebooted, silentLogger)).last, undefined);
-  t.deepEqual((await openLeaseJournal(filesIn(t, dataDir), home, silentLogger)).last?.leaseIds, [1n]);
+  t.is((await openLeaseJournal(filesIn(t, dataDir), { home: rebooted, node: 'host-a' }, silentLogger)).last, undefined);
+  t.deepEqual((await openLeaseJournal(filesIn(t, dataDir), { home, node: 'host-a' }, silentLogger)).last?.leaseIds, [
+    1n,
+  ]);
+});
+
+test('the leases of a journal of format 1 belong to the node that it names', async (t) => {
+  const dataDir = await directory(t);
+  await writeFile(join(dataDir, 'leases.json'), '{"clusterId":"7","node":"host-a","leaseIds":["a"]}');
+  const home = await dataHome(dataDir);
+  const lastOf = async (node: string) =>
+    (await openLeaseJournal(filesIn(t, dataDir), { home, node }, silentLogger)).last;
+  t.deepEqual(await lastOf('host-a'), { clusterId: 7n, leaseIds: [10n], formerIds: [] });
+  t.is(await lastOf('host-b'), undefined);
 });
