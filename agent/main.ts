@@ -12,6 +12,7 @@ import { chosenAddress, followHostAddress } from '../common/host/host-address.ts
 import { hostNetwork } from '../common/host/host-network.ts';
 import { MetricsRegistry } from '../common/operations/metrics.ts';
 import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
+import { withFormatGuard } from '../common/registry/format-guard.ts';
 import { createKeeper } from '../common/registry/keeper/create-keeper.ts';
 import { openRegistryCopy } from '../common/registry/registry-copy.ts';
 import { registerRegistryMetrics } from '../common/registry/registry-metrics.ts';
@@ -80,7 +81,10 @@ export async function start(values: OptionValues<typeof options>, environment: R
     environment,
   );
   const sockets = new OpenSockets();
-  const client = createRoleClient(values, environment, { sockets, ...(memory === undefined ? {} : { memory }) });
+  const client = withFormatGuard(
+    createRoleClient(values, environment, { sockets, ...(memory === undefined ? {} : { memory }) }),
+    environment,
+  );
   const listener = await listenHttp({ ...values.httpAddr, ...tls }, '--http-addr', environment);
   const hostAddress =
     identity.address === undefined

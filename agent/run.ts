@@ -11,6 +11,7 @@ import type { OptionValues } from '../common/config/option.ts';
 import { addressDecided, chosenAddress, followHostAddress, type HostAddress } from '../common/host/host-address.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { type Mark, signalMarked } from '../common/host/marked-processes.ts';
+import { withFormatGuard } from '../common/registry/format-guard.ts';
 import { randomMark } from '../common/runtime/random.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import { type Child, ChildStartError, startChild } from './exec/child.ts';
@@ -59,7 +60,7 @@ export async function run({ values, isHostCluster = false, command, environment 
     defaults,
   );
   const sockets = new OpenSockets();
-  const client = createRoleClient(values, environment, { sockets });
+  const client = withFormatGuard(createRoleClient(values, environment, { sockets }), environment);
   const hostAddress =
     identity.address === undefined
       ? followHostAddress({ client, sockets, network: hostNetwork, clock, random, log, flag: '--address' })

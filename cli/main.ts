@@ -18,7 +18,7 @@ import { withPassword } from './secret-prompt.ts';
 import { createSession, type SessionEnvironment } from './session.ts';
 import { withSettingsHint } from './settings-hint.ts';
 import type { Verb } from './verb.ts';
-import { groupNames, groupSummaries, verbs } from './verbs.ts';
+import { groupNames, groupSummaries, registryVerbs, verbs } from './verbs.ts';
 
 export interface VerbSummary {
   readonly name: string;
@@ -139,7 +139,12 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
     complain: environment.out.complain,
   });
   const credentials = readCredentials(await withPassword(global, environment));
-  const session = createSession(environment, { global, endpoints, credentials });
+  const session = createSession(environment, {
+    global,
+    endpoints,
+    credentials,
+    usesRegistry: registryVerbs.includes(verb),
+  });
   try {
     const { positionals: args, afterDashes } = loaded;
     return await verb.run({ args, afterDashes, values: loaded.values, given: loaded.origins, session });

@@ -9,6 +9,7 @@ import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { discoverEndpoints, discoveredServerName, type LookupSrv } from '../common/client/srv-endpoints.ts';
 import type { Credentials } from '../common/client/token-keeper.ts';
 import { type Logger, silentLogger } from '../common/log.ts';
+import { withFormatGuard } from '../common/registry/format-guard.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { RestoreSnapshot } from '../common/snapshot/restore.ts';
@@ -76,11 +77,13 @@ export interface SessionOptions {
   readonly global: GlobalValues;
   readonly endpoints: readonly string[];
   readonly credentials: Credentials | undefined;
+  /** Whether `client` refuses keys of a newer format, because the verb interprets them. */
+  readonly usesRegistry?: boolean;
 }
 
 export function createSession(
   environment: SessionEnvironment,
-  { global, endpoints, credentials }: SessionOptions,
+  { global, endpoints, credentials, usesRegistry = false }: SessionOptions,
 ): Session {
   const printer = createPrinter(global.writeOut, { hex: global.hex, out: environment.out });
   const clients: ClusterClient[] = [];
@@ -116,7 +119,9 @@ export function createSession(
     endpoints,
     printer,
     get client() {
-      shared ??= connect(endpoints);
+      shared ??= usesRegistry
+        ? withFormatGuard(connect(endpoints), { ...environment, log: silentLogger })
+        : connect(endpoints);
       return shared;
     },
     connect,

@@ -46,7 +46,8 @@ import { userAdd, userDelete, userGet, userGrantRole, userList, userPasswd, user
 import { version } from './verbs/version.ts';
 import { watch } from './verbs/watch.ts';
 
-export const verbs: readonly Verb[] = [
+/** The verbs that know what the keys of the registry mean. */
+export const registryVerbs: readonly Verb[] = [
   serviceList,
   serviceShow,
   serviceResolve,
@@ -60,6 +61,10 @@ export const verbs: readonly Verb[] = [
   serviceWatch,
   explain,
   doctor,
+];
+
+export const verbs: readonly Verb[] = [
+  ...registryVerbs,
   get,
   put,
   del,

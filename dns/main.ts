@@ -13,11 +13,13 @@ import { hasInherited } from '../common/listener/kept-sockets.ts';
 import type { Logger } from '../common/log.ts';
 import { Catalog, type UnreadableEntry } from '../common/registry/catalog.ts';
 import { CatalogFeed, type Freshness } from '../common/registry/catalog-feed.ts';
+import { withFormatGuard } from '../common/registry/format-guard.ts';
 import { HostAddresses } from '../common/registry/host-addresses.ts';
 import { createKeeper } from '../common/registry/keeper/create-keeper.ts';
 import { ReaderPresence } from '../common/registry/reader-presence.ts';
 import { openRegistryCopy, type RegistryCopyOptions } from '../common/registry/registry-copy.ts';
 import { withSlash } from '../common/registry/registry-options.ts';
+import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import { seededRandom } from '../common/runtime/random.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import { urlOf } from '../common/serve/client-port.ts';
@@ -63,7 +65,9 @@ export function print(values: DnsValues): string | undefined {
 
 /** Starts the role with a cluster on the network. */
 export async function start(values: DnsValues, environment: RoleEnvironment): Promise<RunningDns> {
-  const client = createRoleClient(values, environment);
+  if (values.dataDir !== '') await claimHostDirectory(values.dataDir, environment.log);
+  const guard = { ...environment, prefix: withSlash(values.prefix) };
+  const client = withFormatGuard(createRoleClient(values, environment), guard);
   try {
     return await startOn(client, values, environment, () => client.close());
   } catch (error) {

@@ -9,6 +9,9 @@ import { createRoleClient } from '../common/client/role-client.ts';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
 import { hasInherited, keepForNext } from '../common/listener/kept-sockets.ts';
 import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
+import { withFormatGuard } from '../common/registry/format-guard.ts';
+import { withSlash } from '../common/registry/registry-options.ts';
+import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../common/runtime/role.ts';
 import { urlOf } from '../common/serve/client-port.ts';
 import { warnOfExposure } from '../common/serve/exposure.ts';
@@ -57,6 +60,7 @@ export async function startProxy(
 ): Promise<RunningRole> {
   const { clock, random, log } = environment;
   const name = proxyName(mode.listen[0]!, environment);
+  if (values.dataDir !== '') await claimHostDirectory(values.dataDir, log);
   const client = createRoleClient(values, environment, {
     ...mode.upstream,
     keepAliveMs,
@@ -84,7 +88,8 @@ export async function startProxy(
   try {
     const reached = hasInherited() ? probe.reach(reachMaxMs) : undefined;
     // These do not need the cluster: there may be a copy of the registry.
-    servicePorts = await openServicePorts(client, values, environment, metrics.registry);
+    const registry = withFormatGuard(client, { clock, log, prefix: withSlash(values.prefix) });
+    servicePorts = await openServicePorts(registry, values, environment, metrics.registry);
     await reached;
     const served = await serveService({
       service,

@@ -17,7 +17,10 @@ import { openWorkerLogDisk } from './storage/wal/worker-log-disk.ts';
 
 export interface NodeFiles {
   /** Passed on to the core node as they are. */
-  readonly forNode: Pick<CoreNodeOptions, 'store' | 'openNextStore' | 'openInterruptedStore' | 'openSpool'>;
+  readonly forNode: Pick<
+    CoreNodeOptions,
+    'store' | 'openNextStore' | 'openInterruptedStore' | 'openSpool' | 'recordAuthentication'
+  >;
   readonly walPath: string;
   openLogDisk(): Promise<LogDisk>;
   /** Deletes the stores of aborted transfers, and those that were replaced by a snapshot. */
@@ -49,6 +52,7 @@ export async function openStore(config: ServerConfig, metrics: ServerMetrics): P
           return next === null ? null : { store: next.store, commit: () => directory.switchTo(next.generation) };
         },
         openSpool: () => openSpoolFile(directory.spoolPath),
+        recordAuthentication: (isOn) => directory.recordAuthentication(isOn),
       },
       walPath,
       openLogDisk: () =>

@@ -73,6 +73,7 @@ test('only one file imports the RocksDB binding', (t) => {
 /** Files that stand between the product and the machine, with what they bring. */
 const adapters: ReadonlyMap<string, string> = new Map([
   ['common/runtime/durable-files.ts', 'directories and small files'],
+  ['common/runtime/data-format.ts', 'a file'],
   ['common/runtime/data-home.ts', 'the host and its directories'],
   ['common/runtime/real-clock.ts', 'the clock'],
   ['common/runtime/system-random.ts', 'randomness'],

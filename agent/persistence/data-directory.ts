@@ -1,6 +1,7 @@
 // What an agent keeps on disk, which is all files of --data-dir.
 
 import type { ClusterMemory } from '../../common/client/cluster-tracker.ts';
+import { claimHostDirectory } from '../../common/runtime/data-format.ts';
 import { type DataHome, dataHome } from '../../common/runtime/data-home.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Identity } from '../identity.ts';
@@ -37,15 +38,16 @@ const noDataDirectory: DataDirectory = {
 const noHome: DataHome = { id: '', uptimeMs: () => 0 };
 
 /**
- * Creates the directory if it does not exist. With `''`, nothing is kept. Never rejects: an agent
- * must not lose its services because a disk is full or has the wrong owner.
+ * Creates the directory if it does not exist. With `''`, nothing is kept. Rejects only for a newer
+ * format: an agent must not lose its services because a disk is full or has the wrong owner.
  */
 export async function openDataDirectory(
   dataDir: string,
-  { address = defaultAddress01() }: Identity,
+  { address = defaultAddress01(), node }: Identity,
   { clock, log }: RoleEnvironment,
 ): Promise<DataDirectory> {
   if (dataDir === '') return noDataDirectory;
+  await claimHostDirectory(dataDir, log);
   const files = new DataFiles({ directory: dataDir, clock, log });
   await files.create();
   const home = await dataHome(dataDir).catch(() => noHome);
@@ -53,7 +55,7 @@ export async function openDataDirectory(
   return {
     files,
     store,
-    journal: await openLeaseJournal(files, home, log),
+    journal: await openLeaseJournal(files, { home, node }, log),
     states: await openCheckStates({ files, home, clock, log, reported: store.reports }),
     memory: await openClusterMemory(files, log),
     fileVersions: await openFileVersions(files, log),

@@ -4,6 +4,7 @@
 
 import {
   type Event,
+  EventEventType,
   type KeyValue,
   RangeRequest,
   type RangeResponse,
@@ -44,6 +45,11 @@ export interface MirrorOptions {
   readonly pageKeys?: number;
   /** How long the watch may be silent before the server is probed; default 10 s. */
   readonly silenceMs?: number;
+  /**
+   * Returns an error for a key that makes all others unusable. The mirror is then `lost`, and
+   * delivers nothing until that key has changed.
+   */
+  readonly refusalOf?: (kv: KeyValue) => Error | undefined;
   /**
    * The whole prefix at `revision`, ordered by key. Replaces everything known before. The receiver
    * may keep the values, which are copies.
@@ -145,6 +151,7 @@ class PrefixMirror implements Mirror {
   }
 
   #loaded(kvs: KeyValue[], header: ResponseHeader): void {
+    if (this.#isRefused(kvs)) return;
     const generation = this.#generation;
     this.#mark = header;
     this.revision = header.revision;
@@ -161,6 +168,7 @@ class PrefixMirror implements Mirror {
       ...(silenceMs === undefined ? {} : { silenceMs }),
       onOpen: (opened) => this.#watching(opened),
       onEvents: (events, revision) => {
+        if (this.#isRefused(events.flatMap(({ type, kv }) => (type === EventEventType.PUT && kv) || []))) return;
         this.revision = revision;
         this.#options.onChange(events.map(copyOfEvent), revision);
       },
@@ -174,6 +182,16 @@ class PrefixMirror implements Mirror {
       },
       onRefused: (error) => this.#reloadLater(error),
     });
+  }
+
+  #isRefused(kvs: readonly KeyValue[]): boolean {
+    for (const kv of kvs) {
+      const refusal = this.#options.refusalOf?.(kv);
+      if (refusal === undefined) continue;
+      this.#reloadLater(refusal);
+      return true;
+    }
+    return false;
   }
 
   #watching(header: ResponseHeader): void {

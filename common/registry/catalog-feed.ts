@@ -12,6 +12,7 @@ import type { Random } from '../runtime/random.ts';
 import type { Catalog } from './catalog.ts';
 import type { HostAddresses } from './host-addresses.ts';
 import type { Keeper } from './keeper/keeper.ts';
+import { formatKey, formatRefusal } from './key-format.ts';
 import type { KeyLayout } from './key-layout.ts';
 import type { ReaderPresence } from './reader-presence.ts';
 import type { RegistryCopy } from './registry-copy.ts';
@@ -101,12 +102,14 @@ export class CatalogFeed {
     const { service, catalog, onChange, clock, random, log } = this.#options;
     for (const layout of catalog.layouts) this.#states.set(layout, 'loading');
     for (const layout of catalog.layouts) {
+      const marker = Buffer.from(formatKey(layout.prefix));
       const mirror = createMirror(service, {
         clock,
         random,
         log,
         prefix: layout.prefix,
         range: layout.range,
+        refusalOf: (kv) => (kv.key.equals(marker) ? formatRefusal(kv) : undefined),
         onSnapshot: (kvs, revision) => {
           catalog.load(layout, kvs, revision);
           this.#changed();

@@ -93,6 +93,8 @@ export interface CoreNodeOptions extends NodeSettings {
   readonly openInterruptedStore: () => Promise<InterruptedStore | null>;
   /** Temporary storage for a snapshot that is being sent to a client. */
   readonly openSpool: () => Promise<Spool>;
+  /** Notes in the data directory whether authentication is on; resolves when that is durable. */
+  readonly recordAuthentication?: (isOn: boolean) => Promise<void>;
   readonly passwords: Passwords;
   /** Absent: calls are not recorded. */
   readonly audit?: AuditOptions | undefined;

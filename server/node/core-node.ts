@@ -6,6 +6,7 @@ import { apiError } from '../../common/api/errors.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { RoleOver } from '../../common/runtime/role.ts';
 import type { AcceptToken } from '../apply/auth-apply.ts';
+import type { AuthStore } from '../auth/auth-store.ts';
 import { SignedTokens } from '../auth/signed-tokens.ts';
 import { SimpleTokens } from '../auth/simple-tokens.ts';
 import type { Alarms } from '../cluster/alarms.ts';
@@ -153,6 +154,7 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
     random: options.random,
     linearize: () => replica.linearize(),
   });
+  recordAuthentication(state.auth, options, onFailure);
   const acceptToken: AcceptToken = (command) => simpleTokens.accept(command);
   const opened = openReplica({
     options,
@@ -237,4 +239,18 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
       return stopping;
     },
   };
+}
+
+/**
+ * Only a change to off is recorded as off: at the start, the command that turned authentication on
+ * may still be ahead in the log.
+ */
+function recordAuthentication(auth: AuthStore, options: CoreNodeOptions, onFailure: (error: Error) => void): void {
+  let wasOn = false;
+  const record = (): void => {
+    if (auth.enabled !== wasOn) options.recordAuthentication?.(auth.enabled).catch(onFailure);
+    wasOn = auth.enabled;
+  };
+  auth.onChange(record);
+  record();
 }

@@ -112,6 +112,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
       headers,
       linearize,
       propose,
+      recordEnabled: () => options.recordAuthentication?.(true),
       membersKnowAuth: () =>
         membersKnowAuth({
           store: state.auth,

@@ -4,6 +4,7 @@
 
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { readDataFormat } from '../../common/runtime/data-format.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { isEtcdMember } from '../storage/etcd-data-directory.ts';
 import { segmentsOf } from '../storage/wal/segment-file.ts';
@@ -17,9 +18,14 @@ export interface ModeWishes {
   readonly mayFallBack: boolean;
 }
 
-/** Rejects with a StartError if the data directory belongs to the other kind of node. */
+/**
+ * Rejects with a StartError if the data directory belongs to the other kind of node, or has a newer
+ * format.
+ */
 export async function runsAsProxy({ proxy, dataDir, walDir, mayFallBack }: ModeWishes): Promise<boolean> {
   const root = resolve(dataDir);
+  // First, because a newer format may have another layout.
+  for (const part of ['member', 'proxy']) await readDataFormat(join(root, part));
   const isProxys = (await namesIn(join(root, 'proxy'))).length > 0;
   const isMembers = await holdsMember(root, walDir);
   if (isProxys && isMembers) {

@@ -54,6 +54,8 @@ export interface AuthParts {
   readonly propose: (command: Command) => Promise<object>;
   /** Rejects while a member's version does not know authentication. */
   readonly membersKnowAuth: () => Promise<void>;
+  /** Resolves when no such version opens the data directory of this member any more. */
+  readonly recordEnabled: () => Promise<void> | undefined;
   readonly turns: ReadTurns;
   readonly clients: Pick<Clients, 'nameOf'>;
 }
@@ -99,7 +101,9 @@ export function authCalls(parts: AuthParts): Pick<Service, AuthCalls> {
     ),
     authEnable: async (request, call) => {
       await parts.membersKnowAuth();
-      return enable(request, call);
+      const response = await enable(request, call);
+      await parts.recordEnabled();
+      return response;
     },
     authDisable: change(AuthCommandKind.DISABLE, AuthDisableRequest),
     authenticate: (request, call) => authenticate(parts, request, call),

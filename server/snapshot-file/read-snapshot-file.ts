@@ -31,6 +31,9 @@ const batchBytes = 4 * 1024 * 1024;
  */
 const revisionMax = 2 ** 52;
 
+/** The newest storage version of etcd 3 whose buckets are known. */
+const storageMinorMax = 7;
+
 export interface ReadSnapshotOptions {
   /** The file's name, for errors. */
   readonly file: string;
@@ -47,6 +50,7 @@ export interface ReadSnapshot {
   leases: number;
   users: number;
   roles: number;
+  hasAuthentication: boolean;
   readonly warnings: string[];
 }
 
@@ -70,6 +74,7 @@ class SnapshotRows {
     leases: 0,
     users: 0,
     roles: 0,
+    hasAuthentication: false,
     warnings: [],
   };
   #changes: RowChange[] = [];
@@ -81,6 +86,7 @@ class SnapshotRows {
   }
 
   async read(): Promise<ReadSnapshot> {
+    await this.#refuseNewer();
     await this.#each(buckets.key, (row) => this.#key(row));
     await this.#compaction();
     await this.#each(buckets.lease, (row) => this.#lease(row));
@@ -154,6 +160,18 @@ class SnapshotRows {
     return kv;
   }
 
+  /** etcd writes a storage version since 3.6. */
+  async #refuseNewer(): Promise<void> {
+    const [bytes] = await this.#facts(buckets.meta, [metaKeys.storageVersion]);
+    const version = bytes?.toString('latin1', 0, 40) ?? '';
+    const [major = 0, minor = 0] = version.split('.').map(Number);
+    if (major < 3 || (major === 3 && minor <= storageMinorMax)) return;
+    throw new StartError(
+      `${this.#options.file} has the storage version ${JSON.stringify(version)}, but this rollcall knows only ` +
+        `those up to 3.${storageMinorMax}: restore it with a newer one`,
+    );
+  }
+
   async #compaction(): Promise<void> {
     const result = this.#result;
     const facts = await this.#facts(buckets.meta, [metaKeys.scheduledCompact, metaKeys.finishedCompact]);
@@ -206,6 +224,7 @@ class SnapshotRows {
       revision: revision?.length === 8 ? revision.readBigUInt64BE(0) : 1n,
     };
     if (state.revision > Number.MAX_SAFE_INTEGER / 2) throw this.#wrong(`users have the revision ${state.revision}`);
+    this.#result.hasAuthentication = state.enabled;
     this.#put(encodeAuthStateKey(), encodeAuthState(state));
   }
 

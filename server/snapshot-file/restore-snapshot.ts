@@ -48,7 +48,7 @@ export async function restoreSnapshot(
     if (!request.skipHashCheck) await orStartError(checkHash(file));
     const place = await makeDataDirectory(dataDir, request.walDir);
     try {
-      const read = await fill(place, cluster, file, request.bumpRevision);
+      const { hasAuthentication: _, ...read } = await fill(place, cluster, file, request.bumpRevision);
       if (!hasHash(file.size)) read.warnings.push(withoutHashWarning);
       const { memberId, clusterId } = cluster.identity;
       return { dataDir: place.directory.root, memberId, clusterId, ...read };
@@ -103,6 +103,7 @@ async function fill(
       write: (changes) => store.write(changes),
       bumpRevision,
     });
+    await place.directory.recordAuthentication(read.hasAuthentication);
     await store.flush();
   } catch (error) {
     throw error instanceof BoltDamaged ? new StartError(error.message, { cause: error }) : error;

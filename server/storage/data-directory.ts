@@ -1,5 +1,6 @@
 // The layout of a member's data directory, and whether this server may use it:
 //
+//   <dataDir>/member/format          the format of everything here, and of the log (data-format.ts)
 //   <dataDir>/member/wal/            the write-ahead log's segments
 //   <dataDir>/member/state/current   names the state store in use: one line, eight digits
 //   <dataDir>/member/state/00000001  a RocksDB store
@@ -9,9 +10,14 @@
 // once it is complete and synced, so a crash at any point leaves either the old store or the new
 // one. RocksDB's LOCK file in the store keeps a second process out; it must be held before the log
 // is touched.
+//
+// Builds of 0.1 know no formats, and the first of them would serve every client of a cluster with
+// authentication. They refuse a `current` with anything after the number, and quote it, so it has a
+// remark for as long as authentication is on.
 
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
+import { dataFormat, readDataFormat, writeDataFormat } from '../../common/runtime/data-format.ts';
 import { ensureDirectory, replaceFile } from '../../common/runtime/durable-files.ts';
 import { isEtcdMember } from './etcd-data-directory.ts';
 import type { KeyValueStore } from './key-value-store.ts';
@@ -37,6 +43,8 @@ export class EtcdDataDirectory extends ForeignDataDirectory {
 export type OpenStore = (options: { path: string; createIfMissing: boolean }) => Promise<KeyValueStore>;
 
 const pointerFile = 'current';
+/** With the number, it fits the 40 characters that 0.1 quotes. */
+const authenticationRemark = ' authentication on: needs 0.2.0';
 const firstGeneration = 1;
 /** How often the pointer may move while the store it names is being opened. */
 const switchesMax = 3;
@@ -47,6 +55,9 @@ export class DataDirectory {
   readonly #statePath: string;
   /** The number of the store in use. */
   generation: number;
+  /** Whether `current` has the remark, once the writes in progress are done. */
+  #hasRemark = false;
+  #writingPointer: Promise<void> = Promise.resolve();
 
   private constructor(root: string, generation: number) {
     this.root = root;
@@ -55,14 +66,18 @@ export class DataDirectory {
     this.generation = generation;
   }
 
-  /** Creates missing directories. Throws DirectoryNotWritable and ForeignDataDirectory. */
+  /**
+   * Creates missing directories. Throws DirectoryNotWritable, ForeignDataDirectory, and StartError
+   * for a newer format.
+   */
   static async prepare(dataDir: string): Promise<DataDirectory> {
     const root = path.resolve(dataDir);
     await refuseEtcd(root);
+    await readDataFormat(path.join(root, 'member'));
     const directory = new DataDirectory(root, firstGeneration);
     await ensureDirectory(directory.walPath);
     await ensureDirectory(directory.#statePath);
-    directory.generation = await directory.#readPointer();
+    directory.generation = (await directory.#readPointer()).generation;
     return directory;
   }
 
@@ -82,12 +97,21 @@ export class DataDirectory {
    */
   async openStore(open: OpenStore): Promise<KeyValueStore> {
     for (let attempt = 0; attempt < switchesMax; attempt++) {
-      const generation = await this.#readPointer();
+      const { generation } = await this.#readPointer();
       const isFirst = generation === firstGeneration;
       const store = await open({ path: this.#pathOf(generation), createIfMissing: isFirst });
-      if ((await this.#readPointer()) === generation) {
-        this.generation = generation;
-        return store;
+      try {
+        const pointer = await this.#readPointer();
+        if (pointer.generation === generation) {
+          this.generation = generation;
+          this.#hasRemark = pointer.hasRemark;
+          const member = path.dirname(this.#statePath);
+          if ((await readDataFormat(member)) < dataFormat) await writeDataFormat(member);
+          return store;
+        }
+      } catch (error) {
+        await store.close();
+        throw error;
       }
       await store.close();
     }
@@ -121,8 +145,26 @@ export class DataDirectory {
    * removed once it is closed.
    */
   async switchTo(generation: number): Promise<void> {
-    await replaceFile(path.join(this.#statePath, pointerFile), `${format(generation)}\n`);
-    this.generation = generation;
+    await this.#writePointer(generation);
+  }
+
+  /** Keeps builds of 0.1 out while authentication is on. Resolves when that is durable. */
+  recordAuthentication(isOn: boolean): Promise<void> {
+    if (isOn === this.#hasRemark) return this.#writingPointer;
+    this.#hasRemark = isOn;
+    return this.#writePointer();
+  }
+
+  /** One write after the other. Without `next`, the store stays the same. */
+  #writePointer(next?: number): Promise<void> {
+    const write = async (): Promise<void> => {
+      const generation = next ?? this.generation;
+      const remark = this.#hasRemark ? authenticationRemark : '';
+      await replaceFile(path.join(this.#statePath, pointerFile), `${format(generation)}${remark}\n`);
+      this.generation = generation;
+    };
+    this.#writingPointer = this.#writingPointer.then(write, write);
+    return this.#writingPointer;
   }
 
   /** Removes stores that are not in use (they must be closed) and spool files left by a crash. */
@@ -138,19 +180,19 @@ export class DataDirectory {
     }
   }
 
-  async #readPointer(): Promise<number> {
+  async #readPointer(): Promise<{ readonly generation: number; readonly hasRemark: boolean }> {
     const file = path.join(this.#statePath, pointerFile);
     let text: string;
     try {
       text = await fs.readFile(file, 'utf8');
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return firstGeneration;
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { generation: firstGeneration, hasRemark: false };
       throw error;
     }
-    const match = /^(\d{8})\n$/.exec(text);
-    if (match === null)
+    const match = /^(\d{8})(.*)\n$/.exec(text);
+    if (match === null || (match[2] !== '' && match[2] !== authenticationRemark))
       throw new ForeignDataDirectory(`${file} does not name a state store: ${JSON.stringify(text.slice(0, 40))}`);
-    return Number(match[1]);
+    return { generation: Number(match[1]), hasRemark: match[2] !== '' };
   }
 
   #pathOf(generation: number): string {

@@ -103,6 +103,11 @@ const lease = (id: bigint, fields: { id?: bigint; ttl?: number; remaining?: numb
 };
 
 const refusals: readonly (readonly [title: string, model: Model, message: RegExp])[] = [
+  [
+    'a newer storage version',
+    snapshot({ meta: [['storageVersion', '3.8.0']] }),
+    /has the storage version "3.8.0", but/,
+  ],
   ['no bucket of keys', [['meta', []]], /^snapshot is not an etcd snapshot: it has no bucket "key"$/],
   ['a key that is no revision', snapshot({ key: [['x', 'y']] }), /^snapshot: bucket "key": 78 is not a revision$/],
   [
