@@ -9,7 +9,7 @@ import { join } from 'node:path';
  * other files that start a real etcd are skipped one by one (`withTools` in harness/tools.ts).
  */
 const slow = [
-  /^(access|bench|bin|cluster|compat|contract|fuzz|smoke|server\/process)\//,
+  /^(access|bench|bin|cluster|compat|contract|fuzz|smoke|upgrade|server\/process)\//,
   /^(simulation|server\/raft)\/mutations\./,
   // These start processes, or would skip all that they have.
   /\.integration\./,

@@ -4,6 +4,7 @@
 //
 // The copy is compressed, because that shows damage as well: a part of it is no valid file.
 
+import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -38,6 +39,8 @@ const refreshMaxMs = 600_000;
 const refreshesPerLife = 10;
 /** As many as take about half a millisecond. Queries are answered in between. */
 const entriesPerTurn = 50;
+/** The format is the first field of the text. */
+const formatBytesMax = 1024;
 const copyBytesMax = 1024 ** 3;
 /** How long a stopping process waits for the disk. */
 const closeMsMax = 1_000;
@@ -65,6 +68,13 @@ export async function openRegistryCopy(options: RegistryCopyOptions): Promise<Re
   const { values, log } = options;
   const { dataDir, staleFor } = values;
   if (dataDir === '' || staleFor === 0) return undefined;
+  const path = join(dataDir, fileName);
+  const format = await formatOf(path);
+  if (format > copyFormat) {
+    const text = `the saved copy of the registry has format ${format}, and this rollcall knows only format ${copyFormat}`;
+    log.warn(`${text}: it is neither used nor replaced until you delete it`, { path, ...consequence });
+    return undefined;
+  }
   let isWritable = true;
   try {
     await ensureDirectory(dataDir);
@@ -74,6 +84,17 @@ export async function openRegistryCopy(options: RegistryCopyOptions): Promise<Re
   }
   const home = await dataHome(dataDir).catch(() => undefined);
   return home === undefined ? undefined : new RegistryCopy(options, home, isWritable);
+}
+
+/** Reads only the beginning of the file. 0 if there is no file, or no format in it. */
+async function formatOf(path: string): Promise<number> {
+  try {
+    const start = Buffer.concat(await createReadStream(path, { end: formatBytesMax }).toArray());
+    const text = await promisify(gunzip)(start, { finishFlush: constants.Z_SYNC_FLUSH });
+    return Number(/^\{"format":(\d+)/.exec(text.toString('latin1', 0, 40))?.[1] ?? 0);
+  } catch {
+    return 0;
+  }
 }
 
 const consequence = {

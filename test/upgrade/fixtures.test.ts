@@ -1,0 +1,99 @@
+// Data that earlier releases wrote opens whole. Each file in fixtures/ is from write-fixture.ts.
+
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import test, { type ExecutionContext } from 'ava';
+import { extract } from 'tar-stream';
+import { silentLogger } from '../../common/log.ts';
+import { parseHeldRecord } from '../../common/registry/keeper/held-record.ts';
+import { defaultPrefix } from '../../common/registry/key-layout.ts';
+import { openRegistryCopy } from '../../common/registry/registry-copy.ts';
+import { dataFormat } from '../../common/runtime/data-format.ts';
+import { realClock } from '../../common/runtime/real-clock.ts';
+import { eventually } from '../harness/eventually.ts';
+import { ModelEtcd } from '../harness/model-etcd.ts';
+import { memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
+import { base64, Installation, plain } from './installation.ts';
+import { agentData, type Expected, history, storeData } from './stored-data.ts';
+
+const fixtures = join(import.meta.dirname, '../../../test/upgrade/fixtures');
+
+async function unpacked(t: ExecutionContext, name: string): Promise<{ at: Installation; expected: Expected }> {
+  const directory = memoryDirectory(t);
+  const entries = extract();
+  entries.end(gunzipSync(readFileSync(join(fixtures, name))));
+  for await (const entry of entries) {
+    const path = join(directory, entry.header.name);
+    const chunks: Buffer[] = [];
+    for await (const chunk of entry) chunks.push(chunk as Buffer);
+    if (entry.header.type === 'directory') mkdirSync(path, { recursive: true });
+    else writeFileSync(path, Buffer.concat(chunks));
+  }
+  const expected = JSON.parse(readFileSync(join(directory, 'expected.json'), 'utf8')) as Expected;
+  const at = await Installation.at(t, { bin: rollcallBin, directory });
+  at.rootPassword = expected.rootPassword;
+  return { at, expected };
+}
+
+async function holdsStore(t: ExecutionContext, at: Installation, expected: Expected): Promise<void> {
+  const hasUsers = expected.rootPassword !== undefined;
+  t.deepEqual(await storeData(at, expected.revisions), expected.store);
+  const anonymous = await at.request('server', 'POST /v3/kv/range', { key: base64('/data/last') });
+  t.is(anonymous.status === 200, !hasUsers);
+  const member = join(at.directory, 'server/member');
+  t.is(readFileSync(join(member, 'format'), 'utf8'), `${dataFormat}\n`);
+  const pointer = readdirSync(join(member, 'state')).includes('current') && readFileSync(join(member, 'state/current'));
+  t.is(/authentication/.test(String(pointer)), hasUsers);
+}
+
+for (const name of readdirSync(fixtures)) {
+  test(`${name}: a core node and an agent go on where they were killed`, async (t) => {
+    const { at, expected } = await unpacked(t, name);
+    await at.start('server');
+    await holdsStore(t, at, expected);
+    if (expected.history !== undefined) t.deepEqual(await history(at), expected.history);
+    await at.start('agent');
+    t.deepEqual(await agentData(at), expected.agent);
+    // The lease of the old agent lasts for an hour.
+    const services = async () => (await at.rows('/rollcall/services/')).map(({ key }) => plain(key).split('/')[3]);
+    await eventually('each instance is there once', async () => (await services()).join() === 'api,fixed,paused,ttl');
+  });
+
+  test(`${name}: its snapshot is restored`, async (t) => {
+    const { at, expected } = await unpacked(t, name);
+    const data = join(at.directory, 'server');
+    rmSync(data, { recursive: true });
+    const peer = `http://${at.address('peer')}`;
+    const flags = [`--data-dir=${data}`, `--initial-cluster=default=${peer}`, `--initial-advertise-peer-urls=${peer}`];
+    t.like(await at.run('snapshot', 'restore', join(at.directory, 'snapshot.db'), ...flags), { code: 0 });
+    if (expected.rootPassword !== undefined) {
+      t.regex(readFileSync(join(data, 'member/state/current'), 'utf8'), /authentication/, 'before the first start');
+    }
+    await at.start('server');
+    await holdsStore(t, at, expected);
+  });
+}
+
+// Holds and copies end with time, so no process would use them any more.
+test('format 2: the saved copy of the registry and the record of a hold are read', async (t) => {
+  const { at, expected } = await unpacked(t, 'format-2-002105ba.tar.gz');
+  const values = {
+    dataDir: join(at.directory, 'dns'),
+    staleFor: Infinity,
+    endpoints: [expected.endpoint],
+    discoverySrv: '',
+  };
+  const copy = await openRegistryCopy({
+    values,
+    service: new ModelEtcd().service,
+    clock: realClock,
+    log: silentLogger,
+  });
+  const { entries } = (await copy!.read([defaultPrefix]))!;
+  const services = entries.flatMap(({ reading }) => (reading.kind === 'instance' ? reading.instance.service : []));
+  t.deepEqual(services.sort(), ['api', 'fixed', 'paused', 'silent', 'ttl']);
+  await at.start('server');
+  const [hold] = await at.rows('/rollcall/registry/held/', expected.revisions.last);
+  t.like(parseHeldRecord(Buffer.from(hold!.value!, 'base64')), { holder: 'agent' });
+});

@@ -1,0 +1,62 @@
+// What a fixture holds, as seen through the API: the build that wrote it records this, and the
+// present one must give the same answers.
+
+import type { Installation } from './installation.ts';
+
+export const leaseId = '4660';
+
+export interface Revisions {
+  /** After the compaction, and before the last change. */
+  readonly past: string;
+  readonly last: string;
+}
+
+/** The file `expected.json` of a fixture. */
+export interface Expected {
+  readonly rootPassword?: string;
+  /** The cluster that the saved copy of the registry names. */
+  readonly endpoint: string;
+  readonly revisions: Revisions;
+  readonly store: unknown;
+  readonly agent: AgentData;
+  /** Absent if the release has no journal. */
+  readonly history?: readonly string[];
+}
+
+export interface AgentData {
+  readonly services: readonly unknown[];
+  readonly checks: readonly string[];
+  /** Null if the release has no key-value store of Consul. */
+  readonly kv: unknown;
+}
+
+export async function storeData(at: Installation, { past, last }: Revisions): Promise<unknown> {
+  const lease = await at.v3<{ grantedTTL: string; keys: string[] }>('lease/timetolive', { ID: leaseId, keys: true });
+  return {
+    now: await at.rows('/', last),
+    past: await at.rows('/data/', past),
+    compacted: await at.rows('/data/', '2').then(String, (error: Error) => /has been compacted/.test(error.message)),
+    hash: (await at.v3<{ hash: number }>('maintenance/hashkv', { revision: last })).hash,
+    lease: [lease.grantedTTL, lease.keys],
+    roles: (await at.v3<{ roles: string[] }>('auth/user/get', { name: 'alice' })).roles,
+    permissions: (await at.v3<{ perm: unknown }>('auth/role/get', { role: 'reader' })).perm,
+  };
+}
+
+export async function agentData(at: Installation): Promise<AgentData> {
+  const services = await at.agent<Record<string, Record<string, unknown>>>('GET /v1/agent/services');
+  const kv = await at.request('agent', 'GET /v1/kv/config?recurse');
+  return {
+    services: Object.entries(services)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([id, { Service, Port, Tags, Meta, Weights }]) => ({ id, Service, Port, Tags, Meta, Weights })),
+    checks: Object.keys(await at.agent<object>('GET /v1/agent/checks')).sort(),
+    kv: kv.status === 200 ? kv.json : null,
+  };
+}
+
+export async function history(at: Installation): Promise<readonly string[]> {
+  const { stdout } = await at.cli('service', 'history', '--since=2020-01-01T00:00:00Z', '-w', 'json');
+  const entries = JSON.parse(stdout) as readonly { firstMs: number; event: string; name: string }[];
+  return entries.map(({ firstMs, event, name }) => `${firstMs} ${event} ${name}`);
+}

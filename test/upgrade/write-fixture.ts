@@ -1,0 +1,117 @@
+// `node dist/test/upgrade/write-fixture.js BIN FILE.tar.gz`: lets the release whose bin/rollcall is
+// BIN fill the data directories of all roles, kills it, and packs them with a snapshot and with
+// what it answered. It uses every feature that the release has.
+
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join, resolve } from 'node:path';
+import { eventually } from '../harness/eventually.ts';
+import { freePort } from '../harness/free-ports.ts';
+import { execute, type Output, type Scope, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
+import { base64, Installation, withScope } from './installation.ts';
+import { agentData, type Expected, history, leaseId, storeData } from './stored-data.ts';
+
+const rootPassword = 'fixture';
+
+async function must(command: Promise<Output>): Promise<void> {
+  const { code, stderr } = await command;
+  if (code !== 0) throw new Error(stderr);
+}
+
+/** Resolves with a revision in the history. */
+async function fillStore(at: Installation): Promise<string> {
+  await at.put('/data/history', 'compacted');
+  await at.v3('kv/compaction', { revision: await at.put('/data/history', 'first') });
+  await at.put('/data/deleted', 'x');
+  const past = await at.put('/data/history', 'second');
+  await at.put('/data/history', 'third');
+  await at.v3('kv/deleterange', { key: base64('/data/deleted') });
+  await at.put('/data/large', 'large'.repeat(2_000));
+  await at.put('/data/empty-ü', '');
+  await at.v3('lease/grant', { ID: leaseId, TTL: 36_000 });
+  await at.put('/data/leased', 'x', { lease: leaseId });
+  await at.put('/rollcall/services/fixed/fixed-1', '127.0.0.1:5432');
+  await at.v3('auth/role/add', { name: 'reader' });
+  await at.v3('auth/role/grant', { name: 'reader', perm: { key: base64('/data/'), range_end: base64('/data0') } });
+  await at.v3('auth/user/add', { name: 'alice', options: { no_password: true } });
+  await at.v3('auth/user/grant', { user: 'alice', role: 'reader' });
+  return past;
+}
+
+async function fillAgent(at: Installation): Promise<void> {
+  const register = (Name: string, more: object = {}) =>
+    at.agent('PUT /v1/agent/service/register', { Name, ID: `${Name}-1`, Port: 8080, ...more });
+  await register('api', { Tags: ['v2'], Meta: { version: '2' }, Weights: { Passing: 7 } });
+  await register('ttl', { Check: { TTL: '1h' } });
+  await register('paused');
+  await register('gone');
+  await eventually('the services', async () => (await at.rows('/rollcall/services/')).length === 5);
+  await at.agent('PUT /v1/agent/service/deregister/gone-1');
+  await eventually('the removal', async () => (await at.rows('/rollcall/services/gone/')).length === 0);
+}
+
+/** What came after the first release: maintenance, Consul's KV, drains and holds. */
+async function fillLater(t: Scope, at: Installation, bin: string): Promise<void> {
+  await at.agent('PUT /v1/agent/service/maintenance/paused-1?enable=true&reason=repairs');
+  await at.agent('PUT /v1/kv/config/port?flags=42', '8080');
+  const { ID } = await at.agent<{ ID: string }>('PUT /v1/session/create', { Name: 'holder', TTL: '24h' });
+  await at.agent(`PUT /v1/kv/config/lock?acquire=${ID}`, 'mine');
+  await must(at.cli('service', 'drain', 'fixed', 'fixed-1'));
+  const port = await freePort();
+  const listener = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
+  t.teardown(() => void listener.close());
+  const flags = ['--node=host-b', '--advertise=127.0.0.1', '--http-addr=127.0.0.1:0', '--lease-ttl=2s'];
+  const cluster = [`--endpoints=${at.address('server')}`, `--user=root:${rootPassword}`];
+  const silent = spawnProgram(t, [process.execPath, bin, 'agent', ...cluster, ...flags]);
+  const body = JSON.stringify({ Name: 'silent', Port: port });
+  await fetch(`${await silent.readyUrl()}/v1/agent/service/register`, { method: 'PUT', body });
+  await eventually('the instance', async () => (await at.rows('/rollcall/services/silent/')).length > 0);
+  await silent.end('SIGKILL');
+  await eventually('the hold', async () => (await at.rows('/rollcall/registry/held/')).length > 0);
+  await eventually('the journal', async () => (await history(at)).some((line) => /held silent/.test(line)));
+}
+
+async function writeFixture(t: Scope, bin: string, file: string): Promise<void> {
+  const directory = temporaryDirectory(t);
+  const at = await Installation.at(t, { bin, directory });
+  const isFirstRelease = !(await at.run('dns', '--help')).stdout.includes('--data-dir');
+  const cheapPasswords = isFirstRelease ? [] : ['--bcrypt-cost=4'];
+  // After a clean stop, these keys are in the store's tables. The later ones are in the logs.
+  const first = await at.start('server', ...cheapPasswords);
+  const past = await fillStore(at);
+  await first.end('SIGTERM');
+  const server = await at.start('server', ...cheapPasswords);
+  if (!isFirstRelease) {
+    await at.v3('auth/user/add', { name: 'root', password: rootPassword });
+    await at.v3('auth/user/grant', { user: 'root', role: 'root' });
+    await at.v3('auth/enable');
+    at.rootPassword = rootPassword;
+  }
+  const dns = isFirstRelease ? undefined : await at.start('dns', `--data-dir=${join(directory, 'dns')}`);
+  const agent = await at.start('agent', '--lease-ttl=1h');
+  await fillAgent(at);
+  if (!isFirstRelease) await fillLater(t, at, bin);
+  const ofAgent = await agentData(at);
+  await agent.end('SIGKILL');
+  await dns?.end('SIGTERM');
+  const revisions = { past, last: await at.put('/data/last', 'x') };
+  const expected: Expected = {
+    ...(isFirstRelease ? {} : { rootPassword, history: await history(at) }),
+    endpoint: at.address('server'),
+    revisions,
+    store: await storeData(at, revisions),
+    agent: ofAgent,
+  };
+  await must(at.cli('snapshot', 'save', join(directory, 'snapshot.db')));
+  await server.end('SIGKILL');
+  writeFileSync(join(directory, 'expected.json'), JSON.stringify(expected, undefined, 1));
+  // RocksDB's text logs are no data, and describe this machine.
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
+    if (/\/LOG(\.old\.\d+)?$/.test(name)) rmSync(join(directory, name));
+  }
+  await must(execute('tar', ['czf', file, '--numeric-owner', '--sort=name', '-C', directory, '.']));
+}
+
+const [bin, file] = process.argv.slice(2);
+if (bin === undefined || file === undefined) throw new Error('usage: write-fixture.js BIN FILE.tar.gz');
+await withScope((t) => writeFixture(t, resolve(bin), resolve(file)));
