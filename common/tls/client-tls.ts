@@ -29,6 +29,8 @@ export interface ClientTls {
   readonly serverName?: string;
   /** Created on first use, because loading the public CAs takes a while. */
   readonly context: () => SecureContext;
+  /** The certificate that it shows, in PEM; undefined for none. */
+  readonly certificate: () => string | undefined;
   /** Follows changes of the files until the returned function is called. */
   readonly follow: (environment: CredentialsEnvironment) => () => void;
 }
@@ -83,7 +85,7 @@ function flagsOf(prefix: string): ClientTlsFlags {
   return { cacert: `--${prefix}cacert`, cert: `--${prefix}cert`, key: `--${prefix}key` };
 }
 
-function clientTls(credentials: Credentials, wishes: Omit<ClientTls, 'context' | 'follow'>): ClientTls {
+function clientTls(credentials: Credentials, wishes: Omit<ClientTls, 'context' | 'certificate' | 'follow'>): ClientTls {
   let context: SecureContext | undefined;
   let pems = credentials.pems;
   return {
@@ -95,6 +97,7 @@ function clientTls(credentials: Credentials, wishes: Omit<ClientTls, 'context' |
       }
       return context;
     },
+    certificate: () => credentials.pems.cert,
     follow: (environment) => credentials.follow(environment),
   };
 }
@@ -123,6 +126,12 @@ export function connectTls(
   // Must be the first listener, so that later ones see this message.
   socket.once('error', (error) => {
     error.message = serverProblem(error, tls.flags);
+  });
+  // A server on Node sends no alert for a certificate that it refuses: it just closes.
+  socket.once('end', () => {
+    if (socket.bytesRead > 0 || socket.destroyed || tls.certificate() === undefined) return;
+    socket.emit('error', Object.assign(new Error('closed without a word'), { code: 'ECONNRESET' }));
+    socket.destroy();
   });
   socket.once('secureConnect', () => {
     const problem = objection(socket, tls, protocol);

@@ -1,8 +1,6 @@
 // Explains failed handshakes and what to do about them: the errors of Node and OpenSSL name neither
 // the setting nor the side that has the problem. Pure.
 
-import { type Alert, alert } from './alert.ts';
-
 interface TlsError {
   readonly code?: string | undefined;
   readonly message: string;
@@ -68,12 +66,6 @@ const untrusted = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
   'CERT_SIGNATURE_FAILURE',
 ]);
-
-/** The alerts that Go's servers send. */
-export function alertFor(code: string): Alert {
-  if (code === 'CERT_HAS_EXPIRED') return alert.certificateExpired;
-  return untrusted.has(code) ? alert.unknownCa : alert.badCertificate;
-}
 
 /** The client's options, named in advice. */
 interface TlsFlags {

@@ -111,7 +111,7 @@ withOpenssl('if a server refuses us, the error has its reason, as far as it is k
   const stranger = await (await ca.another('other')).issue('stranger');
   t.regex(
     await refusal(client(t, url, { cacert: ca.cert, ...stranger })),
-    /: the server refuses our client certificate \(--cert\): tlsv1 alert unknown ca$/,
+    /perhaps it does not accept the client certificate \(--cert, --key\)/,
   );
 });
 

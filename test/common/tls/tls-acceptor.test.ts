@@ -103,7 +103,7 @@ withOpenssl(
       const socket = await secured(t, port, { ca: read(ca.cert), ...own, ...options });
       let text = '';
       socket.on('error', ({ message }) => {
-        text = /alert [a-z ]+/.exec(message)?.[0] ?? message;
+        text = /alert [a-z ]+/.exec(message)?.[0] ?? '';
       });
       socket.on('data', (chunk) => {
         text += chunk;
@@ -116,20 +116,17 @@ withOpenssl(
     t.deepEqual(lines, []);
     const stranger = await (await ca.another('other')).issue('stranger');
     const expired = await ca.issue('expired', { from: '20200101000000Z', to: '20200102000000Z' });
-    for (const ciphers of ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256']) {
-      t.is(await outcome(stranger, { ciphers }), 'alert unknown ca');
-    }
-    t.is(await outcome(expired), 'alert certificate expired');
+    t.is(await outcome(stranger), '');
+    t.is(await outcome(expired), '');
     t.is(await outcome(), 'alert certificate required');
-    // Without an alert: see alert.ts.
     await t.throwsAsync(outcome(stranger, { maxVersion: 'TLSv1.2' }), { code: 'ECONNRESET' });
     const foreign = 'refused a client certificate: its CA is not trusted (UNABLE_TO_VERIFY_LEAF_SIGNATURE)';
-    await eventually('the lines', () => lines.length === 6);
+    await eventually('the lines', () => lines.length === 4);
     t.deepEqual(lines, [
-      ...Array(3).fill(`${foreign} peer=127.0.0.1`),
+      `${foreign} peer=127.0.0.1`,
       'refused a client certificate: it has expired (CERT_HAS_EXPIRED) peer=127.0.0.1',
       'refused a client without a certificate peer=127.0.0.1',
-      foreign,
+      `${foreign} peer=127.0.0.1`,
     ]);
   },
 );
@@ -149,21 +146,21 @@ withOpenssl('revoked certificates and names that are not allowed are refused, wh
     socket.write('GET /version HTTP/1.1\r\nHost: x\r\n\r\n');
     const outcome = await new Promise<string>((resolve) => {
       socket.once('data', () => resolve('served'));
-      socket.once('error', ({ message }) => resolve(/alert [a-z ]+/.exec(message)![0]));
+      socket.on('error', () => {}).once('close', () => resolve('closed'));
     });
     return [outcome, ...lines].join('; ').replace(/ \(serial number \w+\)/, '');
   };
   const refused = (why: string): string => `refused a client certificate: it ${why} peer=127.0.0.1`;
   const crlFile = await ca.revocationList(eve);
-  t.is(await refusal({ crlFile }, eve), `alert certificate revoked; ${refused('is revoked')}`);
+  t.is(await refusal({ crlFile }, eve), `closed; ${refused('is revoked')}`);
   t.is(await refusal({ crlFile }, alice), 'served');
   const commonNames = { allowed: { commonNames: ['alice', 'carol'], hostnames: [] } };
   t.is(await refusal(commonNames, alice), 'served');
   const wrongName = refused('has the common name "bob", not alice or carol');
-  t.is(await refusal(commonNames, bob), `alert bad certificate; ${wrongName}`);
+  t.is(await refusal(commonNames, bob), `closed; ${wrongName}`);
   const hostnames = { allowed: { commonNames: [], hostnames: ['x.b.example'] } };
   t.is(await refusal(hostnames, bob), 'served');
-  t.is(await refusal(hostnames, alice), `alert bad certificate; ${refused('is not issued to x.b.example')}`);
+  t.is(await refusal(hostnames, alice), `closed; ${refused('is not issued to x.b.example')}`);
 });
 
 withOpenssl('a certificate can be refused after a lookup that takes a while', async (t) => {
