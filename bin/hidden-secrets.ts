@@ -1,6 +1,8 @@
 // Removes passwords and tokens from the process list. A flag is visible to every user of the
 // machine, in `ps` and /proc/PID/cmdline, until this has run; a file or a variable never is.
 
+import { maskUrls } from '../common/runtime/mask-urls.ts';
+
 const secretFlags = /^(--(?:(?:dest-|new-user-)?password|http-token))(=|$)/;
 const userFlags = /^(--(?:dest-)?user)(=|$)/;
 const mask = '***';
@@ -13,7 +15,7 @@ export function withoutSecrets(argv: readonly string[]): readonly string[] | und
     if (secretFlags.test(before) && !before.includes('=')) return mask;
     // `--user NAME:PASSWORD` and `user add NAME:PASSWORD`
     const mayBeUser = userFlags.test(word) || userFlags.test(before) || argv.slice(0, at).includes('add');
-    return mayBeUser ? word.replace(/:.*/s, `:${mask}`) : word;
+    return mayBeUser ? word.replace(/:.*/s, `:${mask}`) : word.split(',').map(maskUrls).join(',');
   });
   return masked.some((word, at) => word !== argv[at]) ? masked : undefined;
 }

@@ -5,6 +5,7 @@
 import { writeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { printableText } from '../common/printable-text.ts';
+import { maskUrls } from '../common/runtime/mask-urls.ts';
 import { StartError, type StopSignal, UsageError } from '../common/runtime/role.ts';
 
 export interface ProcessShell {
@@ -55,7 +56,7 @@ export function failureOf(error: unknown, command: string): { readonly text: str
 /** Writes to stderr without buffering, because the process is about to exit. */
 export function complain(text: string): void {
   try {
-    writeSync(2, `${printableText(text)}\n`);
+    writeSync(2, `${printableText(maskUrls(text))}\n`);
   } catch {
     // stderr is closed; the exit code still reports the failure.
   }

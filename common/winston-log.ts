@@ -1,6 +1,6 @@
 // Implements Logger with winston: lines of text (`time LEVEL message key=value`) or JSON objects
 // with the field names of etcd's logs (level, ts, msg). bin/ creates it from the logging options;
-// all other code takes a Logger.
+// all other code takes a Logger. No line has the secrets of a URL.
 
 import { openSync, writeSync } from 'node:fs';
 import { Writable } from 'node:stream';
@@ -9,6 +9,7 @@ import type { LogFields, Logger, LogLevel } from './log.ts';
 import { printableLine } from './printable-text.ts';
 import type { Clock } from './runtime/clock.ts';
 import { messageOf } from './runtime/error-text.ts';
+import { maskUrls } from './runtime/mask-urls.ts';
 import { UsageError } from './runtime/role.ts';
 
 export interface LogOptions {
@@ -107,7 +108,10 @@ function quoteIfNeeded(text: string): string {
 
 function wrap(logger: winston.Logger, bound: LogFields): Logger {
   const at = (level: LogLevel) => (message: string, fields?: LogFields) => {
-    logger.log(level, { message, fields: fields === undefined ? bound : { ...bound, ...fields } });
+    if (!logger.isLevelEnabled(level)) return;
+    const pairs = Object.entries({ ...bound, ...fields });
+    const masked = pairs.map(([name, value]) => [name, typeof value === 'string' ? maskUrls(value) : value]);
+    logger.log(level, { message: maskUrls(message), fields: Object.fromEntries(masked) });
   };
   return {
     error: at('error'),

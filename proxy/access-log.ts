@@ -8,6 +8,8 @@ import { UsageError } from '../common/runtime/role.ts';
 
 /** Beyond this, new lines are dropped and counted. */
 const waitingCharsMax = 4 * 1024 * 1024;
+/** Paths and client addresses are for the operator only. A file that exists keeps its mode. */
+const fileMode = 0o600;
 
 /** Values of undefined are omitted. */
 export type AccessRecord = Readonly<Record<string, string | number | undefined>>;
@@ -32,7 +34,7 @@ export class AccessLog {
   /** `path`: a file to append to, or `-` for standard output. Rejects with a UsageError. */
   static async open(path: string, log: Logger): Promise<AccessLog> {
     if (path === '-') return new AccessLog(path, undefined, log);
-    const file = await open(path, 'a').catch((error: Error) => {
+    const file = await open(path, 'a', fileMode).catch((error: Error) => {
       throw new UsageError(`--access-log ${path}: cannot be written: ${error.message}`);
     });
     return new AccessLog(path, file, log);
@@ -52,7 +54,7 @@ export class AccessLog {
   /** Opens the file again, because logrotate has renamed it. */
   async reopen(): Promise<void> {
     if (this.#file === undefined) return;
-    const next = await open(this.#path, 'a').catch((error: Error) => {
+    const next = await open(this.#path, 'a', fileMode).catch((error: Error) => {
       this.#log.error('cannot reopen the access log; using the old file', { path: this.#path, error: error.message });
     });
     if (next === undefined) return;

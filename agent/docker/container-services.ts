@@ -61,7 +61,11 @@ export function containerServices(container: InspectedContainer, rules: Containe
   const withoutEffect = [...container.variables.keys()]
     .filter((name) => /^SERVICE_(\d+_)?CHECK_(SCRIPT|CMD)$/i.test(name))
     .map((name) => `${source}: ${name} has no effect: give the image a HEALTHCHECK instead`);
-  return { services, problems: [...new Set(reader.problems.map(formatProblem)), ...withoutEffect] };
+  const withheld = (services.length === 0 ? [] : container.withheld).map(
+    (name) =>
+      `${source}: ${name.slice(0, shownLengthMax)} may be a secret, and is not published: a label of that name would be`,
+  );
+  return { services, problems: [...new Set(reader.problems.map(formatProblem)), ...withoutEffect, ...withheld] };
 }
 
 function placeOf(

@@ -3,6 +3,7 @@
 // engine's version is not ours to choose.
 
 import { isMapping } from '../definitions/field-reader.ts';
+import { isPrivate } from './private-variables.ts';
 
 export interface HostBinding {
   /** Empty or a wildcard for all addresses of the host. */
@@ -39,6 +40,8 @@ export interface InspectedContainer {
    * as in registrator.
    */
   readonly variables: ReadonlyMap<string, string>;
+  /** The names of those in the environment that were left out, because they may be secrets. */
+  readonly withheld: readonly string[];
   /** Ordered by number and protocol. */
   readonly ports: readonly ContainerPort[];
   /** `bridge`, `host`, `container:ID`, or the name of a network. */
@@ -72,7 +75,7 @@ export function inspectedContainer(value: unknown): InspectedContainer | undefin
     // A container that is paused or waits for its next start is reported as running, too.
     isRunning: state.Running === true && state.Restarting !== true && state.Paused !== true,
     pid: typeof state.Pid === 'number' && Number.isInteger(state.Pid) && state.Pid > 0 ? state.Pid : 0,
-    variables: variablesOf(config.Env, config.Labels),
+    ...variablesOf(config.Env, config.Labels),
     ports: onlyPauses(container) ? [] : portsOf(sharesNetwork(networkMode) ? podPorts(ports, host) : ports),
     networkMode,
     address: text(network.IPAddress) || networkAddress(fields(network.Networks), networkMode),
@@ -80,11 +83,16 @@ export function inspectedContainer(value: unknown): InspectedContainer | undefin
   };
 }
 
-function variablesOf(env: unknown, labels: unknown): ReadonlyMap<string, string> {
+function variablesOf(env: unknown, labels: unknown): Pick<InspectedContainer, 'variables' | 'withheld'> {
+  const own = (pairs: readonly (readonly [string, unknown])[]): (readonly [string, string])[] =>
+    pairs.filter(([name]) => name.startsWith('SERVICE_')).map(([name, value]) => [name, text(value)]);
   const lines = (Array.isArray(env) ? env : []).map((line: unknown) => /^([^=]+)=(.*)$/s.exec(text(line)) ?? []);
-  const all = [...lines.map(([, name = '', value]) => [name, value] as const), ...Object.entries(fields(labels))];
-  const own = new Map(all.filter(([name]) => name.startsWith('SERVICE_')).map(([name, value]) => [name, text(value)]));
-  return new Map([...own].slice(0, variablesMax));
+  const ofEnv = own(lines.map(([, name = '', value]) => [name, value]));
+  const all = new Map([...ofEnv.filter((pair) => !isPrivate(...pair)), ...own(Object.entries(fields(labels)))]);
+  return {
+    variables: new Map([...all].slice(0, variablesMax)),
+    withheld: ofEnv.flatMap(([name]) => (all.has(name) ? [] : name)).slice(0, variablesMax),
+  };
 }
 
 /** Both by names such as `80/tcp`. */

@@ -1,8 +1,7 @@
-// A request's path as the access log shows it: without the credentials that some clients put into
-// the query, such as Consul's `?token=`.
+// A request's path as the access log shows it: without the values of its query.
 
-const secretParameters = /([?&](?:token|access_token)=)[^&#]*/gi;
+import { maskUrl } from '../../common/runtime/mask-urls.ts';
 
 export function loggedPath(path: string | undefined): string | undefined {
-  return path?.includes('?') === true ? path.replace(secretParameters, '$1***') : path;
+  return path === undefined ? undefined : maskUrl(path);
 }

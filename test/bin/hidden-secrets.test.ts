@@ -14,6 +14,7 @@ test('passwords are masked in the command line, whatever form they have', (t) =>
     'make-mirror --dest-user a:*** --dest-password *** b:2379',
   );
   t.is(shown('agent --http-token x'), 'agent --http-token ***');
+  t.is(shown('agent --webhook=http://a:x@b/,http://c/?t=x'), 'agent --webhook=http://***@b/,http://c/?t=***');
   t.is(shown('agent --http-token-file x'), undefined);
   t.is(shown('agent --password-file x --endpoints a:2379'), undefined);
 });

@@ -62,3 +62,10 @@ test('a log file that cannot be written is refused by name', (t) => {
   });
   t.regex(error?.message ?? '', /^--log-outputs: cannot write \/nonexistent\/rollcall\.log: ENOENT/);
 });
+
+test('no line has the password or the query values of a URL', (t) => {
+  const url = 'https://ann:s3cret@host/hook?token=s3cret';
+  const masked = 'https://***@host/hook?token=***';
+  const [line] = logged(t, {}, (log) => log.child({ url }).warn(`cannot reach ${url}`, { error: `${url}: refused` }));
+  t.is(line, `2026-01-02T03:04:05.006Z WARN  cannot reach ${masked} url="${masked}" error="${masked}: refused"`);
+});

@@ -137,7 +137,7 @@ test('a setting that cannot be used is named as the user wrote it', (t) => {
     /^container shop: SERVICE_CHECK_INTERVAL: invalid duration/,
   );
   t.regex(problem('SERVICE_NAME=a\nb')[0]!, /^container shop: SERVICE_NAME: expected text on one line/);
-  t.regex(problem(`SERVICE_NOTE=${'x'.repeat(100_000)}`)[0]!, /^container shop: SERVICE_NOTE: longer than/);
+  t.regex(problem(`SERVICE_TAGS=${'x'.repeat(100_000)}`)[0]!, /^container shop: SERVICE_TAGS: longer than/);
   t.regex(problem('SERVICE_CHECK_SCRIPT=curl')[0]!, /SERVICE_CHECK_SCRIPT has no effect: .* HEALTHCHECK/);
 });
 
@@ -149,4 +149,25 @@ test('responses of the wrong form are no containers, or containers without servi
     NetworkSettings: { Ports: { '80/tcp': [null, { HostPort: -1 }] } },
   };
   t.deepEqual(containerServices(inspectedContainer(odd)!, rules), { services: [], problems: [] });
+});
+
+test('variables that may be secrets are left out and named, and do not cost the service', (t) => {
+  const secrets = [
+    'SERVICE_PASSWORD=s3cret',
+    'SERVICE_80_DB=postgres://ann:s3cret@db',
+    `SERVICE_BLOB=${'s3cret'.repeat(999)}`,
+  ];
+  const env = [...secrets, 'SERVICE_REGION=eu', 'SERVICE_SHARD_KEY=s3cret', 'SERVICE_CHECK_HTTP=/health?full=1'];
+  const { definitions, problems } = mapped({
+    ports: { '80/tcp': '0.0.0.0:8080' },
+    env,
+    labels: { SERVICE_SHARD_KEY: 'id' },
+  });
+  t.deepEqual(definitions[0]!.meta, { region: 'eu', shard_key: 'id' });
+  t.is(definitions[0]!.checks.length, 1);
+  t.deepEqual(
+    problems.map((line) => /SERVICE_\w+(?= may be a secret)/.exec(line)?.[0]),
+    ['SERVICE_PASSWORD', 'SERVICE_80_DB', 'SERVICE_BLOB'],
+  );
+  t.false(JSON.stringify({ definitions, problems }).includes('s3cret'));
 });

@@ -27,6 +27,7 @@ test('webhooks continue after a restart of the agent where they stopped', async 
 
   const got: string[] = [];
   const receiver = createServer((request, response) => {
+    t.is(request.headers.authorization, `Basic ${btoa('ann:p@ss')}`);
     const chunks: Buffer[] = [];
     request.on('data', (chunk: Buffer) => chunks.push(chunk));
     request.on('end', () => {
@@ -40,7 +41,7 @@ test('webhooks continue after a restart of the agent where they stopped', async 
     receiver.close();
     receiver.closeAllConnections();
   });
-  const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
+  const url = `http://ann:p%40ss@127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
   const dataDir = memoryDirectory(t);
   const startAgent = () =>
     startRollcall(t, [
