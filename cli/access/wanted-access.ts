@@ -18,6 +18,7 @@ import { PermissionType } from '../../common/api/generated/messages.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { noteKey } from '../../common/journal/change-note.ts';
 import { journalPrefix } from '../../common/journal/journal-batch.ts';
+import { drainedKey } from '../../common/registry/drained-instances.ts';
 import { instancePrefix } from '../../common/registry/instance-slot.ts';
 import { agentMemoryKey, registryPrefix } from '../../common/registry/keeper/keeper-keys.ts';
 import { leaseRecordsOf } from '../../common/registry/keeper/lease-record.ts';
@@ -92,9 +93,19 @@ export function agentAccess(agents: AgentServices, { external, kv }: ClientRight
   const roles = new Map(
     [...agents].map(([node, services]) => {
       const own = [nodeKey(node), noteKey(node), agentMemoryKey(node)].map(only);
+      // For its dashboard.
+      const drains = [...services].sort().map((service) => below(drainedKey(service, `${node}~`)));
       return [
         agentUser(node),
-        [readRegistry, ...own, below(leaseRecordsOf(node)), ...store, ...instancesOf(node, services), ...others],
+        [
+          readRegistry,
+          ...own,
+          below(leaseRecordsOf(node)),
+          ...store,
+          ...instancesOf(node, services),
+          ...drains,
+          ...others,
+        ],
       ] as const;
     }),
   );

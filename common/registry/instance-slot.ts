@@ -1,6 +1,6 @@
 // Builds the last part of an instance's key. An id is unique only on its node, and cloned machines
 // even share the node name, so the key also depends on where the instance listens: one process, one
-// key. Only permissions depend on its parts; all of them are in the value as well.
+// key. The node in the key counts, because permissions go by the key.
 //
 // Worked example: `web-1` of node `host-a` at 10.0.0.5:8080 -> `host-a~web-1~0r5k2x9d`. The node
 // comes first, so that an etcd role can be limited to the keys of one node in a service:

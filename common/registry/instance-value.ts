@@ -117,7 +117,16 @@ function bareText(text: string): string {
 }
 
 function bareInstance(text: string, defaults: InstanceDefaults): Instance {
-  return { ...emptyInstance, service: defaults.service, id: defaults.id, slot: defaults.id, ...hostPort(text) };
+  const { service, id } = defaults;
+  return { ...emptyInstance, service, id, slot: id, node: ownerOf(id), ...hostPort(text) };
+}
+
+/**
+ * The node whose credentials may write this slot (`instancePrefix`); empty if there is none. It
+ * overrides the value, so that no host registers in the name of another.
+ */
+function ownerOf(slot: string): string {
+  return slot.slice(0, Math.max(0, slot.indexOf('~')));
 }
 
 const emptyInstance = {
@@ -146,7 +155,7 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
     priority: uint16Field(fields, 'priority', emptyInstance.priority),
     status: statusField(fields.status, instanceStatuses, 'status'),
     ...sinceField(fields.since),
-    node: textField(fields, 'node', ''),
+    node: ownerOf(defaults.id) || textField(fields, 'node', ''),
     checks: checksField(fields.checks),
     ...(typeof ttl === 'number' && Number.isInteger(ttl) && ttl >= 0 ? { ttlSeconds: ttl } : {}),
     ...parseConsulDetails(fields),

@@ -114,7 +114,12 @@ async function leastPrivilege(t: ExecutionContext, endpoint: string): Promise<vo
   await eventually('the advice', () => agent.output().includes('rollcall auth setup --agent host-a --services cache'));
   t.false(await registered('cache')());
   const extended = await as('root', 'auth setup --agent host-a --services cache');
-  t.is(extended.stdout, 'role rollcall-agent-host-a: may write /rollcall/services/cache/host-a~*\n');
+  t.is(
+    extended.stdout,
+    ['services', 'registry/drained']
+      .map((part) => `role rollcall-agent-host-a: may write /rollcall/${part}/cache/host-a~*\n`)
+      .join(''),
+  );
   await eventually(() => `cache is registered: ${agent.output()}`, registered('cache'));
 
   const register = async (node: string, service: string): Promise<number> => {

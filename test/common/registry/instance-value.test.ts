@@ -181,3 +181,15 @@ test('registering is stricter than reading', (t) => {
   t.regex(registrationProblem({ ...bare, port: -1 }) ?? '', /^port must be/);
   t.regex(registrationProblem({ ...bare, address: '' }) ?? '', /^address is missing/);
 });
+
+test("in a node's slots, the key says whose instance it is, whatever the value claims", (t) => {
+  const nodeOf = (id: string, value: string): unknown => {
+    const parsed = parseInstanceValue(value, { service: 'web', id });
+    return 'instance' in parsed ? parsed.instance.node : parsed;
+  };
+  const claim = '{"address":"10.0.0.5","node":"host-b"}';
+  for (const slot of ['host-a~web~1', 'host-a~x', 'host-a~']) {
+    for (const value of [claim, '{"address":"10.0.0.5"}', '10.0.0.5:80']) t.is(nodeOf(slot, value), 'host-a');
+  }
+  t.is(nodeOf('web-1', claim), 'host-b');
+});
