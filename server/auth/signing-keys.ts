@@ -12,6 +12,9 @@ const keyTypes: Readonly<Record<string, string>> = { RS: 'rsa', PS: 'rsa', ES: '
 
 const curves: Readonly<Record<string, string>> = { ES256: 'prime256v1', ES384: 'secp384r1', ES512: 'secp521r1' };
 
+/** RFC 7518 section 3.3. jose neither signs nor verifies with a shorter key. */
+const rsaBitsMin = 2048;
+
 /** Throws a StartError that names the file. */
 export function readSigningKeys(settings: JwtSettings): SigningKeys {
   const { signMethod: algorithm, publicKeyFile, privateKeyFile, ttlMs } = settings;
@@ -29,6 +32,8 @@ export function readSigningKeys(settings: JwtSettings): SigningKeys {
   if (verify.asymmetricKeyType !== type) {
     throw refusal(`${algorithm} needs a key of type ${type}, not ${verify.asymmetricKeyType}`);
   }
+  const bits = verify.asymmetricKeyDetails?.modulusLength ?? rsaBitsMin;
+  if (bits < rsaBitsMin) throw refusal(`${algorithm} needs a key of at least ${rsaBitsMin} bits, not ${bits}`);
   const curve = verify.asymmetricKeyDetails?.namedCurve;
   if (curve !== curves[algorithm]) throw refusal(`${algorithm} needs the curve ${curves[algorithm]}, not ${curve}`);
   return { algorithm, ttlMs, sign, verify };
