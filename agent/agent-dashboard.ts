@@ -2,14 +2,12 @@
 // rules of the HTTP API decide who may open it.
 
 import type { IncomingMessage } from 'node:http';
-import type Router from '@koa/router';
 import {
   type Member,
   MemberListRequest,
   StatusRequest,
   type StatusResponse,
 } from '../common/api/generated/messages.ts';
-import { ApiError, Status } from '../common/api/status.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { Dashboard, type PageCaller } from '../common/dashboard/dashboard.ts';
@@ -19,6 +17,7 @@ import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
+import type { Routes } from '../common/serve/routes.ts';
 import { productVersion } from '../common/version.ts';
 import type { ApiAccess } from './api/api-access.ts';
 import type { RegistryReader } from './registry-reader.ts';
@@ -40,7 +39,7 @@ export interface AgentDashboardOptions {
 }
 
 export interface AgentDashboard {
-  addRoutes(router: Router): void;
+  addRoutes(router: Routes): void;
   close(): void;
 }
 
@@ -69,14 +68,9 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
   });
   const callerOf = (message: IncomingMessage): PageCaller => ({
     service: cluster,
-    mayWrite: access.refusal({ method: 'PUT', path: '/ui/data', queryToken: undefined, message }) === undefined,
+    mayWrite: access.refusal('write', message) === undefined,
     name: `somebody at ${message.socket.remoteAddress ?? 'this host'}`,
     call: () => outgoingCall({ timeoutMs }),
-    // The port has checked it already, but a stream may outlive its token.
-    async check() {
-      const refusal = access.refusal({ method: 'GET', path: '/ui/data', queryToken: undefined, message });
-      if (refusal !== undefined) throw new ApiError(Status.PERMISSION_DENIED, refusal);
-    },
   });
   return {
     addRoutes: (router) => addDashboardRoutes(router, { ...options, dashboard, callerOf }),

@@ -161,6 +161,7 @@ export async function start(values: OptionValues<typeof options>, environment: R
     );
   }
   const access = new ApiAccess({ tokens, isOpenPort });
+  tokens.onChange = () => access.tokensChanged();
   const unread = new UnreadSockets(clock);
   const kv = new ConsulKv({
     service: client,
@@ -245,6 +246,7 @@ export async function start(values: OptionValues<typeof options>, environment: R
     directory,
     containers,
     listener,
+    routes: routes.declarations,
     client,
     environment,
     states,

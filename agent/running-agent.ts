@@ -6,6 +6,7 @@ import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import { urlOf } from '../common/serve/client-port.ts';
+import type { Declaration } from '../common/serve/routes.ts';
 import type { Agent } from './agent.ts';
 import type { DefinitionDirectory } from './definitions/definition-directory.ts';
 import type { Containers } from './docker/containers.ts';
@@ -32,6 +33,7 @@ export interface AgentParts {
   readonly directory: DefinitionDirectory | undefined;
   readonly containers: Containers | undefined;
   readonly listener: HttpListener;
+  readonly routes: readonly Declaration[];
   readonly client: ClusterClient;
   readonly environment: RoleEnvironment;
   readonly states: CheckStates;
@@ -84,6 +86,7 @@ export function runningAgent(parts: AgentParts, release: () => Promise<void>): R
   };
   return {
     addresses: [`http ${urlOf(listener.address)}`],
+    routes: { '--http-addr': parts.routes },
     // No error is a reason to end the agent; it keeps trying.
     failed: new Promise<Error>(() => {}),
     stop: (signal) => {

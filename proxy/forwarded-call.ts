@@ -13,6 +13,13 @@ import { extendProxyClients, extendProxyPath, proxyClientsName, proxyPathName } 
 const forwarded = ['hasleader', 'client-api-version', 'traceparent', 'tracestate'] as const;
 
 /**
+ * etcd takes the common name of a certificate for the user of a call without a token, unless the
+ * call has this mark of its own gateway (server/auth/store.go, AuthInfoFromTLS). Core nodes go by
+ * the path through proxies.
+ */
+const gatewayMark = ['grpcgateway-accept', '*/*'] as const;
+
+/**
  * `proxy`: the name of this proxy; `peer`: the address of its client, unless the call is made for
  * several. Throws the refusal of a call that runs in a loop.
  */
@@ -21,7 +28,8 @@ export function forwardedMetadata(
   proxy: string,
   peer?: string,
 ): ReadonlyMap<string, string> {
-  const kept = new Map([[proxyPathName, extendProxyPath(metadata.get(proxyPathName), proxy)]]);
+  const kept = new Map<string, string>([[proxyPathName, extendProxyPath(metadata.get(proxyPathName), proxy)]]);
+  kept.set(...gatewayMark);
   if (peer !== undefined) kept.set(proxyClientsName, extendProxyClients(metadata.get(proxyClientsName), peer));
   const token = callToken(metadata);
   if (token !== undefined) kept.set('token', token);

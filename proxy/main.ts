@@ -113,10 +113,10 @@ export async function startProxy(
             clock,
           });
         }
-        router.get('/proxy/health', (context) => {
+        router.get('/proxy/health', 'public', (context) => {
           context.body = upstreamReport(client);
         });
-        router.get('/proxy/status', (context) => {
+        router.get('/proxy/status', 'public', (context) => {
           context.body = { upstreams: client.endpointStatus(), ...servicePorts?.status() };
         });
       },
@@ -146,6 +146,7 @@ export async function startProxy(
         ...served.metricsAddresses.map((address) => `metrics ${urlOf(address)}`),
         ...(servicePorts?.addresses ?? []),
       ],
+      routes: { [mode.option]: served.routes },
       // No upstream error ends the proxy: it serves again once the cluster does.
       failed: new Promise(() => {}),
       stop() {

@@ -6,7 +6,6 @@ import { type IncomingMessage, type OutgoingHttpHeaders, request as requestHttp 
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { apiError } from '../common/api/errors.ts';
 import type { EndpointStatus } from '../common/client/cluster-client.ts';
@@ -14,6 +13,7 @@ import { type EndpointAddress, parseEndpoint } from '../common/client/endpoint-a
 import { extendProxyPath, proxyPathName } from '../common/client/proxy-path.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import type { Routes } from '../common/serve/routes.ts';
 import { type ClientTls, connectTls } from '../common/tls/client-tls.ts';
 import { readBoundedBody } from '../common/v2-api/bounded-body.ts';
 import { isConnectionField } from './http/connection-fields.ts';
@@ -31,14 +31,16 @@ export interface V2ForwardingOptions {
 }
 
 const root = '/v2/keys';
+/** Without credentials, a member would take the proxy's certificate for those of the client. */
+const nobody = 'anonymous';
 const bodyMs = 30_000;
 /** Long polls (`?wait=true`) stay open for as long as their clients want. */
 const requestsMax = 1_000;
 
-export function addV2ForwardingRoutes(router: Router, options: V2ForwardingOptions): void {
+export function addV2ForwardingRoutes(router: Routes, options: V2ForwardingOptions): void {
   const forwarding = new V2Forwarding(options);
-  router.all(root, (context) => forwarding.serve(context));
-  router.all(`${root}/{*path}`, (context) => forwarding.serve(context));
+  router.all(root, 'cluster', (context) => forwarding.serve(context));
+  router.all(`${root}/{*path}`, 'cluster', (context) => forwarding.serve(context));
 }
 
 class V2Forwarding {
@@ -67,7 +69,7 @@ class V2Forwarding {
   }
 
   async #forward(context: Context): Promise<void> {
-    const { name, clock, bodyBytesMax } = this.#options;
+    const { name, clock, bodyBytesMax, tls } = this.#options;
     let path: string;
     let body: Buffer;
     try {
@@ -77,7 +79,8 @@ class V2Forwarding {
       refuse(context, 400, messageOf(error));
       return;
     }
-    const headers = { ...headersOf(context.req), [proxyPathName]: path };
+    const headers: OutgoingHttpHeaders = { ...headersOf(context.req), [proxyPathName]: path };
+    if (tls.certificate() !== undefined) headers.authorization ||= nobody;
     const problems: string[] = [];
     for (const address of this.#inOrder()) {
       const socket = await this.#open(address);

@@ -35,7 +35,7 @@ import { type NodeFiles, openStore, startError } from './open-store.ts';
 import { proxyModeConfig } from './options/proxy-mode-config.ts';
 import { dataDirOf, type ServerConfig, serverConfig } from './options/server-config.ts';
 import type { ServerValues } from './options/server-options.ts';
-import { openPeerPort, type PeerPort } from './peer/peer-port.ts';
+import { openPeerPort, type PeerPort, peerRoutes } from './peer/peer-port.ts';
 import type { PeerTransport } from './peer/peer-transport.ts';
 import { PeerLinks } from './peer-links.ts';
 import { runsAsProxy } from './proxy-mode/choose-mode.ts';
@@ -134,6 +134,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
       addresses: config.listenPeers.map((url) => listenAddress(url, peerTls.listener, environment)),
       clusterId: node.identity.clusterId,
       transport,
+      whyNoMember: peerTls.whyNoMember,
       versions: () => versions,
       members: () => node.membership.members,
       clock,
@@ -209,6 +210,11 @@ function running(
       ...peers.addresses.map((address) => `peers ${urlOf(address)}`),
       ...served.metricsAddresses.map((address) => `metrics ${urlOf(address)}`),
     ],
+    routes: {
+      '--listen-client-urls': served.routes,
+      '--listen-metrics-urls': served.metricsRoutes,
+      '--listen-peer-urls': peerRoutes,
+    },
     readiness: { reached: node.joined, waitsFor: 'a leader, which takes a majority of the members' },
     failed: node.failed,
     stop: () => {
@@ -238,6 +244,7 @@ function serveClients(
     maxRequestBytes: config.node.requestBytesMax,
     ...(config.concurrentStreamsMax === undefined ? {} : { concurrentStreamsMax: config.concurrentStreamsMax }),
     ...config.browsers,
+    guards: dashboard.guards,
     routes: (router, stats) => {
       dashboard.addRoutes(router);
       addV2KeysRoutes(router, { service, clock, log });

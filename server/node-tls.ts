@@ -1,6 +1,7 @@
 // Opens the certificates of a core node: those of its listeners, and those for its connections to
 // other members. Creates the certificates of --auto-tls and --peer-auto-tls at the first start.
 
+import { X509Certificate } from 'node:crypto';
 import { access } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from '../common/log.ts';
@@ -10,6 +11,7 @@ import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import { type CertificateObjection, readServerTls, type ServerTls } from '../common/tls/server-tls.ts';
 import { issueCertificate } from '../common/x509/issue-certificate.ts';
 import type { ListenerTlsConfig, PeerTlsConfig, SelfSigned } from './options/tls-config.ts';
+import { whyNoMember } from './peer/member-certificate.ts';
 import { type AddressLookup, addressProblem } from './peer/peer-address.ts';
 
 export interface PeerTls {
@@ -17,6 +19,8 @@ export interface PeerTls {
   readonly listener: ServerTls | undefined;
   /** For https URLs of other members. */
   readonly dialer: ClientTls;
+  /** Why a certificate that the listener has accepted is not a member's; undefined if it is. */
+  readonly whyNoMember: (certificate: X509Certificate) => string | undefined;
 }
 
 interface Environment {
@@ -55,7 +59,16 @@ export async function openPeerTls(
       ...(serverName === undefined ? {} : { serverName }),
     },
   );
-  return { listener, dialer };
+  // The listener accepts no others than the members that the operator has named.
+  const areNamed = allowed.commonNames.length + allowed.hostnames.length > 0;
+  return {
+    listener,
+    dialer,
+    whyNoMember(certificate) {
+      const own = dialer.certificate();
+      return areNamed || own === undefined ? undefined : whyNoMember(certificate, new X509Certificate(own));
+    },
+  };
 }
 
 /** Does nothing if there is one from an earlier start. */

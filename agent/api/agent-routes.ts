@@ -4,7 +4,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { posix } from 'node:path';
-import Router from '@koa/router';
+import type { RouterContext } from '@koa/router';
 import type { Context } from 'koa';
 import type { MaybePromise } from '../../common/api/call.ts';
 import { createKoa } from '../../common/gateway/create-koa.ts';
@@ -14,11 +14,13 @@ import type { Logger } from '../../common/log.ts';
 import type { CheckStatus } from '../../common/registry/instance.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { BrowserPolicy } from '../../common/serve/browser-policy.ts';
+import { type Declaration, Routes } from '../../common/serve/routes.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { LocalService } from '../local-service.ts';
 import type { LocalCheck } from '../local-services.ts';
 import type { ApiAccess } from './api-access.ts';
-import { addCatalogRoutes, type RegistrySource } from './catalog-routes.ts';
+import { apiGuards, takeToken } from './api-guards.ts';
+import { addCatalogRoutes, catalogRight, type RegistrySource } from './catalog-routes.ts';
 import { addCheckRoutes } from './check-routes.ts';
 import { compressAnswer } from './compressed-answers.ts';
 import { agentSelf, type NodeHealth, type SelfDescription } from './consul-shapes.ts';
@@ -29,9 +31,7 @@ import { addKvRoutes } from './kv-routes.ts';
 import type { LongPolls } from './long-polls.ts';
 import { answerNotOffered } from './not-offered.ts';
 import { answerOtherMethods } from './other-methods.ts';
-import { refuseNamespaces, refuseOtherDatacenter } from './read-query.ts';
 import { Refusal } from './refusal.ts';
-import { RepeatedRequests } from './repeated-requests.ts';
 import { addServiceRoutes } from './service-routes.ts';
 import { addSessionRoutes, type SessionChecks } from './session-routes.ts';
 import { addStatusRoutes, type ClusterStatus } from './status-routes.ts';
@@ -84,7 +84,7 @@ export interface AgentRoutesOptions {
   readonly kv: ConsulKv;
   readonly transactions: TxnRoutesOptions['transactions'];
   readonly sessionChecks: SessionChecks;
-  readonly dashboard: { addRoutes(router: Router): void };
+  readonly dashboard: { addRoutes(router: Routes): void };
   readonly bodies: BodyReader;
   readonly browsers: BrowserPolicy;
   readonly access: ApiAccess;
@@ -92,17 +92,21 @@ export interface AgentRoutesOptions {
   readonly log: Logger;
 }
 
-export function agentRequestListener(
-  options: AgentRoutesOptions,
-): (request: IncomingMessage, response: ServerResponse) => void {
+export interface AgentRequestListener {
+  (request: IncomingMessage, response: ServerResponse): void;
+  readonly declarations: readonly Declaration[];
+}
+
+export function agentRequestListener(options: AgentRoutesOptions): AgentRequestListener {
   const { access, browsers, datacenter, log } = options;
-  const router = new Router();
+  const guards = apiGuards(access, datacenter);
+  const router = new Routes(guards);
   addServiceRoutes(router, options);
   addCheckRoutes(router, options);
   addProcessRoutes(router, options);
-  const hot = new HotAnswers(options.clock, () => options.registry.isCurrent);
+  const hot = new HotAnswers(() => options.registry.isCurrent);
   const ownNode = (): string => options.control.self().node;
-  addCatalogRoutes(router, { ownNode, datacenter, registry: options.registry, polls: options.control.polls, hot });
+  addCatalogRoutes(router, { ...options, ownNode, polls: options.control.polls, hot });
   addExternalRoutes(router, options);
   addStatusRoutes(router, options.cluster);
   const { polls } = options.control;
@@ -112,7 +116,7 @@ export function agentRequestListener(
   addSessionRoutes(router, { ...options, polls, checks: options.sessionChecks });
   options.dashboard.addRoutes(router);
   // Where people who know Consul look for its page.
-  router.get('/', (context) => context.redirect('ui/'));
+  router.get('/', 'public', (context) => context.redirect('ui/'));
   const app = createKoa(log);
   app.use(async (context, next) => {
     const refusal = browsers.judge(context.req, context.res);
@@ -120,19 +124,8 @@ export function agentRequestListener(
       answerText(context, refusal.httpStatus, refusal.message);
       return;
     }
-    const denial = access.refusal({
-      method: context.method,
-      path: context.path,
-      queryToken: takeToken(context),
-      message: context.req,
-    });
-    if (denial !== undefined) {
-      answerText(context, 403, denial);
-      return;
-    }
+    takeToken(context);
     try {
-      refuseNamespaces(context.query);
-      refuseOtherDatacenter(context.path, context.query.dc, datacenter);
       await next();
       if (context.status === 404 && context.body == null) answerUnknownPath(context);
     } catch (error) {
@@ -145,27 +138,21 @@ export function agentRequestListener(
   app.use(compressAnswer);
   app.use(answerNotOffered);
   app.use(answerOtherMethods);
-  app.use(router.routes());
+  app.use(router.middleware());
+  // Strangers do not learn which paths exist. A browser's preflight never has credentials.
+  app.use(async (context: RouterContext, next) => {
+    if (context.method !== 'OPTIONS')
+      await guards[['GET', 'HEAD'].includes(context.method) ? 'read' : 'write'](context, next);
+  });
   const route = app.callback();
-  const hasAccess = (request: IncomingMessage): boolean => {
-    const { method = '', url = '' } = request;
-    const asked = { method, path: url.split('?', 1)[0]!, queryToken: undefined, message: request };
-    return access.refusal(asked) === undefined;
-  };
-  // The last answers on a connection say that it closes.
-  const isStillAllowed = (request: IncomingMessage): boolean => !polls.isClosed && hasAccess(request);
-  const basisOfAccess = (): unknown => (polls.isClosed ? polls : access.basis);
-  const repeated = new RepeatedRequests({ hot, isStillAllowed, basisOfAccess });
-  return (request, response) => {
+  const isAllowed = (request: IncomingMessage, response: ServerResponse): boolean =>
+    browsers.judge(request, response) === undefined && access.refusal(catalogRight, request) === undefined;
+  const listener = (request: IncomingMessage, response: ServerResponse): void => {
     const answer = hot.find(request);
-    if (answer === undefined || browsers.judge(request, response) !== undefined || !hasAccess(request)) {
-      route(request, response);
-      return;
-    }
-    // Headers for a web page depend on the page.
-    if (response.getHeaderNames().length === 0) repeated.answering(request, response);
-    answer.send(response);
+    if (answer !== undefined && isAllowed(request, response)) answer.send(response);
+    else void route(request, response);
   };
+  return Object.assign(listener, { declarations: router.declarations });
 }
 
 /** As in Consul, a slash too many (`//v1/agent/self`) leads to the right path. */
@@ -180,32 +167,24 @@ function answerUnknownPath(context: Context): void {
   context.body = '';
 }
 
-function addProcessRoutes(router: Router, { control }: AgentRoutesOptions): void {
-  router.get('/v1/agent/self', (context) => {
+function addProcessRoutes(router: Routes, { control }: AgentRoutesOptions): void {
+  router.get('/v1/agent/self', 'read', (context) => {
     context.body = agentSelf(control.self(), control.services());
   });
-  router.put('/v1/agent/reload', async (context) => {
+  router.put('/v1/agent/reload', 'write', async (context) => {
     await control.reload();
     answerDone(context);
   });
-  router.get('/metrics', async (context) => {
+  router.get('/metrics', 'public', async (context) => {
     context.type = 'text/plain; version=0.0.4; charset=utf-8';
     context.body = await control.metricsText();
   });
-  router.get('/livez', (context) => answerText(context, 200, 'ok'));
+  router.get('/livez', 'public', (context) => answerText(context, 200, 'ok'));
   for (const path of ['/health', '/readyz']) {
-    router.get(path, (context) => {
+    router.get(path, 'public', (context) => {
       const reason = control.notReady();
       context.status = reason === undefined ? 200 : 503;
       context.body = reason === undefined ? { health: 'true', reason: '' } : { health: 'false', reason };
     });
   }
-}
-
-/** Removes the token from the URL, so that nothing after this can log it. */
-function takeToken(context: Context): string | undefined {
-  const { token, ...others } = context.query;
-  if (token === undefined) return undefined;
-  context.query = others;
-  return Array.isArray(token) ? token[0] : token;
 }

@@ -4,17 +4,11 @@
 
 import type { IncomingMessage } from 'node:http';
 import { isLoopback } from '../../common/config/host-port.ts';
-import { isPagePath } from '../../common/dashboard/dashboard-routes.ts';
-import type { AccessTokens } from '../../common/serve/access-tokens.ts';
-
-/**
- * For load balancers, orchestrators and Prometheus. They reveal no more than counts and states. `/`
- * leads to the dashboard.
- */
-const openPaths: ReadonlySet<string> = new Set(['/', '/health', '/livez', '/readyz', '/metrics']);
+import type { AccessScope } from '../../common/serve/access-tokens.ts';
+import type { TokenSource } from '../../common/serve/token-source.ts';
 
 export interface ApiAccessOptions {
-  readonly tokens: { readonly current: AccessTokens | undefined };
+  readonly tokens: Pick<TokenSource, 'current'>;
   /**
    * Other hosts can connect without a certificate. Otherwise it is a loopback address, a Unix
    * socket, or a port that asks for certificates.
@@ -22,51 +16,53 @@ export interface ApiAccessOptions {
   readonly isOpenPort: boolean;
 }
 
-export interface ApiRequest {
-  readonly method: string;
-  readonly path: string;
-  /** The value of `?token=`. */
-  readonly queryToken: string | undefined;
-  readonly message: Pick<IncomingMessage, 'headers' | 'socket'>;
-}
+export type ApiClient = Pick<IncomingMessage, 'headers' | 'socket'>;
 
 export class ApiAccess {
   readonly #options: ApiAccessOptions;
+  /** Requests in progress, and how each one ends when it may no longer read. */
+  readonly #readers = new Map<ApiClient, (refusal: string) => void>();
 
   constructor(options: ApiAccessOptions) {
     this.#options = options;
   }
 
-  /** What decides, apart from the request and its connection. Another object if it has changed. */
-  get basis(): unknown {
-    return this.#options.tokens.current;
-  }
-
-  /** The text that refuses the request; undefined if it is allowed. */
-  refusal({ method, path, queryToken, message }: ApiRequest): string | undefined {
-    // Browsers send a preflight without the credentials of the request that follows.
-    if (openPaths.has(path) || isPagePath(path) || method === 'OPTIONS') return undefined;
+  /** The text that refuses the client; undefined if it has the right. */
+  refusal(right: AccessScope, client: ApiClient): string | undefined {
     const tokens = this.#options.tokens.current;
     if (tokens === undefined) {
-      if (!this.#options.isOpenPort || isFromThisHost(message)) return undefined;
+      if (!this.#options.isOpenPort || isFromThisHost(client)) return undefined;
       return (
         'Permission denied: this agent has no tokens, so it answers only over loopback or a Unix socket; ' +
         'create one on its host with "rollcall token create FILE" and start the agent with --http-token-file FILE'
       );
     }
-    const secret = queryToken || tokenIn(message.headers);
+    const secret = tokenIn(client.headers);
     if (secret === undefined) {
       return 'Permission denied: the request has no token (X-Consul-Token, or Authorization: Bearer)';
     }
     const scope = tokens.scopeOf(secret);
     if (scope === undefined) return 'ACL not found: this agent does not know the token';
-    const isRead = method === 'GET' || method === 'HEAD';
-    return isRead || scope === 'write' ? undefined : 'Permission denied: this token may only read';
+    return right === 'read' || scope === 'write' ? undefined : 'Permission denied: this token may only read';
+  }
+
+  /** Calls `end` if the client loses the right to read, until the returned function is called. */
+  whileReading(client: ApiClient, end: (refusal: string) => void): () => void {
+    this.#readers.set(client, end);
+    return () => this.#readers.delete(client);
+  }
+
+  /** Ends the streams and blocking queries of revoked tokens. */
+  tokensChanged(): void {
+    for (const [client, end] of this.#readers) {
+      const refusal = this.refusal('read', client);
+      if (refusal !== undefined) end(refusal);
+    }
   }
 }
 
 /** A closed connection no longer has a remote address, and then nobody knows who it was. */
-function isFromThisHost({ socket }: ApiRequest['message']): boolean {
+function isFromThisHost({ socket }: ApiClient): boolean {
   return isLoopback(socket.remoteAddress ?? '');
 }
 

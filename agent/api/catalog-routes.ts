@@ -1,10 +1,11 @@
 // The routes that read the registry of the whole cluster: Consul's catalog, health and status
 // endpoints, with blocking queries.
 
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { Catalog } from '../../common/registry/catalog.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
+import type { Routes } from '../../common/serve/routes.ts';
 import { AnswerCache, compressedOctetsMin } from './answer-cache.ts';
 import { answerTo, type CatalogRead, catalogReads, indexOf, subscribeTo } from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';
@@ -35,16 +36,20 @@ export interface CatalogRoutesOptions {
   readonly registry: RegistrySource;
   readonly polls: CatalogPolls;
   readonly hot: HotAnswers;
+  readonly clock: Clock;
 }
 
+/** What the routes need whose answers become hot answers. */
+export const catalogRight = 'read';
+
 export function addCatalogRoutes(
-  router: Router,
-  { hot, ownNode, datacenter, registry, polls }: CatalogRoutesOptions,
+  router: Routes,
+  { clock, hot, ownNode, datacenter, registry, polls }: CatalogRoutesOptions,
 ): void {
   const waiting = new WaitingReads(polls);
   const answers = new AnswerCache();
   // A large answer takes a tenth of a second. Heartbeats and checks go on between two of them.
-  const turns = new SharedTurns(hot.clock);
+  const turns = new SharedTurns(clock);
   for (const read of catalogReads) {
     const handle = async (context: Context, name: string): Promise<void> => {
       const isNearAgent = context.query.near === '_agent';
@@ -86,19 +91,19 @@ export function addCatalogRoutes(
       }
     };
     if (read.named === undefined) {
-      router.get(`/v1/${read.path}`, (context) => handle(context, ''));
+      router.get(`/v1/${read.path}`, catalogRight, (context) => handle(context, ''));
       continue;
     }
-    router.get(`/v1/${read.path}`, () => {
+    router.get(`/v1/${read.path}`, catalogRight, () => {
       throw new Refusal(400, `Missing ${read.named}`);
     });
-    router.get(`/v1/${read.path}/*name`, (context) => handle(context, context.params.name ?? ''));
+    router.get(`/v1/${read.path}/*name`, catalogRight, (context) => handle(context, context.params.name ?? ''));
   }
-  router.get('/v1/catalog/datacenters', (context) => {
+  router.get('/v1/catalog/datacenters', 'read', (context) => {
     context.set(cacheHeaders(context, 0));
     context.body = [datacenter];
   });
-  router.get('/v1/agent/members', async (context) => {
+  router.get('/v1/agent/members', 'read', async (context) => {
     const nodes = [...(await registry.current()).nodes()];
     const withAgents = nodes.filter(({ external }) => external === undefined);
     context.body = withAgents.map((node) => agentMember(node, datacenter));

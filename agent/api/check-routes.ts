@@ -1,8 +1,8 @@
 // Consul's endpoints for the checks of this agent: registration, and reports for TTL checks.
 
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { type CheckStatus, checkStatuses } from '../../common/registry/instance.ts';
+import type { Routes } from '../../common/serve/routes.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { FieldReader, formatProblem, shown } from '../definitions/field-reader.ts';
 import type { AgentRoutesOptions } from './agent-routes.ts';
@@ -15,9 +15,9 @@ import { answerDone } from './text-answers.ts';
 
 const reportedStatuses: Readonly<Record<string, CheckStatus>> = { pass: 'passing', warn: 'warning', fail: 'critical' };
 
-export function addCheckRoutes(router: Router, { control, bodies }: AgentRoutesOptions): void {
+export function addCheckRoutes(router: Routes, { control, bodies }: AgentRoutesOptions): void {
   const { registrations } = control;
-  router.get('/v1/agent/checks', (context) => {
+  router.get('/v1/agent/checks', 'read', (context) => {
     const { node } = control.self();
     const checks = [
       ...control.services().flatMap((service) => agentChecks(service, service, node)),
@@ -28,23 +28,23 @@ export function addCheckRoutes(router: Router, { control, bodies }: AgentRoutesO
       checks.map((check) => [String(check.CheckID), check]),
     );
   });
-  router.put('/v1/agent/check/register', async (context) => {
+  router.put('/v1/agent/check/register', 'write', async (context) => {
     const body = await readJsonBody(bodies, context.req);
     if (body === undefined) throw new Refusal(400, 'request body: is empty; expected a check');
     await registrations.registerCheck(body);
     answerDone(context);
   });
-  router.put('/v1/agent/check/deregister/{*id}', async (context) => {
+  router.put('/v1/agent/check/deregister/{*id}', 'write', async (context) => {
     await registrations.deregisterCheck(idIn(context));
     answerDone(context);
   });
-  router.put('/v1/agent/check/update/{*id}', async (context) => {
+  router.put('/v1/agent/check/update/{*id}', 'write', async (context) => {
     const { status, output } = readUpdate(await readJsonBody(bodies, context.req));
     await registrations.report(idIn(context), status, output);
     answerDone(context);
   });
   for (const [verb, status] of Object.entries(reportedStatuses)) {
-    router.put(`/v1/agent/check/${verb}/{*id}`, async (context) => {
+    router.put(`/v1/agent/check/${verb}/{*id}`, 'write', async (context) => {
       await registrations.report(idIn(context), status, first(context.query.note) ?? '');
       answerDone(context);
     });

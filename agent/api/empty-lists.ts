@@ -2,7 +2,7 @@
 // what belongs to Consul's service mesh. Many clients ask for them without needing them, and would
 // take status 404 for a fault of the agent. Those of the catalog are in catalog-reads.ts.
 
-import type Router from '@koa/router';
+import type { Routes } from '../../common/serve/routes.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { answerJson, setIndex } from './kv-answers.ts';
 import { readQuery } from './read-query.ts';
@@ -18,9 +18,9 @@ export const emptyLists: readonly string[] = [
   'config/:kind',
 ];
 
-export function addEmptyLists(router: Router, polls: CatalogPolls): void {
+export function addEmptyLists(router: Routes, polls: CatalogPolls): void {
   for (const path of emptyLists) {
-    router.get(`/v1/${path}`, async (context) => {
+    router.get(`/v1/${path}`, 'read', async (context) => {
       const { index, waitMs } = readQuery(context.query);
       const client = new AbortController();
       context.res.once('close', () => client.abort());

@@ -1,9 +1,9 @@
 // Consul's endpoints for nodes and services that have no agent: /v1/catalog/register and
 // /v1/catalog/deregister.
 
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
+import type { Routes } from '../../common/serve/routes.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { clientText } from './client-text.ts';
 import { readJsonBody } from './json-body.ts';
@@ -22,7 +22,7 @@ export interface ExternalRoutesOptions {
   };
 }
 
-export function addExternalRoutes(router: Router, { datacenter, bodies, external }: ExternalRoutesOptions): void {
+export function addExternalRoutes(router: Routes, { datacenter, bodies, external }: ExternalRoutesOptions): void {
   const readHere = async (context: Context): Promise<unknown> => {
     const body = await readJsonBody(bodies, context.req);
     const wanted = new ConsulFields(body).get('Datacenter');
@@ -30,11 +30,11 @@ export function addExternalRoutes(router: Router, { datacenter, bodies, external
     readQuery(context.query);
     return body;
   };
-  router.put('/v1/catalog/register', async (context) => {
+  router.put('/v1/catalog/register', 'write', async (context) => {
     await external.register(await readHere(context), clientText(context));
     answerTrue(context);
   });
-  router.put('/v1/catalog/deregister', async (context) => {
+  router.put('/v1/catalog/deregister', 'write', async (context) => {
     await external.deregister(await readHere(context), clientText(context));
     answerTrue(context);
   });

@@ -4,7 +4,6 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Catalog } from '../../common/registry/catalog.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { type CachedAnswer, cachedOctetsMax, compressedOctetsMin } from './answer-cache.ts';
 
 /** Further URLs are not kept. */
@@ -14,8 +13,6 @@ const urlLengthMax = 512;
 const isParticular = /[?&](?:index|pretty|token|consistent)\b/;
 /** Clients that accept gzip and have no preferences, which is nearly all. */
 const acceptsGzip = /^(?:(?:deflate|br|zstd), ?)*gzip(?:, ?(?:deflate|br|zstd))*$/;
-/** The whole response is kept as well if it is not larger. */
-const keptOctetsMax = 65_536;
 
 /** What decides which answer a request gets. */
 export type AskedFor = Pick<IncomingMessage, 'headers' | 'method' | 'url'>;
@@ -25,9 +22,6 @@ type Headers = Readonly<Record<string, string>>;
 export class HotAnswer {
   readonly #headers: Headers;
   readonly #body: Buffer;
-  #response: Buffer | undefined;
-  /** When the response was written, in seconds since the epoch. */
-  #seconds = 0;
 
   constructor(headers: Headers, body: Buffer) {
     this.#headers = { ...headers, 'Content-Length': String(body.length) };
@@ -37,24 +31,6 @@ export class HotAnswer {
   send(response: ServerResponse): void {
     response.writeHead(200, this.#headers);
     response.end(this.#body);
-  }
-
-  /** The whole response on a connection that stays open; undefined if it is too large to keep. */
-  octets(nowMs: number, keepAliveMs: number): Buffer | undefined {
-    if (this.#body.length > keptOctetsMax) return undefined;
-    const seconds = Math.floor(nowMs / 1000);
-    if (this.#response === undefined || seconds !== this.#seconds) {
-      const fields = {
-        ...this.#headers,
-        Date: new Date(nowMs).toUTCString(),
-        Connection: 'keep-alive',
-        'Keep-Alive': `timeout=${Math.floor(keepAliveMs / 1000)}`,
-      };
-      const lines = Object.entries(fields).map(([name, value]) => `${name}: ${value}\r\n`);
-      this.#response = Buffer.concat([Buffer.from(`HTTP/1.1 200 OK\r\n${lines.join('')}\r\n`), this.#body]);
-      this.#seconds = seconds;
-    }
-    return this.#response;
   }
 }
 
@@ -66,16 +42,13 @@ interface Variants {
 
 export class HotAnswers {
   readonly #isLive: () => boolean;
-  readonly clock: Clock;
   readonly #answers = new Map<string, Variants>();
   #catalog: Catalog | undefined;
   #version = -1;
-  #edition = 0;
   #octets = 0;
 
   /** `isLive`: whether the catalog is in sync with the cluster, and no change is on its way. */
-  constructor(clock: Clock, isLive: () => boolean) {
-    this.clock = clock;
+  constructor(isLive: () => boolean) {
     this.#isLive = isLive;
   }
 
@@ -85,7 +58,6 @@ export class HotAnswers {
     if (this.#catalog !== catalog || this.#version !== catalog.version) {
       this.#answers.clear();
       this.#octets = 0;
-      this.#edition++;
       this.#catalog = catalog;
       this.#version = catalog.version;
     }
@@ -105,20 +77,10 @@ export class HotAnswers {
     });
   }
 
-  /** Grows when the answers are replaced because the catalog has changed. */
-  get edition(): number {
-    return this.#edition;
-  }
-
-  /** Whether the answers that were found in this edition are still right. */
-  isCurrent(edition: number): boolean {
-    return edition === this.#edition && this.#catalog?.version === this.#version && this.#isLive();
-  }
-
   /** The caller checks first whether the request is allowed. */
   find({ headers, method, url = '' }: AskedFor): HotAnswer | undefined {
     const variants = method === 'GET' ? this.#answers.get(url) : undefined;
-    if (variants === undefined || !this.isCurrent(this.#edition)) return undefined;
+    if (variants === undefined || this.#catalog?.version !== this.#version || !this.#isLive()) return undefined;
     const accepted = headers['accept-encoding'];
     if (accepted === undefined) return variants.plain;
     return typeof accepted === 'string' && acceptsGzip.test(accepted) ? variants.gzip : undefined;

@@ -1,10 +1,10 @@
 // Consul's key-value store: /v1/kv/KEY.
 
 import { posix } from 'node:path';
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import { dataKey } from '../../common/registry/kv-layout.ts';
+import type { Routes } from '../../common/serve/routes.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvEntry } from '../kv/kv-entry.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
@@ -25,9 +25,9 @@ export interface KvRoutesOptions {
 
 const root = '/v1/kv/';
 
-export function addKvRoutes(router: Router, { kv, polls, bodies }: KvRoutesOptions): void {
+export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptions): void {
   const waits = new KvWaits(kv.changes, polls);
-  router.get('/v1/kv{/*key}', async (context, next) => {
+  router.get('/v1/kv{/*key}', 'read', async (context, next) => {
     // Consul refuses it, and a body would be read for nothing.
     if (context.method === 'HEAD') return next();
     const key = keyIn(context);
@@ -46,7 +46,7 @@ export function addKvRoutes(router: Router, { kv, polls, bodies }: KvRoutesOptio
     if (keys !== undefined) answerNames(context, key, answer);
     else answerEntries(context, answer, !isTree);
   });
-  router.put('/v1/kv{/*key}', async (context) => {
+  router.put('/v1/kv{/*key}', 'write', async (context) => {
     const key = keyIn(context);
     if (key === undefined) return;
     requireKey(key);
@@ -56,7 +56,7 @@ export function addKvRoutes(router: Router, { kv, polls, bodies }: KvRoutesOptio
     const done = await change(context, kv, { verb: verbs[condition] ?? 'set', key, value });
     answerJson(context, done);
   });
-  router.delete('/v1/kv{/*key}', async (context) => {
+  router.delete('/v1/kv{/*key}', 'write', async (context) => {
     const key = keyIn(context);
     if (key === undefined) return;
     const condition = oneOf(context, ['recurse', 'cas']);

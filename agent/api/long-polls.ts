@@ -46,10 +46,6 @@ export class LongPolls {
     return [...this.#polls.keys()];
   }
 
-  get isClosed(): boolean {
-    return this.#isClosed;
-  }
-
   /**
    * Ends all waits. With a successor, clients that ask again reach the next agent, so the waits end
    * as if their time were over. Otherwise they end with an error, after which clients keep what

@@ -1,7 +1,7 @@
 // Consul's endpoints for the services of this agent: registration, maintenance, and their health.
 
-import type Router from '@koa/router';
 import type { Context } from 'koa';
+import type { Routes } from '../../common/serve/routes.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import type { LocalService } from '../local-service.ts';
 import { nodeSubject } from '../maintenance.ts';
@@ -21,37 +21,37 @@ import { chosen, first, readQuery, readSwitch } from './read-query.ts';
 import { Refusal, unknownService } from './refusal.ts';
 import { answerDone } from './text-answers.ts';
 
-export function addServiceRoutes(router: Router, { control, bodies }: AgentRoutesOptions): void {
+export function addServiceRoutes(router: Routes, { control, bodies }: AgentRoutesOptions): void {
   const { registrations } = control;
-  router.put('/v1/agent/service/register', async (context) => {
+  router.put('/v1/agent/service/register', 'write', async (context) => {
     const body = await readJsonBody(bodies, context.req);
     if (body === undefined) throw new Refusal(400, 'request body: is empty; expected a service');
     const replaces = context.query['replace-existing-checks'];
     await registrations.register(body, { replacesChecks: replaces === '' || replaces === 'true' });
     answerDone(context);
   });
-  router.put('/v1/agent/service/deregister/{*id}', async (context) => {
+  router.put('/v1/agent/service/deregister/{*id}', 'write', async (context) => {
     const by = clientText(context);
     await registrations.deregister(idIn(context), { by, why: "deregistered over the agent's HTTP API" });
     answerDone(context);
   });
-  router.put('/v1/agent/service/maintenance/{*id}', async (context) => {
+  router.put('/v1/agent/service/maintenance/{*id}', 'write', async (context) => {
     const id = idIn(context);
     const reason = wantedReason(context);
     if (id === nodeSubject) throw new Refusal(400, 'Missing service ID');
     await registrations.setMaintenance(id, reason);
     answerDone(context);
   });
-  router.put('/v1/agent/maintenance', async (context) => {
+  router.put('/v1/agent/maintenance', 'write', async (context) => {
     await registrations.setMaintenance(nodeSubject, wantedReason(context));
     answerDone(context);
   });
-  router.get('/v1/agent/services', (context) => {
+  router.get('/v1/agent/services', 'read', (context) => {
     const { datacenter } = control.self();
     const entries = control.services().map((it) => [it.definition.id, agentService(it, datacenter)] as const);
     context.body = chosen(context.query, entries);
   });
-  router.get('/v1/agent/service/*id', async (context, next) => {
+  router.get('/v1/agent/service/*id', 'read', async (context, next) => {
     const id = idIn(context);
     if (isOtherEndpoint.test(id)) return next();
     const hash = first(context.query.hash) ?? '';
@@ -62,7 +62,7 @@ export function addServiceRoutes(router: Router, { control, bodies }: AgentRoute
     context.set('X-Consul-ContentHash', contentHash(service));
     context.body = { ...agentService(service, control.self().datacenter), ContentHash: contentHash(service) };
   });
-  router.get('/v1/agent/health/service/id/*id', (context) => {
+  router.get('/v1/agent/health/service/id/*id', 'read', (context) => {
     const id = idIn(context);
     const service = control.service(id);
     if (service === undefined) {
@@ -71,7 +71,7 @@ export function addServiceRoutes(router: Router, { control, bodies }: AgentRoute
     }
     answerHealth(context, aggregatedStatus(service, control.nodeHealth), healthOf(control, service));
   });
-  router.get('/v1/agent/health/service/name/*id', (context) => {
+  router.get('/v1/agent/health/service/name/*id', 'read', (context) => {
     const name = idIn(context);
     const found = control.services().filter((it) => it.definition.service === name);
     if (found.length === 0) {

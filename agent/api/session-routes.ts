@@ -1,10 +1,10 @@
 // Consul's sessions: /v1/session/….
 
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { CheckStatus } from '../../common/registry/instance.ts';
 import { nodeSessionsPrefix, sessionKey, sessionsPrefix } from '../../common/registry/kv-layout.ts';
+import type { Routes } from '../../common/serve/routes.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { Topic } from '../kv/kv-changes.ts';
 import {
@@ -38,7 +38,7 @@ export interface SessionRoutesOptions {
   readonly checks: SessionChecks;
 }
 
-export function addSessionRoutes(router: Router, { kv, polls, bodies, checks }: SessionRoutesOptions): void {
+export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: SessionRoutesOptions): void {
   const { sessions } = kv;
   const waits = new KvWaits(kv.changes, polls);
   const list = async (context: Context, topic: Topic, read: () => Promise<Sessions>): Promise<void> => {
@@ -47,18 +47,18 @@ export function addSessionRoutes(router: Router, { kv, polls, bodies, checks }: 
     setIndex(context, index);
     answerJson(context, answer.sessions.map(consulSession));
   };
-  router.get('/v1/session/list', (context) =>
+  router.get('/v1/session/list', 'read', (context) =>
     list(context, { key: sessionsPrefix, isTree: true }, () => sessions.all()),
   );
-  router.get('/v1/session/node{/*name}', async (context) => {
+  router.get('/v1/session/node{/*name}', 'read', async (context) => {
     const node = await checks.nodeNamed(nameIn(context, 'node name'));
     return list(context, { key: nodeSessionsPrefix(node), isTree: true }, () => sessions.ofNode(node));
   });
-  router.get('/v1/session/info{/*name}', (context) => {
+  router.get('/v1/session/info{/*name}', 'read', (context) => {
     const id = nameIn(context, 'session');
     return list(context, { key: sessionKey(id), isTree: false }, () => sessions.get(id));
   });
-  router.put('/v1/session/create', async (context) => {
+  router.put('/v1/session/create', 'write', async (context) => {
     readQuery(context.query);
     const read = readSettings(await readJsonBody(bodies, context.req), checks.node);
     if ('problem' in read) throw new Refusal(400, `request body: ${read.problem}`);
@@ -70,7 +70,7 @@ export function addSessionRoutes(router: Router, { kv, polls, bodies, checks }: 
     const settings: SessionSettings = { ...read.settings, node, ...(hasAgent ? {} : { isAgentless: true }) };
     answerJson(context, { ID: await askedKv(kv.node, () => sessions.create(settings)) });
   });
-  router.put('/v1/session/renew{/*name}', async (context) => {
+  router.put('/v1/session/renew{/*name}', 'write', async (context) => {
     const id = nameIn(context, 'session');
     const [session] = (await askedKv(kv.node, () => sessions.get(id))).sessions;
     if (session === undefined || !(await isRenewed(session))) throw new Refusal(404, `Session id '${id}' not found`);
@@ -85,7 +85,7 @@ export function addSessionRoutes(router: Router, { kv, polls, bodies, checks }: 
     await askedKv(kv.node, () => sessions.end(session));
     return false;
   };
-  router.put('/v1/session/destroy{/*name}', async (context) => {
+  router.put('/v1/session/destroy{/*name}', 'write', async (context) => {
     const id = nameIn(context, 'session');
     const [session] = (await askedKv(kv.node, () => sessions.get(id))).sessions;
     if (session !== undefined) await askedKv(kv.node, () => sessions.end(session));

@@ -1,25 +1,25 @@
 // Consul's endpoints about its servers, for clients that use them as a health check. Ours are the
 // members of the cluster.
 
-import type Router from '@koa/router';
 import { MemberListRequest, StatusRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { Routes } from '../../common/serve/routes.ts';
 import { Refusal } from './refusal.ts';
 
 const timeoutMs = 5000;
 
 export type ClusterStatus = Pick<Service, 'memberList' | 'status'>;
 
-export function addStatusRoutes(router: Router, cluster: ClusterStatus): void {
-  router.get('/v1/status/leader', async (context) => {
+export function addStatusRoutes(router: Routes, cluster: ClusterStatus): void {
+  router.get('/v1/status/leader', 'read', async (context) => {
     // A string in JSON, empty without a leader.
     context.type = 'application/json';
     context.body = JSON.stringify(await asked(() => leaderOf(cluster)));
   });
-  router.get('/v1/status/peers', async (context) => {
+  router.get('/v1/status/peers', 'read', async (context) => {
     context.body = [...(await asked(() => membersOf(cluster))).values()].sort();
   });
 }

@@ -1,8 +1,8 @@
 // Consul's transactions: /v1/txn.
 
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
+import type { Routes } from '../../common/serve/routes.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { type CatalogOperation, catalogKinds } from '../external/catalog-draft.ts';
 import type { Transactions } from '../external/transactions.ts';
@@ -30,8 +30,8 @@ export interface TxnRoutesOptions {
   readonly bodies: BodyReader;
 }
 
-export function addTxnRoutes(router: Router, { transactions, kv, bodies }: TxnRoutesOptions): void {
-  router.put('/v1/txn', async (context) => {
+export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRoutesOptions): void {
+  router.put('/v1/txn', 'write', async (context) => {
     readQuery(context.query);
     const given = await readJsonBody(bodies, context.req, parseExactJson);
     const body = given === null ? [] : given;

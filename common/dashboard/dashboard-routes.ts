@@ -1,8 +1,7 @@
 // The dashboard over HTTP, below /ui: the page itself, which contains no data and is open to all,
-// and the data below /ui/data, for which the process decides who may ask.
+// and the data below /ui/data, for which the port decides who may read and who may write.
 
 import type { IncomingMessage } from 'node:http';
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { ApiError, Status } from '../api/status.ts';
 import { errorAnswer, errorJson } from '../gateway/error-answer.ts';
@@ -12,6 +11,7 @@ import type { Instance } from '../registry/instance.ts';
 import { defaultPrefix } from '../registry/key-layout.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { DnsNeighbor } from '../runtime/role.ts';
+import type { Routes } from '../serve/routes.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
 import { readKey, readLevel } from './key-reader.ts';
@@ -27,14 +27,8 @@ export interface DashboardRoutesOptions {
   readonly dns?: DnsNeighbor;
 }
 
-const dataPath = '/ui/data/';
 /** The latest ones; `rollcall service history` prints all. */
 const eventsMax = 500;
-
-/** Whether the path leads to the page itself, which has no data. */
-export function isPagePath(path: string): boolean {
-  return path === '/ui' || (path.startsWith('/ui/') && !path.startsWith(dataPath));
-}
 
 /**
  * Nothing from other origins, no inline script or style, no frames. Trusted types forbid turning
@@ -56,9 +50,9 @@ const pageHeaders = {
   'Cache-Control': 'no-cache',
 };
 
-export function addDashboardRoutes(router: Router, options: DashboardRoutesOptions): void {
+export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptions): void {
   const files = new PageFiles();
-  router.get('/ui', (context) => {
+  router.get('/ui', 'public', (context) => {
     if (context.path.endsWith('/')) return servePage(context, files, 'index.html');
     // Relative, so that it also works at another path of a reverse proxy.
     context.set('Location', 'ui/');
@@ -66,7 +60,7 @@ export function addDashboardRoutes(router: Router, options: DashboardRoutesOptio
     context.body = '';
     return undefined;
   });
-  router.get('/ui/:file', (context) => servePage(context, files, context.params.file ?? ''));
+  router.get('/ui/:file', 'public', (context) => servePage(context, files, context.params.file ?? ''));
   addDataRoutes(router, options);
 }
 
@@ -87,15 +81,13 @@ async function servePage(context: Context, files: PageFiles, name: string): Prom
   context.body = isCompressed ? compressed : plain;
 }
 
-function addDataRoutes(router: Router, options: DashboardRoutesOptions): void {
+function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   const { dashboard, callerOf, clock, log, dns } = options;
   const answer = async (context: Context, read: (caller: PageCaller) => Promise<unknown>): Promise<void> => {
     context.set({ 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' });
     context.type = 'application/json';
     try {
-      const caller = callerOf(context.req);
-      await caller.check();
-      const body = await read(caller);
+      const body = await read(callerOf(context.req));
       if (body !== undefined) context.body = JSON.stringify(body);
     } catch (error) {
       const refusal = errorAnswer(error, log, context.path);
@@ -103,7 +95,7 @@ function addDataRoutes(router: Router, options: DashboardRoutesOptions): void {
       context.body = errorJson(refusal);
     }
   };
-  router.get('/ui/data/stream', (context) =>
+  router.get('/ui/data/stream', 'read', (context) =>
     answer(context, async (caller) => {
       if (!dashboard.hasRoom)
         throw new ApiError(Status.RESOURCE_EXHAUSTED, 'too many dashboards are open on this node');
@@ -111,7 +103,7 @@ function addDataRoutes(router: Router, options: DashboardRoutesOptions): void {
       context.respond = false;
     }),
   );
-  router.get('/ui/data/service/:label', (context) =>
+  router.get('/ui/data/service/:label', 'read', (context) =>
     answer(context, async (caller) => {
       const { catalog } = dashboard.registry;
       const label = context.params.label ?? '';
@@ -124,7 +116,7 @@ function addDataRoutes(router: Router, options: DashboardRoutesOptions): void {
       return details;
     }),
   );
-  router.get('/ui/data/events', (context) =>
+  router.get('/ui/data/events', 'read', (context) =>
     answer(context, async () => {
       const { journal } = dashboard;
       const untilMs = context.query.until === undefined ? Number.POSITIVE_INFINITY : Number(context.query.until);
@@ -136,7 +128,7 @@ function addDataRoutes(router: Router, options: DashboardRoutesOptions): void {
       throw new ApiError(Status.UNAVAILABLE, `the journal cannot be read: ${journal.problem}`);
     }),
   );
-  router.get('/ui/data/past', (context) =>
+  router.get('/ui/data/past', 'read', (context) =>
     answer(context, async () => {
       const atMs = Number(context.query.at);
       const { journal, registry } = dashboard;
@@ -147,13 +139,10 @@ function addDataRoutes(router: Router, options: DashboardRoutesOptions): void {
       return { at: atMs, services: rowsAt(journal.entries(), instancesIn(registry.catalog), atMs) };
     }),
   );
-  router.post('/ui/data/instance/:verb', (context) =>
+  router.post('/ui/data/instance/:verb', 'write', (context) =>
     answer(context, async (caller) => {
       const verb = instanceVerbs.find((each) => each === context.params.verb);
       if (verb === undefined) throw new ApiError(Status.NOT_FOUND, `expected one of ${instanceVerbs.join(', ')}`);
-      if (!caller.mayWrite) {
-        throw new ApiError(Status.PERMISSION_DENIED, 'changes need a token, or a browser on the same host');
-      }
       const { service, slot } = context.query;
       const subject = { service: String(service), slot: String(slot) };
       const writer = dashboard.hello.name;
@@ -161,7 +150,7 @@ function addDataRoutes(router: Router, options: DashboardRoutesOptions): void {
       return {};
     }),
   );
-  router.get('/ui/data/drain', (context) =>
+  router.get('/ui/data/drain', 'read', (context) =>
     answer(context, async (caller) => {
       const { service, slot } = context.query;
       return (await drainProgressOf(caller, { service: String(service), slot: String(slot) })) ?? null;
@@ -173,14 +162,14 @@ function addDataRoutes(router: Router, options: DashboardRoutesOptions): void {
     const message = `an agent shows only keys below ${defaultPrefix}; the dashboard of a core node shows all`;
     throw new ApiError(Status.PERMISSION_DENIED, message);
   };
-  router.get('/ui/data/keys', (context) =>
+  router.get('/ui/data/keys', 'read', (context) =>
     answer(context, async (caller) => {
       const prefix = keyOf(context, 'prefix');
       refuseOthers(prefix);
       return readLevel(caller, prefix, keyOf(context, 'after'));
     }),
   );
-  router.get('/ui/data/key', (context) =>
+  router.get('/ui/data/key', 'read', (context) =>
     answer(context, async (caller) => {
       const key = keyOf(context, 'key');
       refuseOthers(key);

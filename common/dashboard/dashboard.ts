@@ -26,8 +26,11 @@ export interface PageCaller extends KeyAccess, ActionAccess {
   readonly mayWrite: boolean;
   /** For the journal: `somebody at 10.0.0.7`. */
   readonly name: string;
-  /** Rejects with the reason if it may not read the registry. */
-  check(): Promise<void>;
+  /**
+   * Rejects with the reason if it may no longer read the registry. For ports that do not learn when
+   * a right ends: an open page is asked about every few seconds.
+   */
+  readonly check?: () => Promise<void>;
 }
 
 /** The registry, as current as this process knows it. */

@@ -22,7 +22,7 @@ interface Page {
   seen: number;
   isFull: boolean;
   /** Rejects with the reason if the page may no longer see the data. */
-  readonly check: () => Promise<void>;
+  readonly check: (() => Promise<void>) | undefined;
 }
 
 export interface PageSource {
@@ -60,7 +60,7 @@ export class PageStreams {
   }
 
   /** Sends `hello` and everything known, then changes until the page disconnects. */
-  add(response: ServerResponse, hello: string, check: () => Promise<void>): void {
+  add(response: ServerResponse, hello: string, check?: Page['check']): void {
     const page: Page = { response, seen: 0, isFull: false, check };
     response.writeHead(200, [
       'Content-Type',
@@ -135,7 +135,7 @@ export class PageStreams {
     const texts = new Map<number, string>();
     for (const page of this.#pages) {
       if (!page.isFull) this.#send(page, texts);
-      page.check().catch((error: Error) => {
+      page.check?.().catch((error: Error) => {
         page.response.end(event('refused', JSON.stringify({ message: error.message })));
       });
     }

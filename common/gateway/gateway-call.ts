@@ -7,6 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Call, MaybePromise } from '../api/call.ts';
 import { LargeAnswer, type LargeAnswers } from '../api/large-answers.ts';
 import { ApiError, Status } from '../api/status.ts';
+import { proxyPathName } from '../client/proxy-path.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import { certificateName } from '../tls/client-certificate.ts';
 
@@ -114,6 +115,9 @@ function readMetadata(request: IncomingMessage, override: string | undefined): R
     if (!name.startsWith(metadataPrefix) || value === undefined) continue;
     metadata.set(name.slice(metadataPrefix.length), Array.isArray(value) ? value.join(', ') : value);
   }
+  // A proxy passes requests of the v2 API on as HTTP, and names itself in a header.
+  const via = request.headers[proxyPathName];
+  if (via !== undefined) metadata.set(proxyPathName, String(via));
   const authorization = override ?? request.headers.authorization;
   if (authorization !== undefined) {
     metadata.set('authorization', authorization);

@@ -5,7 +5,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
-import Router from '@koa/router';
 import type Koa from 'koa';
 import { type Server, WebSocketServer } from 'ws';
 import { apiError } from '../api/errors.ts';
@@ -16,6 +15,7 @@ import { Status } from '../api/status.ts';
 import type { Logger } from '../log.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { BrowserPolicy } from '../serve/browser-policy.ts';
+import { type Declaration, type Guards, Routes } from '../serve/routes.ts';
 import { type MethodStats, unpublishedStats } from '../wire/grpc/method-stats.ts';
 import { createKoa } from './create-koa.ts';
 import { answer, type ErrorAnswer, errorAnswer, errorJson } from './error-answer.ts';
@@ -47,14 +47,18 @@ export interface GatewayOptions {
   readonly browsers: BrowserPolicy;
   /** Returns the counters of a method. */
   readonly stats?: (method: Method) => MethodStats;
+  /** For the role's routes that need the right to read or to write. */
+  readonly guards?: Guards;
   /** Adds the role's routes. */
-  readonly routes?: (router: Router) => void;
+  readonly routes?: (router: Routes) => void;
   /** Milliseconds between pings on a WebSocket. Default 30 s. */
   readonly pingMs?: number;
 }
 
 /** Takes requests from a node:http server. */
 export interface Gateway {
+  /** The role's routes. */
+  readonly declarations: readonly Declaration[];
   handle(request: IncomingMessage, response: ServerResponse): void;
   /** Takes a WebSocket handshake (`Upgrade: websocket` requests only). */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
@@ -78,6 +82,7 @@ export function createGateway(options: GatewayOptions): Gateway {
 }
 
 class ServiceGateway implements Gateway {
+  readonly declarations: readonly Declaration[];
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #routes: ReadonlyMap<string, Route>;
@@ -105,7 +110,10 @@ class ServiceGateway implements Gateway {
       bodies: this.#bodies,
       largeAnswers: options.largeAnswers ?? new LargeAnswers(),
     });
-    this.#koa = this.#createKoa(options.routes).callback();
+    const router = new Routes(options.guards);
+    options.routes?.(router);
+    this.declarations = router.declarations;
+    this.#koa = this.#createKoa(router).callback();
     this.#webSockets = new WebSocketServer({
       noServer: true,
       WebSocket: GatewayWebSocket,
@@ -164,9 +172,7 @@ class ServiceGateway implements Gateway {
     this.#bodies.close();
   }
 
-  #createKoa(addRoutes: ((router: Router) => void) | undefined): Koa {
-    const router = new Router();
-    addRoutes?.(router);
+  #createKoa(router: Routes): Koa {
     const app = createKoa(this.#log);
     app.use(async (context, next) => {
       if (context.method === 'OPTIONS') {
@@ -196,7 +202,7 @@ class ServiceGateway implements Gateway {
       context.req.resume();
       sendError(context.res, refusal);
     });
-    app.use(router.routes());
+    app.use(router.middleware());
     return app;
   }
 

@@ -2,12 +2,12 @@
 // etcd's paths, parameters and bodies (etcd server/etcdserver/api/etcdhttp/health.go). The role
 // reports whether it is healthy.
 
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { MaybePromise } from '../api/call.ts';
 import { deadlineExceeded } from '../api/errors.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { messageOf } from '../runtime/error-text.ts';
+import type { Routes } from '../serve/routes.ts';
 import { HealthOutcomes } from './health-outcomes.ts';
 import type { MetricsRegistry } from './metrics.ts';
 import { MetricsPage } from './metrics-page.ts';
@@ -62,9 +62,9 @@ export class Operations {
  * Adds health, version and metrics. `addMetricsRoutes` adds what etcd serves on
  * `--listen-metrics-urls`.
  */
-export function addOperationsRoutes(router: Router, operations: Operations): void {
+export function addOperationsRoutes(router: Routes, operations: Operations): void {
   addMetricsRoutes(router, operations);
-  router.all('/version', (context) => {
+  router.all('/version', 'public', (context) => {
     getOnly(context, () => {
       context.set('Content-Type', 'application/json');
       context.body = JSON.stringify(operations.options.versions());
@@ -72,10 +72,10 @@ export function addOperationsRoutes(router: Router, operations: Operations): voi
   });
 }
 
-export function addMetricsRoutes(router: Router, operations: Operations): void {
+export function addMetricsRoutes(router: Routes, operations: Operations): void {
   const { options } = operations;
-  router.all('/health', (context) => getOnly(context, () => health(context, operations)));
-  router.all('/metrics', (context) => {
+  router.all('/health', 'public', (context) => getOnly(context, () => health(context, operations)));
+  router.all('/metrics', 'public', (context) => {
     return getOnly(context, async () => {
       context.set('Content-Type', 'text/plain; version=0.0.4; charset=utf-8');
       context.body = await operations.metricsPage.text();
@@ -152,13 +152,13 @@ function readyzChecks(options: OperationsOptions): ReadonlyMap<string, Check> {
 type CheckType = 'livez' | 'readyz';
 
 function addCheckRoutes(
-  router: Router,
+  router: Routes,
   { outcomes }: Operations,
   type: CheckType,
   checks: ReadonlyMap<string, Check>,
 ): void {
   const report = (name: string, success: boolean): void => outcomes.check(type, name, success);
-  router.all(`/${type}`, (context) =>
+  router.all(`/${type}`, 'public', (context) =>
     getOnly(context, () => {
       // Unknown names are ignored, as in etcd, because probes may be written for other versions.
       const exclude = valuesOf(context, 'exclude');
@@ -170,7 +170,9 @@ function addCheckRoutes(
     }),
   );
   for (const check of checks) {
-    router.all(`/${type}/${check[0]}`, (context) => getOnly(context, () => runChecks(context, [check], report)));
+    router.all(`/${type}/${check[0]}`, 'public', (context) =>
+      getOnly(context, () => runChecks(context, [check], report)),
+    );
   }
 }
 

@@ -3,6 +3,7 @@
 // prints the ready line, forwards signals and maps errors to exit codes.
 
 import type { Logger } from '../log.ts';
+import type { Declaration } from '../serve/routes.ts';
 import type { Clock } from './clock.ts';
 import type { Random } from './random.ts';
 
@@ -37,6 +38,8 @@ export interface RunningRole {
   readonly readiness?: Readiness;
   /** Addresses for the ready line, for instance `clients http://127.0.0.1:2379`. */
   readonly addresses: readonly string[];
+  /** Its HTTP routes and their rights, by the option that opens their port (docs/access.md). */
+  readonly routes?: Readonly<Record<string, readonly Declaration[]>>;
   /**
    * Resolves with the reason if the role cannot continue (for example after a failed fsync); never
    * rejects.

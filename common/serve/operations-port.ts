@@ -3,7 +3,6 @@
 // use.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import Router from '@koa/router';
 import { createKoa } from '../gateway/create-koa.ts';
 import { sendError } from '../gateway/unary-endpoint.ts';
 import type { Logger } from '../log.ts';
@@ -14,6 +13,7 @@ import type { BrowserPolicy } from './browser-policy.ts';
 import { type ClientPort, type ListenAddress, listen } from './client-port.ts';
 import { HttpSide } from './http-side.ts';
 import { http2Side } from './http2-side.ts';
+import { type Declaration, Routes } from './routes.ts';
 
 export interface OperationsPortOptions {
   readonly operations: Operations;
@@ -27,6 +27,7 @@ export interface OperationsPortOptions {
 
 export interface OperationsPort {
   readonly addresses: readonly ListenAddress[];
+  readonly routes: readonly Declaration[];
   close(): Promise<void>;
 }
 
@@ -38,10 +39,10 @@ const bodyBytesMax = 64 * 1024;
 /** Rejects with a StartError if any port cannot be opened; the others are then closed. */
 export async function openOperationsPort(options: OperationsPortOptions): Promise<OperationsPort> {
   const { clock, log } = options;
-  const router = new Router();
+  const router = new Routes();
   addMetricsRoutes(router, options.operations);
   const app = createKoa(log);
-  app.use(router.routes());
+  app.use(router.middleware());
   const answer = app.callback();
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
     const refusal = options.browsers.judge(request, response);
@@ -77,5 +78,5 @@ export async function openOperationsPort(options: OperationsPortOptions): Promis
     await close();
     throw error;
   }
-  return { addresses: ports.map(({ address }) => address), close };
+  return { addresses: ports.map(({ address }) => address), routes: router.declarations, close };
 }

@@ -1,7 +1,6 @@
 // Serves a Service on the network: gRPC, JSON, WebSocket, health and metrics on one or more client
 // ports. The core node and the proxy both use it.
 
-import type Router from '@koa/router';
 import { apiError } from '../api/errors.ts';
 import { RangeResponse } from '../api/generated/messages.ts';
 import { type MethodName, methods, type Service } from '../api/generated/service.ts';
@@ -25,6 +24,7 @@ import { type ClientPort, type ListenAddress, listen } from './client-port.ts';
 import { HttpSide } from './http-side.ts';
 import { http2Side } from './http2-side.ts';
 import { type OperationsPort, openOperationsPort } from './operations-port.ts';
+import type { Declaration, Guards, Routes } from './routes.ts';
 
 export interface ServeServiceOptions extends BrowserRules {
   readonly service: Service;
@@ -47,8 +47,10 @@ export interface ServeServiceOptions extends BrowserRules {
    * engine's own limit.
    */
   readonly concurrentStreamsMax?: number;
+  /** For the role's routes that need the right to read or to write. */
+  readonly guards?: Guards;
   /** Adds the role's routes to the HTTP side; `stats` returns the counters of a method. */
-  readonly routes?: (router: Router, stats: (method: Method) => MethodStats) => void;
+  readonly routes?: (router: Routes, stats: (method: Method) => MethodStats) => void;
   /** Additional ports for health and metrics only (etcd's --listen-metrics-urls). Default none. */
   readonly listenMetrics?: readonly ListenAddress[];
   /** Limit of open connections on each port. Default 10,000. */
@@ -60,6 +62,9 @@ export interface ServedService {
   readonly addresses: readonly ListenAddress[];
   /** The same for the metrics ports. */
   readonly metricsAddresses: readonly ListenAddress[];
+  /** Besides the calls of the service, each of which the cluster decides on. */
+  readonly routes: readonly Declaration[];
+  readonly metricsRoutes: readonly Declaration[];
   readonly connections: number;
   /**
    * Accepts no more calls, gives those in progress `graceMs` to finish, then closes every
@@ -143,6 +148,8 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
   return {
     addresses: ports.map((port) => port.address),
     metricsAddresses: operationsPort.addresses,
+    routes: gateway.declarations,
+    metricsRoutes: operationsPort.routes,
     get connections() {
       return ports.reduce((sum, port) => sum + port.connections, 0);
     },

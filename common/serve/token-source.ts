@@ -20,6 +20,8 @@ export interface TokenSettings {
 export interface TokenSource {
   /** Undefined if the settings name no tokens. */
   readonly current: AccessTokens | undefined;
+  /** Called when `current` has changed. */
+  onChange: () => void;
   close(): void;
 }
 
@@ -35,7 +37,11 @@ export function openTokenSource(
     return new AccessTokens(fixed === undefined ? listed : [...listed, fixed]);
   };
   if (file.path === '') {
-    return { current: fixed === undefined ? undefined : new AccessTokens([fixed]), close: () => {} };
+    return {
+      current: fixed === undefined ? undefined : new AccessTokens([fixed]),
+      onChange: () => {},
+      close: () => {},
+    };
   }
   let known = readAtStart(file);
   let current = tokensIn(known);
@@ -55,6 +61,7 @@ export function openTokenSource(
         current = tokensIn(bytes);
         known = bytes;
         log.info('the tokens of the HTTP API have changed', { file: file.path });
+        source.onChange();
       }
       lastProblem = '';
     } catch (error) {
@@ -64,12 +71,14 @@ export function openTokenSource(
     }
   };
   const timer = clock.every(pollMs, () => void look());
-  return {
+  const source: TokenSource = {
     get current() {
       return current;
     },
+    onChange: () => {},
     close: () => timer.cancel(),
   };
+  return source;
 }
 
 function linesOf(bytes: Buffer, { flag, path }: FileSetting): ReturnType<typeof readTokenLines> {

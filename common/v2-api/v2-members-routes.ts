@@ -2,7 +2,6 @@
 // etcdserver/api/v2http/client.go) on top of the Cluster calls of any `Service`, for tools of that
 // time: `ETCDCTL_API=2 etcdctl member list|add|remove|update`, `cluster-health`.
 
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { Call, MaybePromise } from '../api/call.ts';
 import { isApiError } from '../api/errors.ts';
@@ -19,6 +18,7 @@ import type { Service } from '../api/generated/service.ts';
 import { ApiError } from '../api/status.ts';
 import type { Logger } from '../log.ts';
 import type { Clock } from '../runtime/clock.ts';
+import type { Routes } from '../serve/routes.ts';
 import { BodyRefused, readBoundedBody } from './bounded-body.ts';
 import { isUnauthorized } from './keys/v2-error.ts';
 import { V2Credentials } from './v2-credentials.ts';
@@ -41,11 +41,11 @@ const methods = ['GET', 'POST', 'DELETE', 'PUT'] as const;
 /** Enough for several hundred URLs. */
 const bodyBounds = { what: 'body', bytesMax: 64 * 1024, withinMs: 30_000 } as const;
 
-export function addV2MembersRoutes(router: Router, options: V2MembersOptions): void {
+export function addV2MembersRoutes(router: Routes, options: V2MembersOptions): void {
   const api = new V2MembersApi(options);
-  router.all(root, (context) => api.serve(context));
-  router.all(`${root}/{*path}`, (context) => api.serve(context));
-  router.get('/v2/machines', (context) => api.machines(context));
+  router.all(root, 'cluster', (context) => api.serve(context));
+  router.all(`${root}/{*path}`, 'cluster', (context) => api.serve(context));
+  router.get('/v2/machines', 'cluster', (context) => api.machines(context));
 }
 
 /** The response is `{"message":…}` (etcd httptypes.HTTPError). */

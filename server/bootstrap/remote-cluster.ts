@@ -4,8 +4,10 @@
 
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
+import { endpointsPath } from '../peer/peer-socket.ts';
 import { peerTarget } from '../peer/peer-target.ts';
 import { type BootstrapEnvironment, refuseWhenGivenUp } from './environment.ts';
+import type { HttpAnswer } from './http-exchange.ts';
 import { formatMember, type PlannedMember } from './planned-members.ts';
 
 export interface RemoteMember extends PlannedMember {
@@ -100,8 +102,33 @@ export async function fetchMembers(
   environment: BootstrapEnvironment,
   timeoutMs: number,
 ): Promise<RemoteCluster> {
-  const { http, signal } = environment;
-  const answer = await http({ method: 'GET', ...peerTarget(url, '/members'), timeoutMs }, signal);
+  return clusterIn(await ask(url, '/members', environment, timeoutMs));
+}
+
+/**
+ * The same for a node that does not join, and may have a client's certificate. The ids and names
+ * of the members may be missing.
+ */
+export async function fetchEndpoints(
+  url: string,
+  environment: BootstrapEnvironment,
+  timeoutMs: number,
+): Promise<RemoteCluster> {
+  const answer = await ask(url, '/members', environment, timeoutMs);
+  return clusterIn(answer.status === 403 ? await ask(url, endpointsPath, environment, timeoutMs) : answer);
+}
+
+function ask(
+  url: string,
+  path: string,
+  { http, signal }: BootstrapEnvironment,
+  timeoutMs: number,
+): Promise<HttpAnswer> {
+  return http({ method: 'GET', ...peerTarget(url, path), timeoutMs }, signal);
+}
+
+function clusterIn(answer: HttpAnswer): RemoteCluster {
+  if (answer.status === 403) throw new Error(answer.body.trim().slice(0, 200));
   const header = answer.headers.get(clusterIdHeader.toLowerCase()) ?? '';
   const members = decodeMembers(answer.body);
   if (!/^[0-9a-f]{1,16}$/i.test(header)) throw new Error(`failed to parse cluster ID "${header}"`);

@@ -2,8 +2,8 @@
 // authentication, a page needs a token that may read the registry.
 
 import type { IncomingMessage } from 'node:http';
-import type Router from '@koa/router';
 import { RangeRequest } from '../../common/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/api/status.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { Dashboard, type PageCaller } from '../../common/dashboard/dashboard.ts';
@@ -12,13 +12,16 @@ import { RegistryFollower } from '../../common/dashboard/registry-follower.ts';
 import { GatewayCall } from '../../common/gateway/gateway-call.ts';
 import { defaultPrefix } from '../../common/registry/key-layout.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Guard, Guards, Routes } from '../../common/serve/routes.ts';
 import { productVersion } from '../../common/version.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { LentCredentials } from './lent-credentials.ts';
 import { statusOf } from './member-status.ts';
 
 export interface NodeDashboard {
-  addRoutes(router: Router): void;
+  /** For the port that gets the routes. */
+  readonly guards: Guards;
+  addRoutes(router: Routes): void;
   close(): void;
 }
 
@@ -53,20 +56,29 @@ export function nodeDashboard(
     service: lent,
     ...environment,
   });
+  const check = async (request: IncomingMessage): Promise<void> => {
+    const call = new GatewayCall(request);
+    const range = { ...prefixRange(defaultPrefix), limit: 1, keysOnly: true, serializable: true };
+    await service.range(RangeRequest.create(range), call);
+    credentials.lend(call);
+  };
+  // The API itself is open without authentication; the dashboard need not be.
+  const mayWrite = ({ socket }: IncomingMessage): boolean => node.hasUsers || isLoopback(socket.remoteAddress ?? '');
+  const read: Guard = ({ req }, proceed) => check(req).then(proceed);
+  // The change is then made with the client's credentials.
+  const write: Guard = async (context, proceed) => {
+    if (mayWrite(context.req)) return read(context, proceed);
+    throw new ApiError(Status.PERMISSION_DENIED, 'changes need a token, or a browser on the same host');
+  };
   const callerOf = (request: IncomingMessage): PageCaller => ({
     service,
-    // The API itself is open without authentication; the dashboard need not be.
-    mayWrite: node.hasUsers || isLoopback(request.socket.remoteAddress ?? ''),
+    mayWrite: mayWrite(request),
     name: `somebody at ${request.socket.remoteAddress}`,
     call: () => new GatewayCall(request),
-    async check() {
-      const call = new GatewayCall(request);
-      const range = { ...prefixRange(defaultPrefix), limit: 1, keysOnly: true, serializable: true };
-      await service.range(RangeRequest.create(range), call);
-      credentials.lend(call);
-    },
+    check: () => check(request),
   });
   return {
+    guards: { read, write },
     addRoutes: (router) => addDashboardRoutes(router, { dashboard, callerOf, ...environment }),
     close() {
       dashboard.close();

@@ -2,12 +2,12 @@
 // the leader and since when, latencies of its followers, and counts of store operations. Old
 // monitoring plugins read them.
 
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { methods } from '../../common/api/generated/service.ts';
 import type { Method } from '../../common/api/method.ts';
 import { formatDuration } from '../../common/config/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Routes } from '../../common/serve/routes.ts';
 import type { MethodStats, Outcomes } from '../../common/wire/grpc/method-stats.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { hexId } from '../peer/handshake.ts';
@@ -24,7 +24,7 @@ export interface V2StatsOptions {
   readonly clock: Clock;
 }
 
-export function addV2StatsRoutes(router: Router, options: V2StatsOptions): void {
+export function addV2StatsRoutes(router: Routes, options: V2StatsOptions): void {
   const startMs = options.clock.wallMs();
   serve(router, 'self', () => selfStats(options, startMs));
   serve(router, 'leader', () => leaderStats(options));
@@ -32,8 +32,8 @@ export function addV2StatsRoutes(router: Router, options: V2StatsOptions): void 
 }
 
 /** `stats` returns undefined if this member is not the leader, which these statistics need. */
-function serve(router: Router, name: string, stats: () => object | undefined): void {
-  router.all(`/v2/stats/${name}`, (context: Context) => {
+function serve(router: Routes, name: string, stats: () => object | undefined): void {
+  router.all(`/v2/stats/${name}`, 'public', (context: Context) => {
     if (context.method !== 'GET' && context.method !== 'HEAD') {
       context.status = 405;
       context.set('Allow', 'GET');

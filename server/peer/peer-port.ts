@@ -1,10 +1,12 @@
 // The HTTP server of the peer port. Upgrades go to the transport. Peers, tools and members that are
 // about to join find here what etcd serves on this port (server/etcdserver/api/etcdhttp/peer.go):
-// /version and /members.
+// /version and /members. Each route declares whether it is for members only.
 
+import type { X509Certificate } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import { WebSocketServer } from 'ws';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import { bind } from '../../common/listener/bind.ts';
@@ -15,9 +17,11 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import type { ListenAddress } from '../../common/serve/client-port.ts';
+import type { Declaration } from '../../common/serve/routes.ts';
+import { ThrottledLog } from '../../common/throttled-log.ts';
 import { hexId } from './handshake.ts';
 import { defaultPeerLimits, type PeerLimits } from './limits.ts';
-import { messagesPath, snapshotPath } from './peer-socket.ts';
+import { endpointsPath, messagesPath, snapshotPath } from './peer-socket.ts';
 import type { PeerTransport } from './peer-transport.ts';
 import type { Admission } from './transport-options.ts';
 import { WebSocketPeer, webSocketOptions } from './web-socket.ts';
@@ -25,6 +29,19 @@ import { WebSocketPeer, webSocketOptions } from './web-socket.ts';
 const headersTimeoutMs = 10_000;
 /** Far more than two links and a snapshot for each member. */
 const connectionsMax = 256;
+
+interface PeerRoute extends Declaration {
+  readonly right: 'public' | 'member';
+  readonly serves: 'version' | 'members' | 'endpoints' | 'messages' | 'snapshot';
+}
+
+export const peerRoutes: readonly PeerRoute[] = [
+  { method: 'GET', path: '/version', right: 'public', serves: 'version' },
+  { method: 'GET', path: endpointsPath, right: 'public', serves: 'endpoints' },
+  { method: 'GET', path: '/members', right: 'member', serves: 'members' },
+  { method: 'GET', path: messagesPath, right: 'member', serves: 'messages' },
+  { method: 'GET', path: snapshotPath, right: 'member', serves: 'snapshot' },
+];
 
 /** A member as shown by `GET /members`. */
 export interface ListedMember {
@@ -41,6 +58,8 @@ export interface PeerPortOptions {
   readonly clusterId: bigint;
   /** Decides on upgrades and accepts them. */
   readonly transport: Pick<PeerTransport, 'admit'>;
+  /** Why a verified certificate is not a member's; undefined if it is. Default: all are. */
+  readonly whyNoMember?: (certificate: X509Certificate) => string | undefined;
   readonly versions: () => object;
   /** In ascending order of ids, as etcd lists them. */
   readonly members: () => readonly ListedMember[];
@@ -107,14 +126,23 @@ function listenError(address: HostPort, error: NodeJS.ErrnoException): StartErro
   return new StartError(`cannot listen on ${formatHostPort(address)}: ${reason}; ${advice}`, { cause: error });
 }
 
+interface Refusal {
+  readonly status: number;
+  readonly text: string;
+}
+
+const notFound: Refusal = { status: 404, text: '404 page not found' };
+
 class PeerRequests {
   readonly #options: PeerPortOptions;
   readonly #webSockets: WebSocketServer;
+  readonly #refusals: ThrottledLog;
   /** Headers for the 101 response, in addition to those of ws. */
   readonly #extraHeaders = new WeakMap<IncomingMessage, Readonly<Record<string, string>>>();
 
   constructor(options: PeerPortOptions) {
     this.#options = options;
+    this.#refusals = new ThrottledLog(options.log, options.clock, { burst: 5, perSecond: 0.1 });
     this.#webSockets = new WebSocketServer({
       noServer: true,
       clientTracking: false,
@@ -127,28 +155,34 @@ class PeerRequests {
   }
 
   answer(request: IncomingMessage, response: ServerResponse): void {
-    const path = pathOf(request);
-    if (path === '/version') {
-      if (onlyGet(request, response)) sendJson(response, JSON.stringify(this.#options.versions()));
-    } else if (path === '/members') {
-      if (!onlyGet(request, response)) return;
-      response.setHeader('x-etcd-cluster-id', hexId(this.#options.clusterId));
-      sendJson(response, `${membersJson(this.#options.members())}\n`);
-    } else if (path === messagesPath || path === snapshotPath) {
+    const route = this.#routeFor(request);
+    if ('status' in route) {
+      sendText(response, route.status, route.text);
+    } else if (route.serves === 'messages' || route.serves === 'snapshot') {
       response.setHeader('upgrade', 'websocket');
       sendText(response, 426, 'members connect here by WebSocket');
-    } else sendText(response, 404, '404 page not found');
+    } else if (request.method !== route.method) {
+      response.setHeader('allow', route.method);
+      sendText(response, 405, 'Method Not Allowed');
+    } else if (route.serves === 'version') {
+      sendJson(response, JSON.stringify(this.#options.versions()));
+    } else {
+      const members = this.#options.members();
+      response.setHeader('x-etcd-cluster-id', hexId(this.#options.clusterId));
+      sendJson(response, `${membersJson(route.serves === 'members' ? members : members.map(onlyUrls))}\n`);
+    }
   }
 
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const path = pathOf(request);
+    const route = this.#routeFor(request);
     const { log, transport } = this.#options;
     const remote = remoteOf(request);
-    if (path !== messagesPath && path !== snapshotPath) {
-      refuseUpgrade(socket, { kind: 'refused', status: 404, headers: {}, body: '404 page not found\n' });
+    if ('status' in route || (route.serves !== 'messages' && route.serves !== 'snapshot')) {
+      const { status, text } = 'status' in route ? route : notFound;
+      refuseUpgrade(socket, { kind: 'refused', status, headers: {}, body: `${text}\n` });
       return;
     }
-    const admission = transport.admit(path === messagesPath ? 'messages' : 'snapshot', request.headers, remote);
+    const admission = transport.admit(route.serves, request.headers, remote);
     if (admission.kind === 'refused') {
       refuseUpgrade(socket, admission);
       return;
@@ -160,21 +194,31 @@ class PeerRequests {
       admission.accept(new WebSocketPeer(webSocket, remote));
     });
   }
+
+  /** The route, if the client has the right that it needs. */
+  #routeFor(request: IncomingMessage): PeerRoute | Refusal {
+    const { socket, url = '/' } = request;
+    const route = peerRoutes.find(({ path }) => path === url.split('?', 1)[0]);
+    if (route === undefined) return notFound;
+    if (route.right === 'public') return route;
+    // A port that asks for no certificates cannot tell members from others.
+    const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
+    const reason = socket.destroyed
+      ? 'its connection has ended'
+      : certificate && this.#options.whyNoMember?.(certificate);
+    if (reason === undefined) return route;
+    const text = `the certificate is not a member's: ${reason}; if it is, name the members with --peer-cert-allowed-cn`;
+    this.#refusals.warn(`refused ${route.path}: ${text}`, { peer: remoteOf(request) });
+    return { status: 403, text };
+  }
 }
 
-function pathOf(request: IncomingMessage): string {
-  return (request.url ?? '/').split('?', 1)[0]!;
+function onlyUrls(member: ListedMember): ListedMember {
+  return { ...member, id: 0n, name: '' };
 }
 
 function remoteOf({ socket }: IncomingMessage): string {
   return formatHostPort({ host: socket.remoteAddress ?? 'unknown', port: socket.remotePort ?? 0 });
-}
-
-function onlyGet(request: IncomingMessage, response: ServerResponse): boolean {
-  if (request.method === 'GET') return true;
-  response.setHeader('allow', 'GET');
-  sendText(response, 405, 'Method Not Allowed');
-  return false;
 }
 
 function sendJson(response: ServerResponse, json: string): void {

@@ -66,4 +66,6 @@ export type Dial = (
 ) => { abort(): void };
 
 export const messagesPath = '/rollcall/peer';
+/** The URLs of the members, without their ids and names: all that a node in proxy mode needs. */
+export const endpointsPath = '/rollcall/endpoints';
 export const snapshotPath = '/rollcall/peer/snapshot';

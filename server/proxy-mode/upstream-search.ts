@@ -8,7 +8,7 @@ import { memberEndpoints } from '../../common/client/member-endpoints.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { BootstrapSource } from '../bootstrap/bootstrap-source.ts';
 import type { PlanEnvironment } from '../bootstrap/plan-bootstrap.ts';
-import { fetchMembers, type RemoteCluster } from '../bootstrap/remote-cluster.ts';
+import { fetchEndpoints, type RemoteCluster } from '../bootstrap/remote-cluster.ts';
 import type { ClusterFile, KnownCluster } from './cluster-file.ts';
 import { findPeers, identityOf } from './find-peers.ts';
 
@@ -102,7 +102,7 @@ export class UpstreamSearch {
     const { environment, questionMs } = this.#options;
     for (const url of peerUrls) {
       try {
-        const cluster = await fetchMembers(url, environment, questionMs);
+        const cluster = await fetchEndpoints(url, environment, questionMs);
         const endpoints = endpointsOf(cluster, await this.#askedAt(url));
         if (endpoints.length > 0) return { cluster, endpoints };
         problems.push(`${url}: ${whyNone(cluster)}`);

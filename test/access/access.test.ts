@@ -1,24 +1,22 @@
 // Every call of every listener, made by clients with all kinds of credentials. The results are the
-// tables of docs/access.md. A call that is added to the API changes them, and a route that is added
-// to a listener fails the test.
+// tables of docs/access.md. A call that is added to the API changes them. routes.test.ts has the
+// routes whose ports check a right themselves.
 
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import { loadRole, roleNames } from '../../bin/roles.ts';
 import { methods } from '../../common/api/generated/service.ts';
 import type { Method } from '../../common/api/method.ts';
 import { healthMethods } from '../../common/operations/grpc-health.ts';
 import { reflectionMethods } from '../../common/operations/grpc-reflection.ts';
+import { peerRoutes } from '../../server/peer/peer-port.ts';
 import { withOpenssl } from '../harness/tools.ts';
-import { agentAsk, agentClients } from './agent-access.ts';
 import { type Ask, grpcAsk, isPermitted, jsonAsk, webSocketAsk } from './ask.ts';
 import { serializableRange } from './harmless-requests.ts';
 import { peerAnswers } from './peer-access.ts';
-import { agentRoutes, clusterRoutes, peerRoutes, routesInSource } from './routes.ts';
 import { type CallerTokens, callers, type SecuredCluster, startSecuredCluster } from './secured-cluster.ts';
 import { startServicePorts } from './service-ports.ts';
-import { MarkdownTable } from './table.ts';
+import { checkPage, MarkdownTable, page } from './table.ts';
 
 /** By role and option: the table of docs/access.md with the requests to this port. */
 const listeners: Readonly<Record<string, string>> = {
@@ -26,7 +24,7 @@ const listeners: Readonly<Record<string, string>> = {
   'server --listen-client-http-urls': 'calls',
   'server --listen-metrics-urls': 'routes',
   'server --listen-peer-urls': 'peers',
-  'agent --http-addr': 'agent',
+  'agent --http-addr': 'routes',
   'dns --listen': 'services',
   'dns --tls-listen': 'services',
   'dns --listen-metrics-urls': 'services',
@@ -36,11 +34,10 @@ const listeners: Readonly<Record<string, string>> = {
   'proxy --routes-file': 'services',
 };
 
-const page = join(import.meta.dirname, '..', '..', '..', 'docs', 'access.md');
-
-test('every route in the source is in the tables', (t) => {
-  t.deepEqual(Object.keys({ ...clusterRoutes, ...agentRoutes, ...peerRoutes }).sort(), routesInSource());
-});
+const v2Requests = [
+  ...['GET /v2/members', 'POST /v2/members', 'GET /v2/members/leader', 'PUT /v2/members/1', 'DELETE /v2/members/1'],
+  ...['GET /v2/machines', 'GET /v2/keys/a', 'GET /v2/keys/a?wait=true', 'PUT /v2/keys/a?value=1', 'DELETE /v2/keys/a'],
+];
 
 test('every option that opens a port has a table', async (t) => {
   const found: string[] = [];
@@ -56,22 +53,12 @@ test('every option that opens a port has a table', async (t) => {
 withOpenssl('docs/access.md says who may make which call', async (t) => {
   t.timeout(240_000);
   const cluster = await startSecuredCluster(t);
-  const tables = {
-    peers: await peerTable(cluster),
-    routes: await routeTable(cluster, await cluster.prepare()),
-    calls: await callTable(t, cluster),
-    agent: await agentTable(t),
-    services: await serviceTable(t, cluster),
-  };
-  const current = readFileSync(page, 'utf8');
-  const wanted = Object.entries(tables).reduce((text, [name, table]) => table.replaceIn(text, name), current);
-  const isWriting = process.env.ROLLCALL_WRITE_ACCESS !== undefined;
-  if (isWriting) writeFileSync(page, wanted);
-  t.is(
-    isWriting ? wanted : current,
-    wanted,
-    'if this is right: ROLLCALL_WRITE_ACCESS=1 npx ava dist/test/access/access.test.js',
-  );
+  checkPage(t, {
+    peers: (await peerTable(cluster)).text(),
+    v2: (await routeTable(cluster, await cluster.prepare())).text(),
+    calls: (await callTable(t, cluster)).text(),
+    services: (await serviceTable(t, cluster)).text(),
+  });
 });
 
 async function callTable(t: ExecutionContext, cluster: SecuredCluster): Promise<MarkdownTable> {
@@ -116,15 +103,12 @@ async function readOften(ask: Ask, token: string | undefined): Promise<void> {
   for (let reads = 0; reads < 3; reads++) await ask(serializableRange, token);
 }
 
-async function routeTable(
-  { server, serverMetrics, proxy, peer }: SecuredCluster,
-  tokens: CallerTokens,
-): Promise<MarkdownTable> {
+async function routeTable({ server, proxy, peer }: SecuredCluster, tokens: CallerTokens): Promise<MarkdownTable> {
   const table = new MarkdownTable('request', callers);
   // Another URL would add a voter that does not exist, and end the quorum.
   const body = JSON.stringify({ peerURLs: [`https://127.0.0.1:${peer}`] });
-  for (const [variant, address] of Object.entries({ server, 'metrics port': serverMetrics, proxy })) {
-    for (const asked of Object.values(clusterRoutes).flat()) {
+  for (const [variant, address] of Object.entries({ server, proxy })) {
+    for (const asked of v2Requests) {
       const [method, path] = asked.split(' ') as [string, string];
       for (const who of callers) {
         const token = tokens[who];
@@ -134,18 +118,16 @@ async function routeTable(
           ...(['PUT', 'POST'].includes(method) ? { body } : {}),
         });
         const text = await textOf(response);
-        const isAbsent = response.status === 404 && /^Not Found$|"message":"Not Found"/.test(text);
-        if (!isAbsent) table.set({ row: `\`${asked}\``, variant }, who, isPermitted(response.ok ? '' : text));
+        table.set({ row: `\`${asked}\``, variant }, who, isPermitted(response.ok ? '' : text));
       }
     }
   }
   return table;
 }
 
-/** A stream of events, or a long poll, does not end: its status is the answer. */
+/** A long poll does not end: its status is the answer. */
 async function textOf(response: Response): Promise<string> {
-  const isStream = response.headers.get('content-type')?.startsWith('text/event-stream') === true;
-  if (!isStream && !(response.ok && response.url.includes('wait=true'))) return response.text();
+  if (!(response.ok && response.url.includes('wait=true'))) return response.text();
   await response.body?.cancel();
   return '';
 }
@@ -155,24 +137,17 @@ async function peerTable({ peer, members }: SecuredCluster): Promise<MarkdownTab
   const clients = {
     'no certificate': undefined,
     'certificate of another CA': foreign,
-    "certificate of the members' CA": await members.issue('other'),
+    "a client's certificate": await members.issue('client', { names: 'email:ann@example.org', usages: 'clientAuth' }),
+    'the same with its address': await members.issue('named client', { usages: 'clientAuth' }),
+    'for any use, without address': await members.issue('plain', { names: 'email:ann@example.org' }),
+    "a member's certificate": await members.issue('other'),
   };
   const table = new MarkdownTable('request', Object.keys(clients));
-  for (const asked of Object.values(peerRoutes).flat()) {
+  for (const { path, serves } of peerRoutes) {
+    const asked = `${serves === 'messages' || serves === 'snapshot' ? 'UPGRADE' : 'GET'} ${path}`;
     for (const [who, certificate] of Object.entries(clients)) {
       const isAnswered = await peerAnswers({ port: peer, ca: members.cert, certificate }, asked);
       table.set({ row: `\`${asked}\``, variant: 'peer port' }, who, isAnswered);
-    }
-  }
-  return table;
-}
-
-async function agentTable(t: ExecutionContext): Promise<MarkdownTable> {
-  const table = new MarkdownTable('request', Object.keys(agentClients));
-  for (const [who, client] of Object.entries(agentClients)) {
-    const ask = await agentAsk(t, client);
-    for (const asked of Object.values(agentRoutes).flat()) {
-      table.set({ row: `\`${asked}\``, variant: 'agent' }, who, await ask(asked));
     }
   }
   return table;

@@ -10,7 +10,7 @@ export interface PeerClient {
   readonly certificate: CertificateFiles | undefined;
 }
 
-/** Whether the port gives any HTTP response. `asked` is `GET /path` or `UPGRADE /path`. */
+/** Whether the port lets the client ask. `asked` is `GET /path` or `UPGRADE /path`. */
 export function peerAnswers({ port, ca, certificate }: PeerClient, asked: string): Promise<boolean> {
   const [verb, path] = asked.split(' ');
   const upgrade = {
@@ -29,7 +29,7 @@ export function peerAnswers({ port, ca, certificate }: PeerClient, asked: string
     });
     sent.on('response', (response) => {
       response.resume();
-      resolve(true);
+      resolve(response.statusCode !== 403);
     });
     sent.on('upgrade', (_, socket) => {
       socket.destroy();

@@ -25,7 +25,6 @@ export type CallerTokens = Readonly<Record<Caller, string | undefined>>;
 
 export interface SecuredCluster {
   readonly server: string;
-  readonly serverMetrics: string;
   readonly proxy: string;
   /** The port for other members. */
   readonly peer: number;
@@ -41,7 +40,7 @@ const bytes = (text: string): Buffer => Buffer.from(text);
 
 /** Needs openssl. */
 export async function startSecuredCluster(t: ExecutionContext): Promise<SecuredCluster> {
-  const [client, peer, metrics, proxy] = (await freePorts(4)) as [number, number, number, number];
+  const [client, peer, proxy] = (await freePorts(3)) as [number, number, number];
   const members = await certificates(t);
   const member = await members.issue('member');
   const keys = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
@@ -51,7 +50,7 @@ export async function startSecuredCluster(t: ExecutionContext): Promise<SecuredC
   await startRollcall(t, [
     ...serverArgs(memoryDirectory(t), { client, peer }),
     ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
-    ...[`--initial-cluster=default=${peerUrl}`, `--listen-metrics-urls=http://127.0.0.1:${metrics}`],
+    `--initial-cluster=default=${peerUrl}`,
     ...['--peer-cert-file', member.cert, '--peer-key-file', member.key],
     ...['--peer-client-cert-auth', '--peer-trusted-ca-file', members.cert],
     ...[`--auth-token=jwt,sign-method=ES256,priv-key=${keyFile},ttl=10m`, '--bcrypt-cost=4'],
@@ -67,7 +66,7 @@ export async function startSecuredCluster(t: ExecutionContext): Promise<SecuredC
   t.teardown(() => service.close());
   await addUsers(service);
   return {
-    ...{ server, serverMetrics: `127.0.0.1:${metrics}`, proxy: `127.0.0.1:${proxy}`, peer, members, keys },
+    ...{ server, proxy: `127.0.0.1:${proxy}`, peer, members, keys },
     prepare: () => prepare(service, keys.privateKey),
     secureAgain: () => secureAgain(service),
   };

@@ -9,12 +9,6 @@ import { request as secureRequest } from 'node:https';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import type { ExecutionContext } from 'ava';
-import { loadOptions } from '../../common/config/load-options.ts';
-import type { OptionTable, OptionValues } from '../../common/config/option.ts';
-import { silentLogger } from '../../common/log.ts';
-import { realClock } from '../../common/runtime/real-clock.ts';
-import type { RoleEnvironment, RunningRole } from '../../common/runtime/role.ts';
-import { systemRandom } from '../../common/runtime/system-random.ts';
 import * as dns from '../../dns/main.ts';
 import * as proxy from '../../proxy/main.ts';
 import { buildQuery } from '../dns/harness/build-query.ts';
@@ -22,6 +16,7 @@ import { decodeMessage } from '../dns/harness/decode-message.ts';
 import type { CertificateFiles } from '../harness/certificates.ts';
 import { eventually } from '../harness/eventually.ts';
 import type { SecuredCluster } from './secured-cluster.ts';
+import { portOf, startRole } from './start-role.ts';
 
 const host = '127.0.0.1';
 const web = 'web.service.rollcall.internal';
@@ -106,29 +101,6 @@ export async function startServicePorts(t: ExecutionContext, cluster: SecuredClu
       secured: (client: PortClient) => get(metricsPorts[1], path, client),
     })),
   ];
-}
-
-interface Role<T extends OptionTable> {
-  readonly options: T;
-  start(values: OptionValues<T>, environment: RoleEnvironment): Promise<RunningRole>;
-}
-
-async function startRole<T extends OptionTable>(
-  t: ExecutionContext,
-  role: Role<T>,
-  argv: readonly string[],
-): Promise<RunningRole> {
-  const { values } = loadOptions(role.options, { argv, env: {}, prefixes: ['X_'] });
-  const running = await role.start(values, { clock: realClock, random: systemRandom, log: silentLogger });
-  t.teardown(() => running.stop());
-  return running;
-}
-
-function portOf({ addresses }: RunningRole, start: string): number {
-  const address = addresses.find((text) => text.startsWith(start));
-  const port = /:(\d+)(?:=\w+)?$/.exec(address ?? '')?.[1];
-  if (port === undefined) throw new Error(`no port "${start}" in: ${addresses.join(', ')}`);
-  return Number(port);
 }
 
 async function startInstance(t: ExecutionContext): Promise<number> {

@@ -13,7 +13,8 @@ import { readClientTls } from '../../common/tls/client-tls.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { type ClusterMember, memberArgs, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
-import { spawnRollcall, startRollcall, temporaryDirectory } from '../harness/rollcall.ts';
+import { freePorts } from '../harness/free-ports.ts';
+import { memoryDirectory, serverArgs, spawnRollcall, startRollcall, temporaryDirectory } from '../harness/rollcall.ts';
 
 const call = () => outgoingCall({ timeoutMs: 30_000, peer: 'test' });
 
@@ -119,9 +120,7 @@ test.serial('with mutual TLS, a foreign member is refused, and renewal under loa
   const args = [...memberArgs(last), `--initial-cluster=${cluster.initialCluster}`].map(secure);
   const stranger = spawnRollcall(t, [...args, ...certificateFlags(join(foreign, last.name), certificates)]);
   await eventually('the stranger logs why', () =>
-    /no connection to peer .*refuses our client certificate \(--peer-cert-file\): \S+ alert unknown ca/.test(
-      stranger.output(),
-    ),
+    /no connection to peer .*does not accept the client certificate \(--peer-cert-file/.test(stranger.output()),
   );
   const refusal = /refused a client certificate: its CA is not trusted .*peer=127\.0\.0\.1/;
   await eventually('the others log it', () => refusal.test(members[0]!.process!.output()));
@@ -207,4 +206,30 @@ test.serial('with --auto-tls and --peer-auto-tls, a cluster encrypts everything 
   await startSecure(t, cluster, member!, flags);
   t.notRegex(member!.process!.output(), /made a certificate/);
   t.is((await client.range(RangeRequest.create({ key }), call())).kvs.length, 1);
+});
+
+test("a node in proxy mode finds its cluster with a client's certificate, which cannot join it", async (t) => {
+  t.timeout(120_000);
+  const [client, peer, proxy, otherClient, otherPeer] = await freePorts(5);
+  const certificates = join(temporaryDirectory(t), 'certs');
+  await runToEnd(['cert', 'create', '--dir', certificates, 'default=127.0.0.1', '--client', 'me']);
+  const ofPeer = (name: string): string[] => certificateFlags(join(certificates, name)).slice(4);
+  const member = (ports: { client: number; peer: number }): string[] => [
+    ...serverArgs(memoryDirectory(t), ports),
+    ...['listen', 'initial-advertise'].map((kind) => `--${kind}-peer-urls=https://127.0.0.1:${ports.peer}`),
+  ];
+  const founder = `--initial-cluster=default=https://127.0.0.1:${peer}`;
+  await startRollcall(t, [...member({ client: client!, peer: peer! }), founder, ...ofPeer('default')]);
+  const url = `http://127.0.0.1:${proxy}`;
+  const place = [`--data-dir=${memoryDirectory(t)}`, `--listen-client-urls=${url}`];
+  await startRollcall(t, ['server', '--proxy=on', ...place, founder, ...ofPeer('me')]);
+  await eventually('a write', async () => (await runToEnd([`--endpoints=${url}`, 'put', 'a', '1'])).exitCode === 0);
+
+  const joiner = spawnRollcall(t, [
+    ...member({ client: otherClient!, peer: otherPeer! }),
+    ...['--name=other', '--initial-cluster-state=existing', `${founder},other=https://127.0.0.1:${otherPeer}`],
+    ...ofPeer('me'),
+  ]);
+  await eventually('the reason', () => joiner.output().includes("is not a member's"));
+  t.regex(joiner.output(), /serverAuth/);
 });

@@ -18,7 +18,6 @@ import { parseDefinitions } from '../../agent/definitions/parse-definitions.ts';
 import { formatInstance } from '../../common/registry/instance.ts';
 import { parseInstance } from '../../common/registry/key-layout.ts';
 import { referencePages } from '../../deploy/reference.ts';
-import { agentRoutes } from '../access/routes.ts';
 
 const root = join(import.meta.dirname, '..', '..', '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -70,7 +69,18 @@ test("the page lists the agent's routes, all of them and no others", (t) => {
   });
   // Described in the row of `pass`.
   const described = ['PUT /v1/agent/check/warn/web', 'PUT /v1/agent/check/fail/web'];
-  const routes = Object.values(agentRoutes).flatMap((list) => list.map((route) => route.replace(/\?.*/, '')));
+  // test/access writes this table from the declarations.
+  const declared = [...read('docs/access.md').matchAll(/^\| `(\S+)` \| (\w+) \| \w+ \| .*agent \|$/gm)];
+  const all = declared.map(
+    ([, path, method]) =>
+      `${method} ${path!
+        .replace(/[{}]/g, '')
+        .replace(':file', 'page.js')
+        .replace(':verb', 'remove')
+        .replace(/[:*]\w+/, 'web')}`,
+  );
+  // Without its name, such a route only says that the name is missing.
+  const routes = all.filter((route) => !all.includes(`${route}/web`)).map((route) => route.replace(/\/ui$/, '/ui/'));
   t.deepEqual(
     routes.filter((route) => !described.includes(route) && !documented.some(({ pattern }) => pattern.test(route))),
     [],

@@ -18,6 +18,8 @@ export interface CertificateFiles {
 export interface CertificateWishes {
   /** `DNS:localhost,IP:127.0.0.1`; default: all names of loopback. */
   readonly names?: string;
+  /** Default `serverAuth,clientAuth`. */
+  readonly usages?: string;
   /** Instead of a day from now: openssl's `-startdate` and `-enddate`, `YYYYMMDDHHMMSSZ`. */
   readonly from?: string;
   readonly to?: string;
@@ -60,7 +62,8 @@ export class CertificateAuthority {
     return CertificateAuthority.create(this.#directory, name);
   }
 
-  async issue(name: string, { names = loopbackNames, from, to }: CertificateWishes = {}): Promise<CertificateFiles> {
+  async issue(name: string, wishes: CertificateWishes = {}): Promise<CertificateFiles> {
+    const { names = loopbackNames, usages = 'serverAuth,clientAuth', from, to } = wishes;
     const { cert, key } = this.#files(name);
     const own = this.#files(this.#name);
     const request = join(this.#directory, `${name}.csr`);
@@ -73,7 +76,7 @@ export class CertificateAuthority {
         'rand_serial=yes\ndefault_md=sha256\npolicy=any\nunique_subject=no\nx509_extensions=extensions',
         '[any]\ncommonName=supplied\n[extensions]',
         `subjectAltName=${names}`,
-        'extendedKeyUsage=serverAuth,clientAuth\n',
+        `extendedKeyUsage=${usages}\n`,
       ].join('\n'),
     );
     const subject = ['-subj', `/CN=${name}`, '-keyout', key, '-out', request];

@@ -65,7 +65,15 @@ test("credentials, leader requirement and trace context go on; the transport's o
   await service.range(RangeRequest.create({ key: Buffer.from('k') }), call);
   t.deepEqual(
     [...calls[0]!.metadata.keys()],
-    ['rollcall-via', 'rollcall-clients', 'token', 'hasleader', 'client-api-version', 'traceparent'],
+    [
+      'rollcall-via',
+      'grpcgateway-accept',
+      'rollcall-clients',
+      'token',
+      'hasleader',
+      'client-api-version',
+      'traceparent',
+    ],
   );
   t.is(calls[0]!.metadata.get('rollcall-clients'), '10.0.0.9:5000');
 });

@@ -3,12 +3,12 @@
 // v3 store, so any cluster can serve this API.
 
 import type { IncomingMessage } from 'node:http';
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { ResponseHeader } from '../../api/generated/messages.ts';
 import type { Service } from '../../api/generated/service.ts';
 import type { Logger } from '../../log.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { Routes } from '../../serve/routes.ts';
 import { BodyRefused, readBoundedBody } from '../bounded-body.ts';
 import type { V2Caller } from '../v2-caller.ts';
 import { V2Credentials } from '../v2-credentials.ts';
@@ -35,10 +35,10 @@ const formMs = 30_000;
 /** Limit for concurrent long polls; a client that is refused retries later. */
 const waitsMax = 1_000;
 
-export function addV2KeysRoutes(router: Router, options: V2KeysOptions): void {
+export function addV2KeysRoutes(router: Routes, options: V2KeysOptions): void {
   const keys = new V2KeysApi(options);
-  router.all(root, (context) => keys.serve(context));
-  router.all(`${root}/{*path}`, (context) => keys.serve(context));
+  router.all(root, 'cluster', (context) => keys.serve(context));
+  router.all(`${root}/{*path}`, 'cluster', (context) => keys.serve(context));
 }
 
 class V2KeysApi {

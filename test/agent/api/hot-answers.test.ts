@@ -3,10 +3,9 @@ import { CachedAnswer, cachedOctetsMax } from '../../../agent/api/answer-cache.t
 import { HotAnswers } from '../../../agent/api/hot-answers.ts';
 import { Catalog } from '../../../common/registry/catalog.ts';
 import { rollcallLayout } from '../../../common/registry/key-layout.ts';
-import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 test('large answers are kept only as long as there is room', (t) => {
-  const hot = new HotAnswers(new SimulatedClock(), () => true);
+  const hot = new HotAnswers(() => true);
   const layout = rollcallLayout();
   const catalog = new Catalog([layout]);
   catalog.load(layout, [], 1);

@@ -278,10 +278,10 @@ test('without origins there are no CORS headers; with some, those origins get th
 test('a role can add routes', async (t) => {
   const server = await startServer(t, {
     routes: (router) => {
-      router.get('/v1/agent/self', (context) => {
+      router.get('/v1/agent/self', 'public', (context) => {
         context.body = { hello: 'agent' };
       });
-      router.get('/broken', () => {
+      router.get('/broken', 'public', () => {
         throw new Error('a route of the role failed');
       });
     },

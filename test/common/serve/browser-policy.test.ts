@@ -166,7 +166,7 @@ async function startWithRoutes(t: ExecutionContext): Promise<TestServer> {
   return await startServer(t, {
     listenMetrics: [{ host: '127.0.0.1', port: 0 }],
     routes: (router) => {
-      router.get('/of/the/role', (context) => {
+      router.get('/of/the/role', 'public', (context) => {
         context.body = '';
       });
     },

@@ -126,7 +126,7 @@ test('CORS headers come over HTTP/2, headers about HTTP/1.1 connections do not',
   const server = await startServer(t, {
     corsOrigins: ['https://ui.example'],
     routes: (router) => {
-      router.get('/connection', (context) => {
+      router.get('/connection', 'public', (context) => {
         context.set({ Connection: 'close', 'Keep-Alive': 'timeout=5', 'Set-Cookie': ['a=1', 'b=2'], X: 'y' });
         context.body = { host: context.host, cookie: context.get('cookie'), ip: context.ip, te: context.get('te') };
       });
@@ -244,7 +244,7 @@ test('a request body that no route reads stops at the window, and the response s
   let answerNow: () => void = () => {};
   const server = await startServer(t, {
     routes: (router) => {
-      router.post('/unread', async (context) => {
+      router.post('/unread', 'public', async (context) => {
         await new Promise<void>((resolve) => {
           answerNow = resolve;
         });

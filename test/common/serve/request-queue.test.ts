@@ -68,7 +68,7 @@ test('a burst on one HTTP/2 connection that is closed at once is dropped, not se
   let served = 0;
   const server = await startServer(t, {
     routes: (router) =>
-      router.get('/count', (context) => {
+      router.get('/count', 'public', (context) => {
         served++;
         context.body = 'x';
       }),
@@ -92,7 +92,7 @@ test('pipelined requests of a disconnected client are dropped; those of a waitin
   let served = 0;
   const server = await startServer(t, {
     routes: (router) =>
-      router.get('/count', (context) => {
+      router.get('/count', 'public', (context) => {
         served++;
         context.body = 'x';
       }),

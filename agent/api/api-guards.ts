@@ -1,0 +1,46 @@
+// What a request to the agent's HTTP API passes before its route runs. `api-access.ts` decides who
+// has which right; this file refuses the others, also in the middle of a stream or a wait.
+
+import type { Context } from 'koa';
+import type { AccessScope } from '../../common/serve/access-tokens.ts';
+import type { Guard } from '../../common/serve/routes.ts';
+import type { ApiAccess } from './api-access.ts';
+import { refuseNamespaces, refuseOtherDatacenter } from './read-query.ts';
+import { Refusal } from './refusal.ts';
+
+/** They reject with a Refusal. */
+export function apiGuards(access: ApiAccess, datacenter: string): Readonly<Record<AccessScope, Guard>> {
+  const admit = (right: AccessScope, context: Context): void => {
+    const refusal = access.refusal(right, context.req);
+    if (refusal !== undefined) throw new Refusal(403, refusal);
+    refuseNamespaces(context.query);
+    refuseOtherDatacenter(context.path, context.query.dc, datacenter);
+  };
+  return {
+    async read(context, proceed) {
+      admit('read', context);
+      const { req, res } = context;
+      // A wait ends by itself once its client has the refusal.
+      return new Promise((resolve, reject) => {
+        const end = (refusal: string): void =>
+          void (res.headersSent ? res.destroy() : reject(new Refusal(403, refusal)));
+        if (!res.closed) res.once('close', access.whileReading(req, end));
+        proceed().then(resolve, reject);
+      });
+    },
+    // A change that has begun is completed, so that its client learns the outcome.
+    async write(context, proceed) {
+      admit('write', context);
+      return proceed();
+    },
+  };
+}
+
+/** Moves `?token=` to its header, which it overrides as in Consul, so that no URL has it. */
+export function takeToken(context: Context): void {
+  const { token, ...others } = context.query;
+  if (token === undefined) return;
+  context.query = others;
+  const first = Array.isArray(token) ? token[0] : token;
+  if (first) context.req.headers['x-consul-token'] = first;
+}

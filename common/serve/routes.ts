@@ -1,0 +1,80 @@
+// The HTTP routes of a port. Each declares the right that it needs, and the port's guard for that
+// right runs before its handler. The router alone reads the path, so no spelling of a path reaches
+// a handler without the guard of that very route.
+
+import Router, { type RouterContext, type RouterMiddleware } from '@koa/router';
+import type { Next } from 'koa';
+import { assert } from '../runtime/assert.ts';
+
+/**
+ * - `public`: everybody who can connect.
+ * - `read`, `write`: may see, or also change, what this process knows. The port says who may.
+ * - `cluster`: the route only makes calls with its client's credentials, and the cluster decides.
+ * - `member`: another core node, on the peer port.
+ */
+export type Right = 'public' | 'read' | 'write' | 'cluster' | 'member';
+
+/** Calls `proceed` if the client has the right; otherwise it throws, or sets the refusal. */
+export type Guard = (context: RouterContext, proceed: () => Promise<unknown>) => Promise<unknown>;
+export type Guards = Readonly<Partial<Record<Right, Guard>>>;
+/** `next` leaves the request to the next route that matches, which has a guard of its own. */
+export type Handler = (context: RouterContext, next: Next) => unknown;
+
+export interface Declaration {
+  /** `ALL` for a handler that tells the methods apart itself. */
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE' | 'ALL';
+  /** A pattern of @koa/router. */
+  readonly path: string;
+  readonly right: Right;
+}
+
+const open: Guard = (_, proceed) => proceed();
+
+export class Routes {
+  readonly #router = new Router();
+  readonly #guards: Guards;
+  readonly #declarations: Declaration[] = [];
+
+  /** Without a guard for `read` or `write`, the port cannot have routes that need it. */
+  constructor(guards: Guards = {}) {
+    this.#guards = { public: open, cluster: open, ...guards };
+  }
+
+  get declarations(): readonly Declaration[] {
+    return this.#declarations;
+  }
+
+  /** Answers HEAD too. */
+  get(path: string, right: Right, handler: Handler): void {
+    this.#router.get(path, this.#guarded({ method: 'GET', path, right }, handler));
+  }
+
+  put(path: string, right: Right, handler: Handler): void {
+    this.#router.put(path, this.#guarded({ method: 'PUT', path, right }, handler));
+  }
+
+  post(path: string, right: Right, handler: Handler): void {
+    this.#router.post(path, this.#guarded({ method: 'POST', path, right }, handler));
+  }
+
+  delete(path: string, right: Right, handler: Handler): void {
+    this.#router.delete(path, this.#guarded({ method: 'DELETE', path, right }, handler));
+  }
+
+  all(path: string, right: Right, handler: Handler): void {
+    this.#router.all(path, this.#guarded({ method: 'ALL', path, right }, handler));
+  }
+
+  /** For a Koa application. */
+  middleware(): ReturnType<Router['routes']> {
+    return this.#router.routes();
+  }
+
+  #guarded(declaration: Declaration, handler: Handler): RouterMiddleware {
+    const { method, path, right } = declaration;
+    const guard = Object.hasOwn(this.#guards, right) ? this.#guards[right] : undefined;
+    assert(guard !== undefined, `${method} ${path} does not declare a right that its port can check`);
+    this.#declarations.push(declaration);
+    return (context, next) => guard(context, async () => handler(context, next));
+  }
+}
