@@ -165,6 +165,7 @@ export async function start(values: OptionValues<typeof options>, environment: R
     );
   }
   const access = new ApiAccess({ tokens, isOpenPort });
+  tokens.onChange = () => access.tokensChanged();
   const unread = new UnreadSockets(clock);
   const kv = new ConsulKv({
     service: client,
@@ -249,6 +250,7 @@ export async function start(values: OptionValues<typeof options>, environment: R
     directory,
     containers,
     listener,
+    routes: routes.declarations,
     client,
     environment,
     states,
