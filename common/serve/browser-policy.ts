@@ -45,6 +45,7 @@ interface BrowserHeaders {
 
 /** How many characters of a client's header a refusal quotes. */
 const quotedMax = 200;
+const probePath = /^\/(health|proxy\/health|(livez|readyz)(\/[a-z_]+)?)$/;
 
 export class BrowserPolicy {
   readonly #origins: AllowedOrigins;
@@ -114,7 +115,9 @@ export class BrowserPolicy {
     return `pages of other origins may not use this server (Sec-Fetch-Site: ${site}); to allow all, set --cors to *`;
   }
 
-  #hostRefusal({ headers: { host }, socket }: IncomingMessage): ErrorAnswer | undefined {
+  #hostRefusal(request: IncomingMessage): ErrorAnswer | undefined {
+    const { headers, socket } = request;
+    const { host } = headers;
     // Browsers always send `Host`.
     if (host === undefined || host === this.#goodHost || this.#anyHost) return undefined;
     const name = hostNameOf(host);
@@ -124,6 +127,7 @@ export class BrowserPolicy {
     }
     // With TLS, the browser has already checked the name against the certificate.
     if ('encrypted' in socket || !(this.#isStrict || isLoopback(socket.localAddress ?? ''))) return undefined;
+    if (!this.#isStrict && isMonitoring(request)) return undefined;
     // etcd uses the same status.
     return answer(
       Status.PERMISSION_DENIED,
@@ -132,6 +136,17 @@ export class BrowserPolicy {
       421,
     );
   }
+}
+
+/**
+ * Monitors use the name of the host, which Debian resolves to a loopback address. A page learns
+ * nothing from the probes, but metrics name services, so browsers do not get those.
+ */
+function isMonitoring({ headers, method, url = '' }: IncomingMessage): boolean {
+  if (method !== 'GET' && method !== 'HEAD') return false;
+  const [path = ''] = url.split('?', 1);
+  if (path !== '/metrics') return probePath.test(path);
+  return headers['accept-language'] === undefined && !headers['user-agent']?.startsWith('Mozilla/');
 }
 
 /** The user followed a link to this server; the page with the link cannot read the response. */

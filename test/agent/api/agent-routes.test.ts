@@ -375,8 +375,10 @@ test('web pages and rebound host names are refused, whatever they ask for', asyn
   for (const path of ['/v1/agent/services', '/metrics', '/livez', '/no/such/path']) {
     t.is(await status(path, { origin: 'https://evil.example' }), 403, path);
     t.is(await status(path, { 'sec-fetch-site': 'cross-site' }), 403, path);
-    t.is(await status(path, { host: 'evil.example:8500' }), 421, path);
+    const page = { host: 'evil.example:8500', 'user-agent': 'Mozilla/5.0' };
+    t.is(await status(path, page), path === '/livez' ? 200 : 421, path);
   }
+  t.is(await status('/metrics', { host: 'host-a.example:8500' }), 200);
   const register = '/v1/agent/service/register';
   t.is(await status(register, { origin: 'https://evil.example' }, 'OPTIONS'), 403, 'a preflight');
   t.is(await status(register, { host: 'evil.example:8500' }, 'PUT'), 421);

@@ -84,6 +84,23 @@ test('on loopback only addresses, localhost and listed names are served', (t) =>
   t.is(verdict(listed, { host: 'evil.example:2379' }), 421);
 });
 
+test('monitors may use any name for probes and metrics, unless names are listed', (t) => {
+  const status = (line: string, headers: Headers = {}, rules = {}) => {
+    const [method, url] = line.split(' ');
+    const request = { method, url, headers: { host: 'core1:2379', ...headers }, socket: { localAddress: '127.0.1.1' } };
+    return new BrowserPolicy(rules).refusal(request as never)?.httpStatus ?? 200;
+  };
+  for (const line of ['GET /health', 'HEAD /livez', 'GET /readyz?verbose', 'GET /readyz/non_learner', 'GET /metrics']) {
+    t.is(status(line), 200, line);
+    t.is(status(line, {}, { hostWhitelist: ['core2'] }), 421, line);
+  }
+  for (const line of ['POST /health', 'GET /health/../v2/keys', 'GET /livez/%2e%2e', 'GET /v2/keys?/health']) {
+    t.is(status(line), 421, line);
+  }
+  t.is(status('GET /metrics', { 'user-agent': 'Mozilla/5.0' }), 421);
+  t.is(status('GET /metrics', { 'accept-language': 'en' }), 421);
+});
+
 test('elsewhere any name is served, unless names are listed', (t) => {
   const elsewhere = { localAddress: '10.0.0.1' };
   t.is(verdict({}, { host: 'core1:2379' }, elsewhere), 0);
@@ -154,6 +171,8 @@ async function everyRoute(t: ExecutionContext, server: TestServer, headers: Head
     [metricsPort, 'GET', '/health'],
   ];
   for (const [port, method, path] of routes) {
+    // Monitors may ask for it by any name.
+    if (path === '/health' && refusal === 421) continue;
     t.is(await statusOver1(port, method, path, headers), refusal, `${method} ${path}`);
     const { host: authority = `127.0.0.1:${port}`, ...rest } = headers;
     const [status] = await statusOver2(t, port, { ':method': method, ':path': path, ':authority': authority, ...rest });
@@ -182,7 +201,7 @@ test('foreign pages are refused on every route, over every protocol', async (t) 
 
 test('rebound names are refused on every route, over every protocol', async (t) => {
   const server = await startWithRoutes(t);
-  await everyRoute(t, server, { host: 'evil.example:2379' }, 421);
+  await everyRoute(t, server, { host: 'evil.example:2379', 'user-agent': 'Mozilla/5.0' }, 421);
   t.deepEqual(server.service.seen, []);
 });
 
