@@ -154,12 +154,12 @@ test('a copy that is damaged, or of another version, cluster or prefix, is ignor
   const path = join(here.dataDir, 'registry.gz');
   const good = await readFile(path);
   const [header = '', ...lines] = gunzipSync(good).toString().split('\n');
-  const other = gzipSync([header.replace('"format":1', '"format":2'), ...lines].join('\n'));
+  const other = gzipSync([header.replace('"format":1', '"format":0'), ...lines].join('\n'));
   const cases: [string, Buffer, RegExp, Parameters<typeof begin>[1]?][] = [
     ['half', good.subarray(0, good.length / 2), /unexpected end of file/],
     ['changed', Buffer.from(good).fill(0, 60, 64), /./],
     ['empty', Buffer.alloc(0), /./],
-    ['newer', other, /another version/],
+    ['another format', other, /another version/],
     ['other endpoints', good, /the cluster at 10\.0\.0\.1:2379/, { endpoint: 'http://10.9.9.9:2379' }],
     ['other cluster', good, /of the cluster 7, but .* cluster 8/, { clusterId: 8n }],
     ['other prefix', good, /no keys below \/other\//, { prefix: '/other/' }],

@@ -1,0 +1,101 @@
+// The requests and commands whose answers offered-interface.ts looks at. A new route or output gets
+// a row here. The service `web` with the instance `web-1` and the key `/leased` exist.
+
+import { base64 } from './installation.ts';
+
+const words = (text: string): string[] => text.trim().split(/\s+/);
+const gets = (paths: string): string[] => words(paths).map((path) => `GET ${path}`);
+
+/** For core node and proxy. */
+export const clusterRequests: readonly string[] = [
+  ...gets(`/version /health /metrics /livez /readyz /livez/serializable_read /readyz/serializable_read
+    /readyz/linearizable_read /readyz/data_corruption /readyz/non_learner /v2/members /v2/members/leader /v2/machines
+    /v2/stats/self /v2/stats/leader /v2/stats/store /proxy/health /proxy/status /ui/`),
+  'PUT /v2/keys/a?value=1',
+  'PUT /v2/keys/a?value=2',
+  'GET /v2/keys/a',
+  'DELETE /v2/keys/a',
+];
+
+const key = base64('/sample');
+/** By the path after `/v3/`, in this order. */
+export const v3Calls: Readonly<Record<string, object>> = {
+  'lease/grant': { ID: 2, TTL: 3600 },
+  'kv/put': { key, value: key, lease: 2 },
+  'kv/range': { key },
+  'kv/txn': { success: [{ request_range: { key } }] },
+  'lease/timetolive': { ID: 2, keys: true },
+  'lease/leases': {},
+  'kv/deleterange': { key, prev_kv: true },
+  'lock/lock': { name: base64('/lock'), lease: 2 },
+  'election/campaign': { name: base64('/vote'), lease: 2, value: key },
+  'election/leader': { name: base64('/vote') },
+  'lease/revoke': { ID: 2 },
+  'cluster/member/list': {},
+  'maintenance/status': {},
+  'auth/status': {},
+};
+
+const external = { Node: 'outside', Address: '192.0.2.1' };
+/** In this order, with their bodies. SESSION is the id that `session/create` gave. */
+export const agentRequests: readonly (readonly [line: string, body?: unknown])[] = [
+  ...gets(`/health /livez /readyz /metrics /ui/ /v1/agent/self /v1/agent/services /v1/agent/checks /v1/agent/members
+    /v1/agent/service/web-1 /v1/agent/health/service/id/web-1 /v1/agent/health/service/name/web
+    /v1/catalog/datacenters /v1/catalog/services /v1/catalog/nodes /v1/catalog/service/web /v1/catalog/node/host-a
+    /v1/catalog/node-services/host-a /v1/catalog/connect/web /v1/catalog/gateway-services/web /v1/health/service/web
+    /v1/health/checks/web /v1/health/node/host-a /v1/health/state/any /v1/health/connect/web /v1/health/ingress/web
+    /v1/status/leader /v1/status/peers /v1/event/list /v1/query /v1/peerings /v1/coordinate/datacenters
+    /v1/coordinate/nodes /v1/connect/intentions /v1/config/service-defaults`).map((line) => [line] as const),
+  ['PUT /v1/session/create', { Name: 'holder', TTL: '1h' }],
+  ['PUT /v1/kv/a?acquire=SESSION', 'value'],
+  ['GET /v1/kv/a'],
+  ['PUT /v1/txn', [{ KV: { Verb: 'get', Key: 'a' } }]],
+  ['DELETE /v1/kv/a'],
+  ['GET /v1/session/info/SESSION'],
+  ['GET /v1/session/list'],
+  ['GET /v1/session/node/host-a'],
+  ['PUT /v1/session/renew/SESSION'],
+  ['PUT /v1/session/destroy/SESSION'],
+  ['PUT /v1/catalog/register', external],
+  ['PUT /v1/catalog/deregister', { Node: external.Node }],
+  ['PUT /v1/agent/service/register', { Name: 'api', Check: { TTL: '1h' } }],
+  ['PUT /v1/agent/check/warn/service:api'],
+  ['PUT /v1/agent/check/fail/service:api'],
+  ['PUT /v1/agent/check/pass/service:api'],
+  ['PUT /v1/agent/check/update/service:api', { Status: 'passing' }],
+  ['PUT /v1/agent/check/register', { Name: 'disk', TTL: '1h' }],
+  ['PUT /v1/agent/check/deregister/disk'],
+  ['PUT /v1/agent/service/maintenance/api?enable=true'],
+  ['PUT /v1/agent/maintenance?enable=false'],
+  ['PUT /v1/agent/service/deregister/api'],
+  ['PUT /v1/agent/reload'],
+];
+
+export const commandsWithJson: readonly string[] = [
+  'get /leased',
+  'lease timetolive 1 --keys',
+  'lease list',
+  'member list',
+  'endpoint status',
+  'endpoint health',
+  'endpoint hashkv',
+  'auth status',
+  'service list',
+  'service show web',
+  'service resolve web',
+  'service history web',
+  'node list',
+  'explain web',
+  'doctor',
+];
+
+export const commandsWithTables: readonly string[] = [
+  'service list',
+  'service show web',
+  'service history web',
+  'node list',
+  'member list -w table',
+  'endpoint status -w table',
+  'endpoint health -w table',
+  'endpoint hashkv -w table',
+];
