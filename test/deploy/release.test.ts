@@ -7,6 +7,12 @@ import { datedChangelog, nextStep, type Repository, versionedFiles } from '../..
 const root = join(import.meta.dirname, '../../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
+test('packages are built and tested with the version of Node.js that they contain', (t) => {
+  const { node } = JSON.parse(read('deploy/package/parts.json')) as { node: { version: string } };
+  t.deepEqual(read('package.json').match(/\bnode@[\d.]+/g), [`node@${node.version}`]);
+  t.notRegex(read('.ci/run'), /node@\d/);
+});
+
 test('package, changelog and every file that names the version agree', (t) => {
   t.is((JSON.parse(read('package.json')) as { version: string }).version, productVersion);
   t.regex(read('CHANGELOG.md'), new RegExp(`^## ${productVersion.replaceAll('.', '\\.')} \\(`, 'm'));

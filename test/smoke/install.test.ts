@@ -1,0 +1,88 @@
+// npm's usual ways to install, from a repository with the files of this checkout. Each downloads
+// and builds everything, so these tests run only with ROLLCALL_TEST_INSTALL=1, as in CI.
+
+import { cpSync, existsSync, readdirSync, realpathSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import type { ExecutionContext } from 'ava';
+import { eventually } from '../harness/eventually.ts';
+import { freePorts } from '../harness/free-ports.ts';
+import { execute, memoryDirectory, type Output, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
+import { missingTools, testUnless } from '../harness/tools.ts';
+
+const root = join(import.meta.dirname, '../../..');
+const installMs = 600_000;
+const isWanted = process.env.ROLLCALL_TEST_INSTALL !== undefined;
+const test = testUnless(isWanted ? missingTools('git', 'dig') : 'needs ROLLCALL_TEST_INSTALL=1').serial;
+
+function runIn(directory: string, ...argv: readonly string[]): Promise<Output> {
+  const env = { npm_config_audit: 'false', npm_config_fund: 'false', npm_config_prefer_offline: 'true' };
+  return execute('sh', ['-c', 'cd "$0" && exec "$@"', directory, ...argv], { env, timeoutMs: installMs });
+}
+
+async function must(directory: string, ...argv: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await runIn(directory, ...argv);
+  if (code !== 0) throw new Error(`${argv.join(' ')}: ${code}\n${stdout}${stderr}`);
+  return stdout.trim();
+}
+
+/** A repository that has nothing installed or built, and an empty directory outside it. */
+async function prepared(t: ExecutionContext) {
+  t.timeout(installMs);
+  const source = temporaryDirectory(t);
+  const filter = (path: string) =>
+    !/^(\.git|node_modules|dist[^/]*|coverage|rollcall-data)$/.test(relative(root, path));
+  cpSync(root, source, { recursive: true, filter });
+  await must(source, 'git', 'init', '--quiet');
+  await must(source, 'git', 'add', '--all');
+  const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgsign=false'];
+  await must(source, 'git', ...author, 'commit', '--quiet', '--no-verify', '--message=test');
+  const commit = await must(source, 'git', 'rev-parse', '--short=12', 'HEAD');
+  return { source, commit, url: `git+file://${source}`, target: temporaryDirectory(t) };
+}
+
+async function works(t: ExecutionContext, program: string, commit: string): Promise<void> {
+  const installed = dirname(dirname(realpathSync(program)));
+  const names = readdirSync(installed).filter((name) => name !== 'node_modules');
+  t.deepEqual(names.sort(), ['LICENSE', 'README.md', 'bin', 'dist', 'package.json']);
+  t.deepEqual(readdirSync(join(installed, 'dist')), ['program']);
+  t.regex(await must('/', program, 'version'), new RegExp(`^Commit: ${commit}$`, 'm'));
+
+  const kinds = ['client', 'peer', 'http', 'dns', 'proxy', 'services'];
+  const ports = await freePorts(kinds.length);
+  const flags = kinds.map((kind, index) => `--${kind}-port=${ports[index]}`);
+  await spawnProgram(t, [program, 'dev', `--data-dir=${memoryDirectory(t)}`, ...flags]).waitFor('ready');
+  const [, , http, dns] = ports;
+  const request = { method: 'PUT', body: '{"Name":"web","Port":8080}' };
+  await eventually(
+    'the agent',
+    async () => (await fetch(`http://127.0.0.1:${http}/v1/agent/service/register`, request)).ok,
+  );
+  const dig = ['dig', '+short', '+time=1', '@127.0.0.1', '-p', String(dns), 'web.service.rollcall.internal'];
+  await eventually('the answer', async () => (await must('/', ...dig)) === '127.0.0.1');
+  t.is((await fetch(`http://127.0.0.1:${http}/ui/page.js`)).status, 200);
+}
+
+test('npm install -g --install-links from git; without that flag, the error has the command', async (t) => {
+  const { commit, target, url } = await prepared(t);
+  const program = join(target, 'bin/rollcall');
+  const plain = await runIn(target, 'npm', 'install', '-g', `--prefix=${target}`, url);
+  // Which of the two happens depends on the version of npm.
+  if (plain.code === 0) t.true(existsSync(program));
+  else t.true(plain.stderr.includes(`npm install -g --install-links ${url}`), plain.stderr);
+  await must(target, 'npm', 'install', '-g', '--install-links', `--prefix=${target}`, url);
+  await works(t, program, commit);
+});
+
+test('npm install from git in an empty project', async (t) => {
+  const { commit, target, url } = await prepared(t);
+  await must(target, 'npm', 'init', '--yes');
+  await must(target, 'npm', 'install', url);
+  await works(t, join(target, 'node_modules/.bin/rollcall'), commit);
+});
+
+test('the tarball of npm pack', async (t) => {
+  const { commit, source, target } = await prepared(t);
+  const tarball = (await must(source, 'npm', 'pack')).split('\n').at(-1)!;
+  await must(target, 'npm', 'install', '-g', `--prefix=${target}`, join(source, tarball));
+  await works(t, join(target, 'bin/rollcall'), commit);
+});
