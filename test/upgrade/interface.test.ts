@@ -8,7 +8,7 @@ import { offeredInterface, recordedPath } from './offered-interface.ts';
 test('every recorded command, flag, route, JSON field, column and metric is still there', async (t) => {
   const offered = await offeredInterface(t, rollcallBin);
   const recorded = readFileSync(recordedPath, 'utf8').match(/.+/g)!;
-  const isOfLinux = (line: string) => /^metric \w+ process_/.test(line);
+  const isOfLinux = (line: string) => /^metric \w+ (process|os)_/.test(line);
   t.deepEqual(
     recorded.filter((line) => !offered.has(line) && (process.platform === 'linux' || !isOfLinux(line))),
     [],
