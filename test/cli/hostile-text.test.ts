@@ -54,12 +54,15 @@ test('no verb prints terminal escapes or forged lines from the registry', async 
   await lines('lease', 'revoke', hostile);
   await lines(hostile);
 
-  const leader = new RunningVerb(['--endpoints', endpoint, 'elect', hostile, hostile]);
-  const listener = new RunningVerb(['--endpoints', endpoint, 'elect', '-l', hostile]);
-  const holder = new RunningVerb(['--endpoints', endpoint, 'lock', hostile]);
-  for (const verb of [leader, listener, holder]) {
-    await eventually('it is printed', () => verb.stdout.endsWith('\n'));
+  const printing = async (...argv: string[]): Promise<RunningVerb> => {
+    const verb = new RunningVerb(['--endpoints', endpoint, ...argv]);
+    await eventually(`${argv[0]} prints`, () => verb.stdout.endsWith('\n'));
     t.notRegex(verb.stdout, obeyed);
+    return verb;
+  };
+  // With the name of the election, the lock would wait for the leader.
+  const started = [await printing('elect', hostile, hostile), await printing('elect', '-l', hostile)];
+  for (const verb of [...started, await printing('lock', `${hostile}-lock`)]) {
     verb.interrupt();
     await verb.done;
   }
