@@ -92,7 +92,7 @@ interface DevRole extends RunningRole {
 function roleArguments(values: OptionValues<typeof devOptions>, ports: DevPorts): Readonly<Record<RoleName, string[]>> {
   const clientUrl = `http://${host}:${ports.client}`;
   const peerUrl = `http://${host}:${ports.peer}`;
-  const directory = (name: string): string => `${values.dataDir.replace(/\/+$/, '')}/${name}`;
+  const directory = (name: string): string => `${values.dataDir.replace(/(?<!\/)\/+$/, '')}/${name}`;
   const listen = (portNumber: number): string => `${host}:${portNumber}`;
   return {
     server: [

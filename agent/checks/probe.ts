@@ -78,7 +78,7 @@ export function probeOutput(text: string): string {
   return bytes
     .subarray(0, probeOutputBytesMax)
     .toString()
-    .replace(/\ufffd+$/, '');
+    .replace(/\ufffd{1,3}$/, '');
 }
 
 /** Programs color their output, which says nothing here (ECMA-48, SGR). */

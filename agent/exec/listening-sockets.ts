@@ -113,19 +113,21 @@ function commandLine(pid: number): string {
   }
 }
 
-const debuggerArguments: readonly (readonly [pattern: RegExp, byDefault: number])[] = [
-  [/--inspect(?:-brk|-wait|-port)?(?:[= ](?:[^\s=]*:)?(\d+))?(?=\s|$)/g, 9229],
-  [/jdwp=\S*?address=(?:[^\s,]*:)?(\d+)/g, 5005],
-  [/debugpy\b.*?--listen[= ](?:\S*:)?(\d+)/g, 5678],
-  [/--remote-debugging-port=(\d+)/g, 9222],
+/** The pattern counts only after the first occurrence of the word. */
+const debuggerArguments: readonly (readonly [word: string, pattern: RegExp, byDefault: number])[] = [
+  ['--inspect', /--inspect(?:-brk|-wait|-port)?(?:[= ](?:[^\s=]*:)?(\d+))?(?=\s|$)/g, 9229],
+  ['jdwp=', /(?:jdwp=|,)address=(?:[^\s,=]*:)?(\d+)/g, 5005],
+  ['debugpy', /--listen[= ](?:[^\s=]*:)?(\d+)/g, 5678],
+  ['--remote-debugging-port', /--remote-debugging-port=(\d+)/g, 9222],
 ];
 
 /** The ports of Node's, Java's, Python's and Chromium's debuggers in command lines and options. */
 export function debuggerPorts(texts: readonly string[]): ReadonlySet<number> {
   const ports = new Set<number>();
   for (const text of texts) {
-    for (const [pattern, byDefault] of debuggerArguments) {
-      for (const [, port] of text.matchAll(pattern)) ports.add(Number(port ?? byDefault));
+    for (const [word, pattern, byDefault] of debuggerArguments) {
+      const rest = text.includes(word) ? text.slice(text.indexOf(word)) : '';
+      for (const [, port] of rest.matchAll(pattern)) ports.add(Number(port ?? byDefault));
     }
   }
   return ports;

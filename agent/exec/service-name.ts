@@ -30,6 +30,6 @@ function packageName(path: string): string {
 }
 
 function asLabel(text: string): string {
-  const trimmed = text.replace(/^[^a-z0-9]+|[^a-z0-9]+$/gi, '');
+  const trimmed = text.replace(/^[^a-z0-9]+|(?<![^a-z0-9])[^a-z0-9]+$/gi, '');
   return trimmed === '' ? '' : dnsLabel(trimmed, serviceOctetsMax);
 }

@@ -28,7 +28,7 @@ export function parseInteger(text: string, kind: IntegerKind): bigint | 'not who
   const digits = (whole + fraction).replace(/^0+/, '');
   if (digits === '') return 0n;
   const scale = Number(exponent) - fraction.length;
-  const trailingZeros = digits.length - digits.replace(/0+$/, '').length;
+  const trailingZeros = digits.length - digits.replace(/(?<!0)0+$/, '').length;
   if (scale < -trailingZeros) return 'not whole';
   if (digits.length + scale > digitsMax) return 'out of range';
   const magnitude = BigInt(scale < 0 ? digits.slice(0, scale) : digits + '0'.repeat(scale));

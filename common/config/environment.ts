@@ -67,7 +67,7 @@ function unknownVariables(
  * `rollcall` becomes `ROLLCALL_SERVICE_HOST`, `ROLLCALL_PORT=tcp://…` and more.
  */
 function isServiceLink(variable: string, env: Environment): boolean {
-  const service = /^(.+?)_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_\d+_(TCP|UDP|SCTP)(_.+)?)?)$/.exec(variable)?.[1];
+  const service = /^(.+?)_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(_\d+_(TCP|UDP|SCTP)(_.+)?)?)$/s.exec(variable)?.[1];
   return service !== undefined && env[`${service}_SERVICE_HOST`] !== undefined;
 }
 

@@ -17,7 +17,7 @@ const sizeUnits: Readonly<Record<string, number>> = {
   tib: 2 ** 40,
 };
 
-const durationPart = /(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g;
+const durationPart = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/y;
 
 /**
  * Returns milliseconds, or undefined if `text` is not a duration. A number without a unit requires
@@ -29,14 +29,14 @@ export function parseDuration(text: string, bare?: DurationUnit): number | undef
     if (number === 0) return 0;
     return bare === undefined ? undefined : cleanMs(number * unitMs[bare]);
   }
-  const match = /^([+-]?)((?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+)$/.exec(text);
-  if (match === null) return undefined;
   let total = 0;
-  durationPart.lastIndex = 0;
-  for (let part = durationPart.exec(match[2]!); part !== null; part = durationPart.exec(match[2]!)) {
+  durationPart.lastIndex = /^[+-]/.test(text) ? 1 : 0;
+  do {
+    const part = durationPart.exec(text);
+    if (part === null) return undefined;
     total += Number(part[1]) * unitMs[part[2] as keyof typeof unitMs];
-  }
-  return cleanMs(match[1] === '-' ? -total : total);
+  } while (durationPart.lastIndex < text.length);
+  return cleanMs(text.startsWith('-') ? -total : total);
 }
 
 /**

@@ -57,7 +57,7 @@ export class GatewayWebSocket extends WebSocket {
 /** The token of `Bearer, <token>`; undefined if the client offers none. */
 export function bearerOf(request: IncomingMessage): string | undefined {
   const offered = request.headers['sec-websocket-protocol'];
-  const token = offered === undefined ? undefined : /^\s*Bearer\s*,\s*(.*?)\s*$/.exec(offered)?.[1];
+  const token = offered === undefined ? undefined : /^\s*Bearer\s*,(.*)$/s.exec(offered)?.[1]?.trim();
   return token === undefined || token === '' ? undefined : `Bearer ${token}`;
 }
 

@@ -19,7 +19,7 @@ const strictLabel = /^[A-Za-z0-9](?:[A-Za-z0-9_-]{0,61}[A-Za-z0-9])?$/;
 export function dnsLabel(name: string, octetsMax: number = labelOctetsMax): string {
   const lower = name.toLowerCase();
   if (lower.length <= octetsMax && usableAsIs.test(lower)) return lower;
-  const clean = lower.replace(/[^a-z0-9_-]+/g, '-').replace(/^-+|-+$/g, '');
+  const clean = lower.replace(/[^a-z0-9_-]+/g, '-').replace(/^-+|(?<!-)-+$/g, '');
   if (clean === '') return `x-${fnv1a(name)}`;
   if (clean.length <= octetsMax) return clean;
   return `${clean.slice(0, octetsMax - 9)}-${fnv1a(lower)}`;
@@ -93,7 +93,7 @@ export function labelProblem(what: string, name: string, octetsMax: number = lab
   if (strictLabel.test(name) && name.length <= octetsMax) return undefined;
   const rule = `letters, digits, "-" and "_", starting and ending with a letter or digit, at most ${octetsMax} long`;
   // dnsLabel allows a name to start with `_`, but a registration may not.
-  const suggestion = dnsLabel(name.replace(/^[^a-z0-9]+|[^a-z0-9]+$/gi, ''), octetsMax);
+  const suggestion = dnsLabel(name.replace(/^[^a-z0-9]+|(?<![^a-z0-9])[^a-z0-9]+$/gi, ''), octetsMax);
   return `${what} ${quoted(name)} cannot be a DNS label (${rule}); use ${quoted(suggestion)} instead`;
 }
 

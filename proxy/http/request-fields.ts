@@ -57,7 +57,9 @@ export function readFields(raw: RawHeaders, setsForwarded: boolean): RequestFiel
   }
   const named = namedFields(connection);
   if (named.size > 0)
-    lines = lines.replace(/^([^:]+):.*\r\n/gm, (line, name) => (named.has(name.toLowerCase()) ? '' : line));
+    lines = lines.replace(/^([^:\r\n\u2028\u2029]+):.*\r\n/gm, (line, name) =>
+      named.has(name.toLowerCase()) ? '' : line,
+    );
   return { hosts, lines, contentLength, transferCoding, expectsContinue, takesTrailers, via, forwardedFor };
 }
 

@@ -14,7 +14,7 @@ export function parseRoutesFile(text: string, taken: readonly Route[] = []): Par
   const addresses = new Set(taken.map(({ listen }) => formatHostPort(listen)));
   const routes: Route[] = [];
   for (const [index, line] of text.split(/\r?\n/).entries()) {
-    const content = line.replace(/(^|\s)#.*$/, '').trim();
+    const content = line.replace(/(^|\s)#.*/, '').trim();
     if (content === '') continue;
     const parsed = parseRoute(content);
     if ('problem' in parsed) return { problem: `line ${index + 1}: ${parsed.problem}` };

@@ -39,7 +39,7 @@ export function parsePeerUrl(text: string, origin: string): string {
   const unix = parseUnixUrl(text);
   if (typeof unix === 'string') throw new UsageError(`${origin}: expected ${unix}: ${text}`);
   if (unix !== undefined) return formatUnixUrl(unix);
-  const match = /^([a-z][a-z0-9+.-]*):\/\/([^/?#]*)(.*)$/i.exec(text);
+  const match = /^([a-z][a-z0-9+.-]*):\/\/([^/?#]*)(.*)$/is.exec(text);
   const scheme = match?.[1]?.toLowerCase();
   if (scheme !== 'http' && scheme !== 'https') {
     throw new UsageError(`${origin}: URL scheme must be http, https, unix, or unixs: ${text}`);

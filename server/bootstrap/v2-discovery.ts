@@ -75,7 +75,7 @@ class V2Discovery implements DiscoveryProtocol<Reading> {
     this.#id = own?.id ?? '';
     this.#value = own === undefined ? '' : formatUrlsMap(own.self);
     this.#environment = environment;
-    this.url = source.url.replace(/\/+$/, '');
+    this.url = source.url.replace(/(?<!\/)\/+$/, '');
   }
 
   async size(): Promise<number> {

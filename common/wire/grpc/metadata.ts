@@ -41,7 +41,7 @@ function decodeBinary(value: string): string | undefined {
 export function writeMetadata(metadata: ReadonlyMap<string, string>): HeaderField[] {
   const fields: HeaderField[] = [];
   for (const [name, value] of metadata) {
-    const text = name.endsWith('-bin') ? Buffer.from(value, 'latin1').toString('base64').replace(/=+$/, '') : value;
+    const text = name.endsWith('-bin') ? Buffer.from(value, 'latin1').toString('base64').replace(/==?$/, '') : value;
     const field = makeField(name, text, true);
     if (field.kind === FieldKind.REGULAR && !isReserved(name)) fields.push(field);
   }

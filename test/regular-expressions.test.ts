@@ -1,0 +1,53 @@
+// No regular expression in the source may take more than linear time. Which of them see outside
+// input changes with every caller, so all are checked. recheck proves it, or finds a slow input.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parse } from 'acorn';
+import { simple } from 'acorn-walk';
+import test from 'ava';
+import { check } from 'recheck';
+
+const compiled = join(import.meta.dirname, '..');
+const root = join(compiled, '..');
+/** They run only on our own files, or in a browser. */
+const others = new Set(['deploy', 'docs', 'node_modules', 'test', 'ui']);
+
+function sources(): string[] {
+  const folders = readdirSync(root, { withFileTypes: true }).filter(
+    (entry) => entry.isDirectory() && !others.has(entry.name) && !/^(?:\.|dist)/.test(entry.name),
+  );
+  return folders.flatMap(({ name }) =>
+    readdirSync(join(root, name), { recursive: true, encoding: 'utf8' })
+      .filter((path) => path.endsWith('.ts') && !path.endsWith('.d.ts'))
+      .map((path) => join(name, path)),
+  );
+}
+
+async function slowOnes(file: string, code: string): Promise<string[]> {
+  const literals: { pattern: string; flags: string }[] = [];
+  simple(parse(code, { ecmaVersion: 'latest', sourceType: 'module' }), {
+    Literal({ regex }) {
+      if (regex !== undefined && /[*+{]/.test(regex.pattern)) literals.push(regex);
+    },
+  });
+  const slow: string[] = [];
+  for (const { pattern, flags } of literals) {
+    const verdict = await check(pattern, flags, { timeout: 60_000 });
+    if (verdict.status === 'vulnerable') slow.push(`${file}: /${pattern}/: ${verdict.attack.pattern}`);
+  }
+  return slow;
+}
+
+test('every regular expression takes linear time', async (t) => {
+  t.timeout(240_000);
+  const slow: string[] = [];
+  for (const file of sources()) {
+    slow.push(...(await slowOnes(file, readFileSync(join(compiled, file.replace(/ts$/, 'js')), 'utf8'))));
+  }
+  t.deepEqual(slow, []);
+});
+
+test('exponential and quadratic ones are found', async (t) => {
+  t.is((await slowOnes('a.ts', String.raw`[/"(?:[^"\\]+|\\.)*"/, /0+$/, /(?<!0)0+$/]`)).length, 2);
+});
