@@ -1,7 +1,7 @@
 // Consul's filter expressions: `Service.Port == 80 and "v1" in Service.Tags`. They are evaluated on
 // the rows of an answer, so every field that clients see can be used.
 
-import { linearPattern } from './linear-pattern.ts';
+import { LinearPatterns } from './linear-pattern.ts';
 import { Refusal } from './refusal.ts';
 import { parseSwitch } from './switch-text.ts';
 
@@ -65,6 +65,7 @@ function invalid(problem: string): Refusal {
  */
 class FilterParser {
   readonly #tokens: readonly Token[];
+  readonly #patterns = new LinearPatterns();
   #next = 0;
   #depth = 0;
 
@@ -122,7 +123,7 @@ class FilterParser {
     if (this.#takes('word', 'contains')) return matching(left, 'in', this.#value(), isNegated);
     if (this.#takes('word', 'matches')) {
       const pattern = this.#value();
-      return matching(left, linearPattern(pattern), pattern, isNegated);
+      return matching(left, this.#patterns.compile(pattern), pattern, isNegated);
     }
     throw invalid(
       `expected an operator (==, !=, in, contains, matches, is empty) after ${JSON.stringify(left.join('.'))}`,

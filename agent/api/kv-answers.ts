@@ -9,7 +9,7 @@ import { TreeTooLargeError } from '../kv/kv-reads.ts';
 import { KvLimitError } from '../kv/kv-store.ts';
 import { TooManySessionsError } from '../kv/session-store.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
-import { formatExactJson } from './exact-json.ts';
+import { formatExactJson } from './kv-shapes.ts';
 import { readQuery } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 

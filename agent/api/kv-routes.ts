@@ -10,10 +10,9 @@ import type { KvEntry } from '../kv/kv-entry.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
 import type { KvOperation, KvVerb } from '../kv/run-operations.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
-import { formatExactJson } from './exact-json.ts';
 import { readBody } from './json-body.ts';
 import { answerJson, askedKv, KvWaits, setIndex } from './kv-answers.ts';
-import { consulEntry, keyText } from './kv-shapes.ts';
+import { consulEntry, formatExactJson, keyText } from './kv-shapes.ts';
 import { readQuery } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 

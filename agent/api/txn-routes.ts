@@ -1,6 +1,7 @@
 // Consul's transactions: /v1/txn.
 
 import type { Context } from 'koa';
+import { parseExactJson } from '../../common/api/json-scanner.ts';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Routes } from '../../common/serve/routes.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
@@ -9,7 +10,6 @@ import type { Transactions } from '../external/transactions.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import { type KvOperation, kvVerbs } from '../kv/run-operations.ts';
 import { clientText } from './client-text.ts';
-import { parseExactJson } from './exact-json.ts';
 import { readJsonBody } from './json-body.ts';
 import { answerJson, askedKv, setContact } from './kv-answers.ts';
 import { consulEntry } from './kv-shapes.ts';

@@ -47,7 +47,7 @@ function compileMessage(type: MessageType<unknown>): ReadJson {
       const name = scanner.name();
       const reader = readers.get(name);
       if (reader === undefined) {
-        scanner.skipValue();
+        scanner.value();
         continue;
       }
       // protojson refuses both duplicate fields and several fields of a oneof; JSON.parse would

@@ -204,25 +204,27 @@ export class JsonScanner {
     return true;
   }
 
-  /** Consumes any value, for unknown fields: it is validated as JSON and ignored. */
-  skipValue(): void {
+  /** Consumes any value. Whole numbers of 64 bits beyond the safe range are a bigint. */
+  value(): unknown {
     const code = this.peek();
-    if (code === quote) {
-      this.string();
-    } else if (code === 0x7b) {
+    if (code === quote) return this.string();
+    if (code === 0x7b) {
+      const fields: [string, unknown][] = [];
       this.open(0x7b, 'an object');
-      for (let first = true; this.more(0x7d, first); first = false) {
-        this.name();
-        this.skipValue();
-      }
-    } else if (code === 0x5b) {
-      this.open(0x5b, 'a list');
-      for (let first = true; this.more(0x5d, first); first = false) this.skipValue();
-    } else if (code === 0x2d || (code >= 0x30 && code <= 0x39)) {
-      this.number();
-    } else if (!this.word('true') && !this.word('false') && !this.word('null')) {
-      throw this.unexpected('a value');
+      for (let first = true; this.more(0x7d, first); first = false) fields.push([this.name(), this.value()]);
+      return Object.fromEntries(fields);
     }
+    if (code === 0x5b) {
+      const list: unknown[] = [];
+      this.open(0x5b, 'a list');
+      for (let first = true; this.more(0x5d, first); first = false) list.push(this.value());
+      return list;
+    }
+    if (this.word('true')) return true;
+    if (this.word('false')) return false;
+    if (this.word('null')) return null;
+    const number = this.number();
+    return /^-?\d{16,20}$/.test(number) && !Number.isSafeInteger(Number(number)) ? BigInt(number) : Number(number);
   }
 
   /** Only white space may follow the document's value. */
@@ -257,6 +259,14 @@ export class JsonScanner {
     for (let i = before.indexOf('\n'); i >= 0; i = before.indexOf('\n', i + 1)) line++;
     return `line ${line} column ${at - lineStart + 1}`;
   }
+}
+
+/** Like JSON.parse, but exact for 64-bit numbers. Throws a JsonError. */
+export function parseExactJson(text: string): unknown {
+  const scanner = new JsonScanner(text);
+  const value = scanner.value();
+  scanner.finish();
+  return value;
 }
 
 function isWordCode(code: number): boolean {

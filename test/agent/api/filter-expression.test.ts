@@ -51,7 +51,7 @@ test('an invalid expression is refused with the reason', (t) => {
     'Service == web': /"==" and "!=" do not work for fields with several values/,
     'Service.Tags != v1': /use "in"/,
     'Service.Tags matches "v."': /"matches" works only for fields with text/,
-    'Service.Service matches "("': /the regular expression lacks a closing parenthesis/,
+    'Service.Service matches "("': /the regular expression is not valid: .*missing closing/,
     '"\\x" == 1': /not a valid string/,
     [`${'('.repeat(2000)}`]: /nested/,
     [`${'not '.repeat(1000)}`]: /nested/,

@@ -1,6 +1,8 @@
 import test from 'ava';
-import { linearPattern } from '../../../agent/api/linear-pattern.ts';
+import { LinearPatterns } from '../../../agent/api/linear-pattern.ts';
 import { Refusal } from '../../../agent/api/refusal.ts';
+
+const linearPattern = (source: string) => new LinearPatterns().compile(source);
 
 /** With parts that mean the same in JavaScript. */
 const expressions = [
@@ -74,6 +76,7 @@ test('texts match as in JavaScript', (t) => {
 test('Go’s flag for any case, and its marks for start and end, are known', (t) => {
   t.true(linearPattern('(?i)^WEB')('web-1'));
   t.false(linearPattern('\\Aweb\\z')('web-1'));
+  t.true(linearPattern('\\b\\pL[[:alpha:]]')('a web'));
   t.true(linearPattern('(?P<name>we)b')('web'));
 });
 
@@ -91,9 +94,8 @@ test('what cannot be understood or costs too much is refused', (t) => {
     'a**',
     '[',
     '[b-a]',
-    '\\b',
-    '\\pL',
-    '[[:alpha:]]',
+    '(?=a)',
+    'a{1000}'.repeat(3),
     'a{3,2}',
     'a{5000}',
     '((a{99}){99}){99}',
@@ -101,6 +103,6 @@ test('what cannot be understood or costs too much is refused', (t) => {
   ];
   for (const expression of wrong) t.throws(() => linearPattern(expression), { instanceOf: Refusal }, expression);
   const many = linearPattern('(a|b)*a(a|b){300}c');
-  const text = Array.from({ length: 5000 }, (_, index) => ((index * index) % 7 < 3 ? 'a' : 'b')).join('');
+  const text = Array.from({ length: 50_000 }, (_, index) => ((index * index) % 7 < 3 ? 'a' : 'b')).join('');
   t.throws(() => many(text), { message: /too complex/ });
 });
