@@ -61,12 +61,16 @@ function wellFormed(value: unknown): unknown {
 export async function readJsonBody(
   bodies: BodyReader,
   request: IncomingMessage,
-  parse: (text: string) => unknown = parseWellFormed,
+  parse?: (text: string) => unknown,
 ): Promise<unknown> {
   const body = await readBody(bodies, request);
-  if (body.length === 0) return undefined;
+  return body.length === 0 ? undefined : parseJsonBody(body.toString('utf8'), parse);
+}
+
+/** Throws a Refusal. */
+export function parseJsonBody(text: string, parse: (text: string) => unknown = parseWellFormed): unknown {
   try {
-    return parse(body.toString('utf8'));
+    return parse(text);
   } catch (error) {
     throw new Refusal(400, `request body: is not valid JSON: ${messageOf(error)}`);
   }

@@ -75,7 +75,11 @@ function answerErrors(context: Context, errors: readonly TxnError[]): void {
  * Throws a Refusal if the form is wrong. As in Consul, an unknown verb and a missing key are errors
  * of the transaction.
  */
-function readOperation(value: unknown, index: number, errors: TxnError[]): KvOperation | CatalogOperation | undefined {
+export function readOperation(
+  value: unknown,
+  index: number,
+  errors: TxnError[],
+): KvOperation | CatalogOperation | undefined {
   const fail = (what: string): Refusal => new Refusal(400, `request body: operation ${index}: ${what}`);
   const members = fieldsOf(value);
   const kv = members?.get('kv');

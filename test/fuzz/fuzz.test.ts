@@ -9,7 +9,8 @@ import { fuzzTargets } from './targets.ts';
 const inputsPerTarget = 1_500;
 
 for (const each of fuzzTargets) {
-  test(`random and mutated bytes are handled by: ${each.name}`, async (t) => {
+  // One at a time, because processor time is counted for the whole process.
+  test.serial(`random and mutated bytes are handled by: ${each.name}`, async (t) => {
     for (const seed of await each.seeds()) await t.notThrowsAsync(async () => each.read(seed), 'a valid input');
     const { failure } = await runTarget(each, { seed: 1, from: 0, count: inputsPerTarget });
     t.is(failure?.reason, undefined, failure && replayCommand(failure));
@@ -30,6 +31,18 @@ test('an input that makes a reader fail is found, and can be replayed by its see
   const again = await runTarget(brittle, { seed: 5, from: failure!.index, count: 1 });
   t.deepEqual(again.failure?.input, failure!.input);
   t.deepEqual(fuzzInput([Buffer.from('abcdef')], 5, failure!.index), failure!.input);
+});
+
+test.serial('a reader whose time grows faster than its input is found', async (t) => {
+  const read = (input: Buffer): void => {
+    const started = process.cpuUsage();
+    while (input.length > 100_000 && process.cpuUsage(started).user < 2_100_000);
+  };
+  const { failure } = await runTarget(
+    target('slow', () => [Buffer.from('abc')], read),
+    { seed: 1, from: 0, count: 1_000 },
+  );
+  t.regex(failure!.reason, /it took \d+ ms of processor time/);
 });
 
 test('plain errors may be rejections, programming errors may not', (t) => {

@@ -1,7 +1,7 @@
 // npm run fuzz -- [--seed N] [--count K] [--only TARGET] [--from I]: K inputs over all targets (a
 // million by default). Each target has its own thread with limited memory, and they run one after
-// the other. Prints the inputs per second and, for a crash, a hang or unbounded memory, the seed
-// and the command that replays it.
+// the other. Prints the inputs per second and, for a crash, a slow input or unbounded memory, the
+// seed and the command that replays it.
 
 import { Worker } from 'node:worker_threads';
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
@@ -13,7 +13,7 @@ import { fuzzTargets } from './targets.ts';
  * Many times the duration of the slowest input on a busy machine; each target's slowest input is
  * printed.
  */
-const hangMs = 5_000;
+const hangMs = 20_000;
 /** Maximum memory for reading an input, including Node's own. */
 const heapMbMax = 512;
 const residentBytesMax = 1024 * 1024 * 1024;
@@ -84,7 +84,7 @@ for (const { name: target } of chosen) {
   const reason = typeof outcome === 'string' ? outcome : outcome.failure!.reason;
   console.error(`${target}: input ${index}: ${reason}`);
   if (typeof outcome !== 'string')
-    console.error(`in hexadecimal: ${Buffer.from(outcome.failure!.input).toString('hex')}`);
+    console.error(`in hexadecimal: ${Buffer.from(outcome.failure!.input).toString('hex', 0, 2_000)}`);
   console.error(`replay: ${replayCommand({ target, seed, index })}`);
 }
 const rate = Math.round(inputs / ((performance.now() - beganMs) / 1000));

@@ -6,6 +6,7 @@ import { type Random, seededRandom } from '../../common/runtime/random.ts';
 const noiseBytesMax = 300;
 const mutationsMax = 5;
 const inputBytesMax = 256 * 1024;
+const stretchOneIn = 50;
 /** Values at which lengths, counts and signs change. */
 const edges: readonly number[] = [0, 1, 2, 0x0f, 0x10, 0x7f, 0x80, 0x81, 0xf0, 0xfe, 0xff];
 
@@ -14,6 +15,8 @@ export function fuzzInput(seeds: readonly Buffer[], seed: number, index: number)
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ Math.imul(index + 1, 0x85ebca6b));
   if (seeds.length === 0 || random.below(10) === 0) return noise(random, random.below(noiseBytesMax));
   let bytes: Buffer = Buffer.from(pick(random, seeds));
+  // Time that grows faster than the input shows only in long ones.
+  if (random.below(stretchOneIn) === 0) bytes = stretched(bytes, random);
   for (let left = random.below(mutationsMax + 1); left > 0; left--) bytes = mutated(bytes, random, seeds);
   return bytes.subarray(0, inputBytesMax);
 }
@@ -26,6 +29,15 @@ function noise(random: Random, length: number): Buffer {
   const bytes = Buffer.allocUnsafe(length);
   for (let i = 0; i < length; i++) bytes[i] = random.below(256);
   return bytes;
+}
+
+/** Repeats a few bytes until the input has half of the largest size. */
+function stretched(bytes: Buffer, random: Random): Buffer {
+  const at = random.below(bytes.length);
+  const piece = bytes.subarray(at, at + 1 + random.below(2) * random.below(8));
+  if (piece.length === 0) return bytes;
+  const filling = Buffer.alloc(Math.floor(inputBytesMax / 2 / piece.length) * piece.length, piece);
+  return Buffer.concat([bytes.subarray(0, at), filling, bytes.subarray(at)]);
 }
 
 function mutated(bytes: Buffer, random: Random, seeds: readonly Buffer[]): Buffer {

@@ -5,6 +5,12 @@ import { inspect } from 'node:util';
 import { fuzzInput } from './mutate.ts';
 import { type FuzzTarget, isRefusal } from './target.ts';
 
+/**
+ * Processor time, so that a busy machine fails nothing. Linear readers need a small part of it for
+ * the longest input, quadratic ones many times as much.
+ */
+const slowMs = 2_000;
+
 export interface FuzzRun {
   readonly seed: number;
   /** Number of the first input. */
@@ -37,20 +43,22 @@ export async function runTarget(target: FuzzTarget, { seed, from, count, before 
   for (let index = from; index < from + count; index++) {
     const input = fuzzInput(seeds, seed, index);
     before?.(index);
-    const startedMs = performance.now();
+    const started = process.cpuUsage();
+    let reason: string | undefined;
     try {
       const reading = target.read(input);
       if (reading instanceof Promise) await reading;
     } catch (error) {
       if (isRefusal(error, target)) refused++;
-      else {
-        // Including its causes.
-        const reason = inspect(error);
-        const failure = { target: target.name, seed, index, reason, input: fuzzInput(seeds, seed, index) };
-        return { inputs: index - from + 1, refused, slowest, failure };
-      }
+      // Including its causes.
+      else reason = inspect(error);
     }
-    const ms = performance.now() - startedMs;
+    const ms = process.cpuUsage(started).user / 1000;
+    if (ms > slowMs) reason ??= `it took ${ms.toFixed(0)} ms of processor time`;
+    if (reason !== undefined) {
+      const failure = { target: target.name, seed, index, reason, input: fuzzInput(seeds, seed, index) };
+      return { inputs: index - from + 1, refused, slowest, failure };
+    }
     if (ms > slowest.ms) slowest = { index, ms };
   }
   return { inputs: count, refused, slowest, failure: undefined };

@@ -1,0 +1,148 @@
+// What an agent reads: requests to its API, files of definitions, answers to its checks, what the
+// container engine reports, and the values that it stores.
+
+import assert from 'node:assert/strict';
+import { parse as parseQuery } from 'node:querystring';
+import { readConsulRegistration } from '../../agent/api/consul-registration.ts';
+import { parseFilter } from '../../agent/api/filter-expression.ts';
+import { parseJsonBody } from '../../agent/api/json-body.ts';
+import { readQuery } from '../../agent/api/read-query.ts';
+import { Refusal } from '../../agent/api/refusal.ts';
+import { readRegisteredCheck } from '../../agent/api/registered-check.ts';
+import { readOperation } from '../../agent/api/txn-routes.ts';
+import { bodyMessage } from '../../agent/checks/body-message.ts';
+import { probeOutput } from '../../agent/checks/probe.ts';
+import { containerServices } from '../../agent/docker/container-services.ts';
+import { inspectedContainer } from '../../agent/docker/inspected-container.ts';
+import { debuggerPorts, parseSocketTable } from '../../agent/exec/listening-sockets.ts';
+import { readBody } from '../../agent/external/external-nodes.ts';
+import { readExternalRegistration, readExternalRemoval } from '../../agent/external/read-external.ts';
+import { readStoredValue } from '../../agent/kv/kv-entry.ts';
+import { readSettings } from '../../agent/kv/session.ts';
+import { JsonError, parseExactJson } from '../../common/api/json-scanner.ts';
+import { inspectResponse } from '../agent/docker/fake-engine.ts';
+import { type FuzzTarget, jsonTarget, textTarget } from './target.ts';
+
+const node = 'host-a';
+const check = { Name: 'up', HTTP: 'http://127.0.0.1:80/a?b=c', Header: { A: ['b'] }, Interval: '1m30s', Timeout: '1s' };
+const service = {
+  ...{ Name: 'web', ID: 'web-1', Address: '10.0.0.1', Port: 80, Tags: ['a', 'b'], Meta: { k: 'v' } },
+  ...{ Weights: { Passing: 3, Warning: 1 }, TaggedAddresses: { wan: { Address: '::1', Port: 1 } } },
+  Checks: [check, { TTL: '10s', Status: 'passing', DeregisterCriticalServiceAfter: '1h' }, { GRPC: 'a:1/b' }],
+};
+const row = { Service: { Service: 'web', Port: 80, Tags: ['a'], Meta: { k: 'v' } }, Checks: [{ Status: 'passing' }] };
+const container = inspectResponse({
+  name: 'shop',
+  ports: { '80/tcp': '0.0.0.0:8080' },
+  env: ['SERVICE_NAME=web', 'SERVICE_TAGS=a,b\\,c', 'SERVICE_80_CHECK_HTTP=/a', 'SERVICE_CHECK_INTERVAL=5s'],
+});
+
+function readRegistration(body: unknown): void {
+  const { definition, problems } = readConsulRegistration(body, { node });
+  assert.ok(definition !== undefined || problems.length > 0);
+}
+
+function readContainer(value: unknown): void {
+  const inspected = inspectedContainer(value);
+  if (inspected !== undefined) containerServices(inspected, { node, internal: false, explicit: false });
+}
+
+function readFailedAnswer(body: string): void {
+  for (const contentType of ['application/json', 'text/html', 'text/plain']) {
+    probeOutput(bodyMessage({ statusLine: '503 Service Unavailable', contentType, body }));
+  }
+}
+
+export const agentTargets: readonly FuzzTarget[] = [
+  textTarget(
+    'request bodies',
+    [JSON.stringify(service), '["\\ud800",[[{"a":"\\""}]]]'],
+    (text) => parseJsonBody(text),
+    Refusal,
+  ),
+  textTarget('exact JSON', ['{"Flags":18446744073709551615,"a":[1.5e3,"\\u00e9",null]}'], parseExactJson, JsonError),
+  jsonTarget('registrations', [service], readRegistration, Refusal),
+  jsonTarget('registered checks', [{ ...check, ServiceID: 'web-1' }], readRegisteredCheck, Refusal),
+  jsonTarget(
+    'catalog registrations',
+    [
+      {
+        Node: 'n',
+        Address: '10.0.0.9',
+        NodeMeta: { a: 'b' },
+        Service: { Service: 'a', Port: 1 },
+        Check: { Name: 'c' },
+      },
+    ],
+    (body) => readBody(body, readExternalRegistration),
+    Refusal,
+  ),
+  jsonTarget(
+    'catalog removals',
+    [{ Node: 'n', ServiceID: 'a' }],
+    (body) => readBody(body, readExternalRemoval),
+    Refusal,
+  ),
+  jsonTarget(
+    'sessions',
+    [
+      {
+        Name: 's',
+        TTL: '15s',
+        LockDelay: '1s',
+        Behavior: 'delete',
+        Checks: ['serfHealth'],
+        ServiceChecks: [{ ID: 'a' }],
+      },
+    ],
+    (body) => readSettings(body, node),
+    Refusal,
+  ),
+  jsonTarget(
+    'transactions',
+    [
+      { KV: { Verb: 'cas', Key: 'a', Value: 'YQ==', Flags: 1, Index: 2 } },
+      { Node: { Verb: 'get', Node: { Node: 'n' } } },
+    ],
+    (operation) => readOperation(operation, 0, []),
+    Refusal,
+  ),
+  textTarget(
+    'queries',
+    ['index=7&wait=1m30s&passing=true&tag=a&tag=b&node-meta=k:v&near=n&stale&filter=Service.Port==80'],
+    (text) => readQuery(parseQuery(text)),
+    Refusal,
+  ),
+  textTarget(
+    'filters',
+    [
+      'Service.Port == 80 and not ("a" in Service.Tags or Service.Meta["k"] is empty)',
+      'Checks.Status matches `(?i)^p(a|s+)*[a-z]{2,3}$`',
+    ],
+    (text) => parseFilter(text)(row),
+    Refusal,
+  ),
+  textTarget(
+    'answers to checks',
+    [
+      '{"status":"DOWN","error":{"message":"no db"}}',
+      '<html><title>a &amp; b</title><h1>c</h1></html>',
+      '\u001b[31mdown\n',
+    ],
+    readFailedAnswer,
+  ),
+  jsonTarget('containers', [container], readContainer),
+  textTarget(
+    'processes',
+    [
+      '  0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000 0 0 123 1\n',
+      'java -agentlib:jdwp=a=b,address=*:5005 --inspect=a:1',
+    ],
+    (text) => [parseSocketTable(text), debuggerPorts([text])],
+  ),
+  textTarget(
+    "values of Consul's KV",
+    ['rollcall-kv {"flags":"7","lockIndex":1,"holder":{"session":"a"}}\nvalue'],
+    (text) => readStoredValue(Buffer.from(text)),
+  ),
+];

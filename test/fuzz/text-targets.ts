@@ -1,0 +1,98 @@
+// Texts that all roles read: what other processes store below /rollcall/, values of settings,
+// headers, and the lines of client commands.
+
+import { argify } from '../../cli/argify.ts';
+import { ExitError } from '../../cli/exit-error.ts';
+import { parseMoment } from '../../cli/format/wall-time.ts';
+import { parseCompare } from '../../cli/txn-compare.ts';
+import { parseEndpoint } from '../../common/client/endpoint-address.ts';
+import { parseHostPort } from '../../common/config/host-port.ts';
+import { parseDuration, parseSize } from '../../common/config/units.ts';
+import { parseUnixUrl } from '../../common/config/unix-url.ts';
+import { parseNote } from '../../common/journal/change-note.ts';
+import { parseBatch } from '../../common/journal/journal-batch.ts';
+import { parseEntry } from '../../common/registry/copy-format.ts';
+import { dnsLabel } from '../../common/registry/dns-label.ts';
+import { parseHeldRecord } from '../../common/registry/keeper/held-record.ts';
+import { parseLeaseRecord } from '../../common/registry/keeper/lease-record.ts';
+import { parseReaderRecord } from '../../common/registry/reader-presence.ts';
+import { maskUrls } from '../../common/runtime/mask-urls.ts';
+import { StartError, UsageError } from '../../common/runtime/role.ts';
+import { readTokenLines } from '../../common/serve/access-tokens.ts';
+import { V2Error } from '../../common/v2-api/keys/v2-error.ts';
+import { readParameters } from '../../common/v2-api/keys/v2-request.ts';
+import { readRevocationList } from '../../common/x509/revocation-list.ts';
+import { parseNetwork } from '../../dns/recursion/client-networks.ts';
+import { parseRoutesFile } from '../../proxy/routes/parse-routes.ts';
+import { decodeMembers } from '../../server/bootstrap/remote-cluster.ts';
+import { parseUrlsMap } from '../../server/bootstrap/urls-map.ts';
+import { type FuzzTarget, jsonTarget, target, textTarget } from './target.ts';
+
+const instance = { address: '10.0.0.1', port: 80, tags: ['a'], checks: [{ id: 'c', status: 'passing' }] };
+const records = [
+  { through: 3, entries: [{ at: 1, event: 'registered', service: 'web', name: 'web-1', after: 'passing', instance }] },
+  { by: 'ann', why: 'because' },
+  { value: JSON.stringify(instance), since: 1, until: 2, lease: '7' },
+  { node: 'host-a', name: 'agent', ttl: 15, revision: 3, role: 'dns' },
+];
+
+function readRecord(record: unknown): void {
+  const value = Buffer.from(JSON.stringify(record));
+  for (const parse of [parseBatch, parseNote, parseHeldRecord, parseLeaseRecord, parseReaderRecord]) parse(value);
+}
+
+function readValue(text: string): void {
+  for (const parse of [parseDuration, parseSize, parseHostPort, parseUnixUrl, parseNetwork, maskUrls, dnsLabel])
+    parse(text);
+  parseMoment(text, 0);
+}
+
+export const textTargets: readonly FuzzTarget[] = [
+  jsonTarget('records of keeper and journal', records, readRecord),
+  textTarget(
+    'saved copy',
+    [`{"key":"/rollcall/services/web/w","create":1,"mod":2,"service":"web","slot":"w"}\t${JSON.stringify(instance)}`],
+    parseEntry,
+    SyntaxError,
+  ),
+  textTarget(
+    'values of settings',
+    [
+      '1h30.5m',
+      '64MiB',
+      '[::1]:80',
+      'unix:///a',
+      '10.0.0.0/8',
+      'http://a:b@c/d?e=f',
+      '2026-01-02T03:04:05Z',
+      '-Wéb_1-',
+    ],
+    readValue,
+  ),
+  textTarget('endpoints', ['https://[::1]:2379', 'a.example:1'], (text) => parseEndpoint(text), UsageError),
+  textTarget(
+    'peer URLs',
+    ['a=http://10.0.0.1:2380,b=https://b:1'],
+    (text) => parseUrlsMap(text, 'x'),
+    UsageError,
+    StartError,
+  ),
+  textTarget(
+    'member lists',
+    ['[{"id":18446744073709551615,"peerURLs":["http://a:1"],"name":"a"}]'],
+    decodeMembers,
+    Error,
+    SyntaxError,
+  ),
+  textTarget('tokens', [`read a-token-that-reads # a\nwrite sha256:${'0'.repeat(64)} b`], readTokenLines, Error),
+  textTarget('routes', ['127.0.0.1:80=web?tag=a # b\n5432=db\n'], (text) => parseRoutesFile(text)),
+  textTarget(
+    'v2 parameters',
+    ['wait=true&waitIndex=3&recursive=true&value=a%20b'],
+    (text) => readParameters(text, text),
+    V2Error,
+  ),
+  target('revocation lists', () => [], readRevocationList, Error),
+  textTarget('command lines', ['put "a\\u00e9\\n" \'b c\''], argify, ExitError),
+  textTarget('comparisons', ['mod("a") > "1"'], parseCompare, ExitError),
+];
