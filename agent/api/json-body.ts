@@ -39,8 +39,12 @@ function parseWellFormed(text: string): unknown {
 function nesting(text: string): number {
   let depth = 0;
   let deepest = 0;
-  for (const [mark] of text.matchAll(/"(?:[^"\\]+|\\.)*"|[[\]{}]/g)) {
-    if (mark === '[' || mark === '{') deepest = Math.max(deepest, ++depth);
+  let isInString = false;
+  for (let at = 0; at < text.length; at++) {
+    const mark = text[at];
+    if (mark === '"') isInString = !isInString;
+    else if (isInString) at += mark === '\\' ? 1 : 0;
+    else if (mark === '[' || mark === '{') deepest = Math.max(deepest, ++depth);
     else if (mark === ']' || mark === '}') depth--;
   }
   return deepest;
@@ -57,12 +61,16 @@ function wellFormed(value: unknown): unknown {
 export async function readJsonBody(
   bodies: BodyReader,
   request: IncomingMessage,
-  parse: (text: string) => unknown = parseWellFormed,
+  parse?: (text: string) => unknown,
 ): Promise<unknown> {
   const body = await readBody(bodies, request);
-  if (body.length === 0) return undefined;
+  return body.length === 0 ? undefined : parseJsonBody(body.toString('utf8'), parse);
+}
+
+/** Throws a Refusal. */
+export function parseJsonBody(text: string, parse: (text: string) => unknown = parseWellFormed): unknown {
   try {
-    return parse(body.toString('utf8'));
+    return parse(text);
   } catch (error) {
     throw new Refusal(400, `request body: is not valid JSON: ${messageOf(error)}`);
   }
