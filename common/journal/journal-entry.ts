@@ -8,6 +8,7 @@
 
 import { type Instance, type InstanceStatus, instanceStatuses, isServing } from '../registry/instance.ts';
 import { isInMaintenance } from '../registry/verdict.ts';
+import { maskUrls } from '../runtime/mask-urls.ts';
 
 /**
  * `status`: a check or an operator changed the status. `deregistered`: removed on purpose.
@@ -82,7 +83,10 @@ export const actorCharsMax = 200;
 
 type NewEntry = Pick<JournalEntry, 'atMs' | 'event' | 'kind' | 'name'> & Partial<JournalEntry>;
 
-/** An entry with defaults for the fields that are not given, and truncated texts. */
+/**
+ * An entry with defaults for the fields that are not given, and truncated texts. Not every writer
+ * of the registry masks the URLs in the output of its checks, so the cause is masked here.
+ */
 export function journalEntry(fields: NewEntry): JournalEntry {
   return {
     service: '',
@@ -94,7 +98,7 @@ export function journalEntry(fields: NewEntry): JournalEntry {
     count: 1,
     firstMs: fields.atMs,
     ...fields,
-    cause: truncated(fields.cause ?? '', causeCharsMax),
+    cause: truncated(maskUrls(fields.cause ?? ''), causeCharsMax),
     actor: truncated(fields.actor ?? '', actorCharsMax),
   };
 }

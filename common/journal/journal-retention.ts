@@ -8,7 +8,7 @@ import { mergedEntry } from './pending-entries.ts';
 
 export const journalEntriesMax = 20_000;
 export const journalAgeMaxMs = 7 * 86_400_000;
-/** A window is rewritten in one transaction, which etcd limits to 1.5 MiB. */
+/** A window is rewritten in one transaction, which etcd limits to 1.5 MiB: about 1 KiB an entry. */
 const windowEntriesMax = 1_500;
 /** The latest batches stay as they are: people look at them most, and one is being written. */
 const untouchedBatches = 10;

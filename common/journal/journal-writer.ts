@@ -17,18 +17,19 @@ import type { Random } from '../runtime/random.ts';
 import { ChangeReader } from './change-reader.ts';
 import { ChangeTimes } from './change-times.ts';
 import type { JournalEntry } from './journal-entry.ts';
-import { type BatchSize, journalAgeMaxMs, nextWindow, thinnedEntries } from './journal-retention.ts';
+import { journalAgeMaxMs } from './journal-retention.ts';
 import { batchEntriesMax, JournalStore } from './journal-store.ts';
 import type { KnownMembers } from './member-changes.ts';
 import { MemberWatch, type MemberWatchOptions } from './member-watch.ts';
 import { missedChanges } from './missed-changes.ts';
 import { decisionMs, isUndecided, PendingEntries } from './pending-entries.ts';
+import { StoredBatches } from './stored-batches.ts';
 
 /** Between two batches: this much for each entry of the last one, within limits. */
 const pausePerEntryMs = 20;
 const pauseMinMs = 1_000;
 const pauseMaxMs = 60_000;
-/** How often the covered revision is saved while there are no entries. */
+/** How often the covered revision is saved while the store changes, but there are no entries. */
 const coveragePeriodMs = 300_000;
 const retryPauses = { minMs: 200, maxMs: 10_000 } as const;
 
@@ -51,8 +52,7 @@ export class JournalWriter {
   readonly #backoff: Backoff;
   readonly #pending = new PendingEntries();
   readonly #members: MemberWatch;
-  /** The stored batches, oldest first. */
-  #batches: BatchSize[] = [];
+  readonly #batches: StoredBatches;
   #watcher: Watcher | undefined;
   /** For the next batch. */
   #timer: Timer | undefined;
@@ -61,7 +61,8 @@ export class JournalWriter {
   /** The last revision that was received, and the last one that a batch covers. */
   #received = 0;
   #covered = 0;
-  #thinnedMs = 0;
+  /** The members that the last batch has, as JSON. */
+  #savedMembers: string | undefined;
   /** On the monotonic clock: the end of the last batch, and the earliest time of the next one. */
   #lastMs = 0;
   #nextMs = 0;
@@ -77,6 +78,7 @@ export class JournalWriter {
     const { clock, prefix, random, service, term } = options;
     this.#options = options;
     this.#store = new JournalStore(service, prefix, term);
+    this.#batches = new StoredBatches(this.#store, options.log);
     this.#reader = new ChangeReader(prefix);
     this.#times = new ChangeTimes(clock, clock.wallMs());
     this.#backoff = createBackoff({ ...retryPauses, random });
@@ -119,24 +121,22 @@ export class JournalWriter {
 
   async #prepare(): Promise<void> {
     const { clock, prefix } = this.#options;
-    this.#batches = [];
     this.#covered = 0;
     let members: KnownMembers | undefined;
-    await this.#store.eachBatch(({ writtenMs, entries, through, members: known }) => {
+    await this.#batches.load(({ through, members: known }) => {
       members = known ?? members;
-      this.#batches.push({ writtenMs, entries: entries.length });
       this.#covered = Math.max(this.#covered, through);
     });
     const { kvs, revision } = await this.#store.read(prefixRange(registryPrefix(prefix)));
     this.#reader = new ChangeReader(prefix, kvs);
-    this.#times = new ChangeTimes(clock, this.#batches.at(-1)?.writtenMs ?? clock.wallMs());
+    this.#times = new ChangeTimes(clock, this.#batches.last?.writtenMs ?? clock.wallMs());
     // The first keeper ever, or a store that was restored from an older backup.
     if (this.#covered === 0 || this.#covered > revision) this.#covered = revision;
     this.#received = this.#covered;
     if (this.#isClosed) return;
     this.#follow();
     this.#members.start(members);
-    if (this.#batches.length === 0) this.#write();
+    if (this.#batches.last === undefined) this.#write();
     else this.#schedule();
   }
 
@@ -215,8 +215,7 @@ export class JournalWriter {
     this.#isWriting = true;
     const entries = this.#pending.take();
     this.#written = this.#writeBatches(entries, this.#received)
-      .then(() => this.#forgetSome())
-      .catch((error: unknown) => this.#options.log.warn('cannot shorten the journal', { error: messageOf(error) }))
+      .then(() => this.#shorten(this.#batches.forgetOld(this.#options.clock.wallMs())))
       .finally(() => {
         this.#isWriting = false;
         const nowMs = this.#options.clock.monotonicMs();
@@ -228,6 +227,7 @@ export class JournalWriter {
 
   /** Tries until it succeeds or the term is over, because what is taken is nowhere else. */
   async #writeBatches(entries: readonly JournalEntry[], through: number): Promise<void> {
+    if (entries.length === 0 && this.#isUpToDate()) return;
     let rest = entries;
     do {
       const part = rest.slice(0, batchEntriesMax);
@@ -237,25 +237,38 @@ export class JournalWriter {
     this.#covered = through;
   }
 
+  /** Whether an empty batch would say nothing new, so that an idle cluster gets no writes. */
+  #isUpToDate(): boolean {
+    const { last } = this.#batches;
+    if (last === undefined || this.#savedMembers !== JSON.stringify(this.#members.known)) return false;
+    // The last batch is not deleted before another one follows it.
+    if (last.entries > 0 && last.writtenMs < this.#options.clock.wallMs() - journalAgeMaxMs) return false;
+    // Writing that batch took one revision.
+    return this.#received <= this.#covered + 1;
+  }
+
   async #writeBatch(entries: readonly JournalEntry[], through: number): Promise<void> {
     const { clock, log } = this.#options;
-    const last = this.#batches.at(-1);
-    const writtenMs = Math.max(clock.wallMs(), (last?.writtenMs ?? 0) + 1);
-    // An empty batch only says how far the journal reaches; the first one marks its beginning.
-    const replacedMs = last?.entries === 0 && this.#batches.length > 1 ? last.writtenMs : undefined;
+    await this.#shorten(this.#batches.makeRoom(entries.length));
+    const writtenMs = Math.max(clock.wallMs(), (this.#batches.last?.writtenMs ?? 0) + 1);
     while (!this.#isClosed) {
       try {
-        const batch = { through, entries, members: this.#members.known };
-        if (!(await this.#store.write(writtenMs, batch, replacedMs))) return;
+        const members = this.#members.known;
+        await this.#batches.append(writtenMs, { through, entries, members });
+        this.#savedMembers = JSON.stringify(members);
         this.#backoff.reset();
-        if (replacedMs !== undefined) this.#batches.pop();
-        this.#batches.push({ writtenMs, entries: entries.length });
         return;
       } catch (error) {
         log.debug('cannot write to the journal of the registry; retrying', { error: messageOf(error) });
         await this.#pause();
       }
     }
+  }
+
+  /** If the step fails, the next batch makes up for it. */
+  #shorten(step: Promise<void>): Promise<void> {
+    const { log } = this.#options;
+    return step.catch((error: unknown) => log.warn('cannot shorten the journal', { error: messageOf(error) }));
   }
 
   #pause(): Promise<void> {
@@ -266,33 +279,5 @@ export class JournalWriter {
         resolve();
       };
     });
-  }
-
-  /** Keeps the journal within its limits: one step after each batch. */
-  async #forgetSome(): Promise<void> {
-    const [first] = this.#batches;
-    const oldestMs = this.#options.clock.wallMs() - journalAgeMaxMs;
-    if (this.#isClosed || first === undefined) return;
-    if (first.writtenMs < oldestMs && this.#batches.length > 1) {
-      const kept = this.#batches.filter(({ writtenMs }) => writtenMs >= oldestMs);
-      await this.#store.forget(first.writtenMs, kept[0]?.writtenMs ?? oldestMs);
-      this.#batches = kept;
-    }
-    const window = nextWindow(this.#batches, this.#thinnedMs);
-    if (window === undefined) return;
-    const times = window.batches.map(({ writtenMs }) => writtenMs);
-    const [firstMs = 0] = times;
-    const lastMs = times.at(-1) ?? 0;
-    let kept: readonly BatchSize[] = [];
-    if (window.action === 'thin') {
-      const entries: JournalEntry[] = [];
-      await this.#store.eachBatch((batch) => entries.push(...batch.entries), firstMs, lastMs);
-      kept = await this.#store.replace(times, thinnedEntries(entries));
-      this.#thinnedMs = lastMs;
-    } else {
-      await this.#store.forget(firstMs, lastMs + 1);
-      this.#thinnedMs = 0;
-    }
-    this.#batches = [...kept, ...this.#batches.filter(({ writtenMs }) => writtenMs > lastMs)];
   }
 }

@@ -5,7 +5,7 @@ import { apiError } from '../../../common/api/errors.ts';
 import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { noteOperation } from '../../../common/journal/change-note.ts';
-import { journalPrefix, parseBatch } from '../../../common/journal/journal-batch.ts';
+import { batchKey, journalPrefix, parseBatch } from '../../../common/journal/journal-batch.ts';
 import { isLost, type JournalEntry, keeperName, stateWord } from '../../../common/journal/journal-entry.ts';
 import { journalTask } from '../../../common/journal/journal-task.ts';
 import { type Logger, silentLogger } from '../../../common/log.ts';
@@ -448,4 +448,76 @@ test('a drain has its author, and the status of the record no longer counts unti
     'status | web-1 | rollcall service drain | alice on host-b',
   ]);
   await clock.outcome(first.close());
+});
+
+/** Fills the journal with batches of 250 entries, which get too old in five minutes. */
+function fill({ clock, etcd }: ReturnType<typeof cluster>, batches: readonly ('single' | 'flaps')[]): void {
+  for (const [batch, kind] of batches.entries()) {
+    const at = clock.wallMs() - 7 * 86_400_000 + 290_000 + batch;
+    const entries = Array.from({ length: 250 }, (_, index) =>
+      kind === 'flaps'
+        ? { at, event: 'status', service: 'job', name: 'flapping' }
+        : { at, event: 'deregistered', service: 'job', name: `j${batch}-${index}` },
+    );
+    etcd.put(batchKey(at), JSON.stringify({ through: 0, entries }));
+  }
+}
+
+test('a full journal keeps its limit after every change, and loses its oldest entries', async (t) => {
+  const world = cluster();
+  fill(world, Array(96).fill('single'));
+  const writer = world.keeper();
+  await world.clock.runFor(2_000);
+  for (const [round, count] of [1, 1, 2_000, 1].entries()) {
+    for (let index = 0; index < count; index++) world.etcd.put(key(`r${round}-${index}`), record('passing'));
+    await world.clock.runFor(60_000);
+    const names = world.journal().map(({ name }) => name);
+    t.true(names.length <= 20_000 && names.length > 18_000, `${names.length} entries`);
+    t.true(names.includes('j95-0') && !names.includes('j0-0'));
+  }
+  t.is(world.told().filter((line) => line.startsWith('registered')).length, 2_003);
+  await world.clock.outcome(writer.close());
+});
+
+test('flaps are merged before anything is dropped, and what came before them still ages', async (t) => {
+  const world = cluster();
+  fill(world, [...Array(12).fill('single'), ...Array(72).fill('flaps')]);
+  const writer = world.keeper();
+  await world.clock.runFor(2_000);
+  world.etcd.put(key('web-1'), record('passing'));
+  await world.clock.runFor(5_000);
+  t.true(world.journal().length <= 20_000);
+  t.is(world.journal()[0]?.name, 'j0-0');
+  await world.clock.runFor(301_000);
+  t.is(world.journal().length, 1);
+  await world.clock.outcome(writer.close());
+});
+
+test('an idle cluster gets no writes, but the journal follows the revision of a busy one', async (t) => {
+  const { clock, etcd, keeper } = cluster();
+  const writer = keeper();
+  const writesIn = async (periods: number): Promise<number> => {
+    const before = etcd.revision;
+    for (let period = 0; period < periods; period++) {
+      etcd.notifyProgress();
+      await clock.runFor(301_000);
+    }
+    return etcd.revision - before;
+  };
+  await writesIn(3);
+  t.is(await writesIn(2), 0);
+  etcd.put('other', 'a key of another program');
+  t.is(await writesIn(2), 1);
+  await clock.outcome(writer.close());
+});
+
+test('a token in the output of a check does not reach the journal, whichever agent wrote it', async (t) => {
+  const { clock, etcd, keeper } = cluster();
+  const writer = keeper();
+  await clock.runFor(2_000);
+  etcd.put(key('web-1'), record('critical', 'HTTP GET http://a/health?token=opensesame: refused'));
+  await clock.runFor(5_000);
+  const stored = Object.entries(etcd.values).filter(([name]) => name.startsWith(journalPrefix()));
+  t.regex(stored.join(), /health\?token=\*\*\*: refused/);
+  await clock.outcome(writer.close());
 });
