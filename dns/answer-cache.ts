@@ -8,7 +8,7 @@ import type { Versioned } from '../common/registry/selection.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { Answer, Question, Refusal } from './answer.ts';
-import { clientMark } from './client-order.ts';
+import { clientMark, clientName } from './client-order.ts';
 import { fitAnswer } from './fit.ts';
 import { MessageWriter } from './message-writer.ts';
 import { RotatingMessage } from './rotation.ts';
@@ -84,6 +84,7 @@ export class AnswerCache {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #bounds: AnswerCacheBounds;
+  readonly #host: string;
   readonly #writer = new MessageWriter();
   /** In order of creation. The oldest are removed first when the limits are exceeded. */
   readonly #entries = new Map<string, Entry>();
@@ -94,7 +95,8 @@ export class AnswerCache {
   readonly #byHash = new Map<number, Entry>();
   #octets = 0;
 
-  constructor(clock: Clock, random: Random, bounds: AnswerCacheBounds = defaultAnswerCacheBounds) {
+  constructor(clock: Clock, random: Random, bounds: AnswerCacheBounds = defaultAnswerCacheBounds, host = '') {
+    this.#host = host;
     this.#clock = clock;
     this.#random = random;
     this.#bounds = bounds;
@@ -142,7 +144,7 @@ export class AnswerCache {
       writer: this.#writer,
       octetsMax: recipient.octetsMax,
       mayTruncate: recipient.mayTruncate,
-      client: clientMark(recipient.address),
+      client: clientMark(clientName(recipient.address, this.#host)),
     });
     const content = new RotatingMessage(message, movable, this.#random);
     const kept = { content, octets: message.length, isTruncated };

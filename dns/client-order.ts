@@ -1,7 +1,7 @@
 // Selects the instances for a client if not all of them fit into its answer. Each client has its
 // own order of the instances (rendezvous hashing): it gets the same ones again while they exist, a
 // change of one instance changes at most one place, and different clients get different instances.
-// The order depends only on the client's address and the registry, so all responders choose the
+// The order depends only on who the client is and on the registry, so all responders choose the
 // same instances. Weights are not considered here but among the selected instances (rotation.ts);
 // otherwise they would count twice.
 
@@ -9,7 +9,15 @@ import { spreadBits } from '../common/registry/dns-label.ts';
 import { type Member, marksOf } from '../common/registry/selection.ts';
 import type { InstanceRecords } from './answer.ts';
 
-/** A 32-bit hash of a client's address without the port. */
+/** Loopback and link-local addresses, which every host has. */
+const onEveryHost = /^(?:(?:::ffff:)?(?:127|169\.254)\.|::1$)/;
+
+/** Identifies a client by its address, and by the responder's host if the address does not. */
+export function clientName(address: string, host: string): string {
+  return onEveryHost.test(address) ? address + host : address;
+}
+
+/** A 32-bit hash of a client's name or address, without the port. */
 export function clientMark(address: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < address.length; index++) hash = Math.imul(hash ^ address.charCodeAt(index), 0x01000193);

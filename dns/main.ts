@@ -3,7 +3,8 @@
 // restart under systemd, queries may already be waiting, so it reads the registry first. It also
 // does that if it may have a copy of the registry, because then it has data soon in any case.
 
-import { availableParallelism } from 'node:os';
+import { isIPv4 } from 'node:net';
+import { availableParallelism, hostname } from 'node:os';
 import { createRoleClient } from '../common/client/role-client.ts';
 import { formatHostPort } from '../common/config/host-port.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
@@ -34,6 +35,7 @@ import { nameFromText } from './name.ts';
 import { type DnsSettings, type DnsValues, readSettings, refuseOwnAddress } from './options.ts';
 import { exchange } from './recursion/exchange.ts';
 import { Forwarder } from './recursion/forwarder.ts';
+import { withRecursors } from './recursion/host-lookup.ts';
 import { Recursor } from './recursion/recursor.ts';
 import { Responder } from './responder.ts';
 import { createStats, type DnsStats } from './stats.ts';
@@ -92,7 +94,10 @@ export async function startOn(
   });
   const bootstrap = new BootstrapNames(fixedMembers);
   const isOwn = (host: string) => zoneOf(zone, nameFromText(host)) !== undefined;
-  const hosts = new HostAddresses({ isOwn, lookup: lookUpHost, clock, log });
+  const forwarder = createForwarder(settings, values.staleFor, { clock, random, log }, stats);
+  const lookup =
+    forwarder === undefined ? lookUpHost : withRecursors(lookUpHost, (asked) => forwarder.askUncached(asked));
+  const hosts = new HostAddresses({ isOwn, lookup, clock, log });
   let threads: AnsweringThreads | undefined;
   let registryWasRead = (): void => {};
   const registryRead = new Promise<void>((resolve) => {
@@ -136,7 +141,6 @@ export async function startOn(
   // random seed is sufficient.
   const orders = seededRandom(random.below(2 ** 31));
   const localClients = new LocalClients(clock, () => hostNetwork.addresses());
-  const forwarder = createForwarder(settings, values.staleFor, { clock, random, log }, stats);
   const responder = new Responder({
     view,
     clock,
@@ -144,6 +148,8 @@ export async function startOn(
     stats,
     udpOctetsMax: values.udpSize,
     isLocal: (address) => localClients.has(address),
+    // Cloned machines share a name, and hosts in separate networks may share an address.
+    host: [hostname(), ...hostNetwork.addresses().filter(isIPv4).toSorted()].join(' '),
     forwarder,
   });
   const tcpLimits = { connectionsMax: values.tcpConnections, idleMs: values.tcpIdle };

@@ -61,6 +61,8 @@ export interface ResponderOptions {
    * Whether packets to this address stay on this machine, where they are not fragmented and lost.
    */
   readonly isLocal: (address: string) => boolean;
+  /** What distinguishes this machine from others, for the selections of its own clients. */
+  readonly host?: string;
   /** Without it, names that are not ours are refused. */
   readonly forwarder?: Forwarder | undefined;
   readonly cacheBounds?: AnswerCacheBounds;
@@ -95,7 +97,7 @@ export class Responder {
   readonly #opts = new Map<number, Buffer>();
   #cachedFreshness: Freshness;
 
-  constructor({ view, clock, random, stats, udpOctetsMax, isLocal, forwarder, cacheBounds }: ResponderOptions) {
+  constructor({ view, clock, random, stats, udpOctetsMax, isLocal, host, forwarder, cacheBounds }: ResponderOptions) {
     this.#view = view;
     this.#stats = stats;
     this.#udpOctetsMax = udpOctetsMax;
@@ -103,7 +105,7 @@ export class Responder {
     this.#forwarder = forwarder;
     const isRecursive = 'isRecursive' in view ? view.isRecursive : forwarder !== undefined;
     this.#recursionBit = isRecursive ? recursionAvailableBit : 0;
-    this.#cache = new AnswerCache(clock, random, cacheBounds);
+    this.#cache = new AnswerCache(clock, random, cacheBounds, host);
     this.#cachedFreshness = view.freshness;
   }
 

@@ -5,7 +5,7 @@
 import { createSocket } from 'node:dgram';
 import { connect, isIPv6 } from 'node:net';
 import type { HostPort } from '../../common/config/host-port.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { FrameReader } from '../frame-reader.ts';
 
 export interface ExchangeOptions<T> {
@@ -14,6 +14,8 @@ export interface ExchangeOptions<T> {
   /** Returns undefined if the message is not the reply. It is valid only during the call. */
   readonly read: (message: Buffer) => T | undefined;
   readonly timeoutMs: number;
+  /** Aborts when the reply is no longer needed. */
+  readonly signal?: AbortSignal;
   readonly clock: Clock;
 }
 
@@ -25,72 +27,84 @@ export type Exchange = <T>(transport: 'udp' | 'tcp', options: ExchangeOptions<T>
  * where that does not work (RFC 5452 section 9.2).
  */
 const wrongMessagesMax = 10;
+/** A datagram may be lost, so the query is sent again after this time. */
+const resendMs = 1_500;
 
 export class GuessedReplies extends Error {
   override readonly name = 'GuessedReplies';
 }
 
 export const exchange: Exchange = (transport, options) =>
-  transport === 'udp' ? exchangeUdp(options) : exchangeTcp(options);
-
-function exchangeUdp<T>({ server, query, read, timeoutMs, clock }: ExchangeOptions<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const socket = createSocket(isIPv6(server.host) ? 'udp6' : 'udp4');
-    let wrongMessages = 0;
+  new Promise((resolve, reject) => {
+    const { clock, signal, timeoutMs } = options;
+    if (signal?.aborted) return reject(signal.reason);
     const end = (): void => {
       timer.cancel();
-      socket.removeAllListeners();
-      // Ignore late errors of a socket that is no longer needed.
-      socket.on('error', () => {});
-      socket.close();
+      signal?.removeEventListener('abort', abort);
+      close();
     };
     const fail = (error: Error): void => {
       end();
       reject(error);
     };
-    const timer = clock.after(timeoutMs, () => fail(new Error(`no reply within ${Math.round(timeoutMs)} ms`)));
-    socket.on('error', fail);
-    socket.on('message', (message) => {
-      const reply = read(message);
-      if (reply !== undefined) {
+    const abort = (): void => fail(new Error('the reply is no longer needed'));
+    const late = `no reply ${transport === 'tcp' ? 'over TCP ' : ''}within ${Math.round(timeoutMs)} ms`;
+    const timer = clock.after(timeoutMs, () => fail(new Error(late)));
+    signal?.addEventListener('abort', abort);
+    const close = (transport === 'udp' ? openUdp : openTcp)(options, {
+      fail,
+      succeed: (reply) => {
         end();
         resolve(reply);
-      } else if (++wrongMessages >= wrongMessagesMax) {
-        fail(new GuessedReplies('too many messages that are not the reply'));
-      }
+      },
     });
-    socket.on('connect', () => socket.send(query));
-    socket.connect(server.port, server.host);
   });
+
+interface Outcome<T> {
+  readonly succeed: (reply: T) => void;
+  readonly fail: (error: Error) => void;
 }
 
-function exchangeTcp<T>({ server, query, read, timeoutMs, clock }: ExchangeOptions<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const socket = connect({ host: server.host, port: server.port, noDelay: true });
-    const frames = new FrameReader();
-    const fail = (error: Error): void => {
-      timer.cancel();
-      socket.destroy();
-      reject(error);
-    };
-    const timer = clock.after(timeoutMs, () => fail(new Error(`no reply over TCP within ${Math.round(timeoutMs)} ms`)));
-    const prefix = Buffer.alloc(2);
-    prefix.writeUInt16BE(query.length);
-    socket.write(Buffer.concat([prefix, query]));
-    socket.on('error', fail);
-    socket.on('close', () => fail(new Error('the recursor closed the connection')));
-    socket.on('data', (chunk: Buffer) => {
-      frames.push(chunk, (message) => {
-        const reply = read(message);
-        if (reply === undefined) {
-          fail(new Error('the reply over TCP is malformed'));
-        } else {
-          timer.cancel();
-          socket.destroy();
-          resolve(reply);
-        }
-        return false;
-      });
+/** Returns the function that closes the socket. */
+function openUdp<T>({ server, query, read, clock }: ExchangeOptions<T>, { succeed, fail }: Outcome<T>): () => void {
+  const socket = createSocket(isIPv6(server.host) ? 'udp6' : 'udp4');
+  let wrongMessages = 0;
+  let resend: Timer | undefined;
+  socket.on('error', fail);
+  socket.on('message', (message) => {
+    const reply = read(message);
+    if (reply !== undefined) succeed(reply);
+    else if (++wrongMessages >= wrongMessagesMax) fail(new GuessedReplies('too many messages that are not the reply'));
+  });
+  socket.on('connect', () => {
+    socket.send(query);
+    resend = clock.after(resendMs, () => socket.send(query));
+  });
+  socket.connect(server.port, server.host);
+  return () => {
+    resend?.cancel();
+    socket.removeAllListeners();
+    // Ignore late errors of a socket that is no longer needed.
+    socket.on('error', () => {});
+    socket.close();
+  };
+}
+
+function openTcp<T>({ server, query, read }: ExchangeOptions<T>, { succeed, fail }: Outcome<T>): () => void {
+  const socket = connect({ host: server.host, port: server.port, noDelay: true });
+  const frames = new FrameReader();
+  const prefix = Buffer.alloc(2);
+  prefix.writeUInt16BE(query.length);
+  socket.write(Buffer.concat([prefix, query]));
+  socket.on('error', fail);
+  socket.on('close', () => fail(new Error('the recursor closed the connection')));
+  socket.on('data', (chunk: Buffer) => {
+    frames.push(chunk, (message) => {
+      const reply = read(message);
+      if (reply === undefined) fail(new Error('the reply over TCP is malformed'));
+      else succeed(reply);
+      return false;
     });
   });
+  return () => socket.destroy();
 }

@@ -15,7 +15,10 @@ import { type KeptReply, ReplyCache, type ReplyCacheBounds } from './reply-cache
 import { Upstream } from './upstream.ts';
 import type { ForeignQuestion, Reply } from './upstream-query.ts';
 
-/** Different questions that the recursors are asked at the same time; each needs a socket. */
+/**
+ * Different questions that the recursors are asked at the same time; each needs a socket for each
+ * recursor that it has reached.
+ */
 const questionsMax = 500;
 /** Clients that wait for them. */
 const waitingMax = 10_000;
@@ -62,7 +65,7 @@ export class Forwarder {
     this.#stats = options.stats;
     this.#clients = options.clients;
     this.#check = new RecursorCheck(options);
-    this.#upstream = new Upstream({ ...options, doubt: (recursor) => void this.#check.probe(recursor) });
+    this.#upstream = new Upstream({ ...options, doubt: (recursor) => this.#check.probe(recursor) });
     this.#cache = new ReplyCache(options.clock, options.staleForMs, options.cacheBounds);
   }
 
@@ -91,7 +94,7 @@ export class Forwarder {
     if (this.#check.recognizes(name) || this.#hasFailed(fullKey, kept === undefined ? failureMs : staleFailureMs)) {
       return this.#fromCache(kept, asker);
     }
-    const asking = this.#asking.get(fullKey) ?? this.#ask(fullKey, question);
+    const asking = this.#asking.get(fullKey) ?? this.#ask(fullKey, name, question);
     if (asking === undefined || this.#waiting >= waitingMax) return this.#fromCache(kept, asker);
     this.#waiting++;
     return (kept === undefined ? asking : this.#soon(asking)).then((reply) => {
@@ -100,6 +103,11 @@ export class Forwarder {
       if (reply === undefined || (reply.isTruncated && !asker.mayTruncate)) return this.#fromCache(kept, asker);
       return foreignAnswer(reply, asker, { ageSeconds: 0, isStale: false });
     });
+  }
+
+  /** For questions of this process, which keeps the answers itself. */
+  askUncached(question: ForeignQuestion): Promise<Reply | undefined> {
+    return this.#upstream.ask(question);
   }
 
   #fromCache(kept: KeptReply | undefined, asker: Asker): ForeignResponse {
@@ -119,13 +127,13 @@ export class Forwarder {
     });
   }
 
-  #ask(key: string, question: ForeignQuestion): Promise<Reply | undefined> | undefined {
+  #ask(key: string, name: Name, question: ForeignQuestion): Promise<Reply | undefined> | undefined {
     if (this.#asking.size >= questionsMax) return undefined;
     this.#stats.forwarded++;
     const asking = this.#upstream.ask(question).then((reply) => {
       this.#asking.delete(key);
       if (reply === undefined) this.#fail(key);
-      else this.#cache.add(key, reply);
+      else this.#cache.add(key, { name, type: question.type }, reply);
       return reply;
     });
     this.#asking.set(key, asking);

@@ -33,7 +33,7 @@ export class RecursorCheck {
   readonly #options: RecursorCheckOptions;
   /** The recursors being checked, by the name that each was asked for. */
   readonly #asked = new Map<Name, { readonly recursor: Recursor; hasReturned: boolean }>();
-  readonly #probed = new Set<Recursor>();
+  readonly #probes = new Map<Recursor, Promise<void>>();
   #timer: Timer | undefined;
 
   constructor(options: RecursorCheckOptions) {
@@ -90,9 +90,13 @@ export class RecursorCheck {
    * Finds out whether a recursor replies at all. Every server can reply to this question at once,
    * if only to refuse it, because it does not ask for recursion.
    */
-  async probe(recursor: Recursor): Promise<void> {
-    if (this.#probed.has(recursor)) return;
-    this.#probed.add(recursor);
+  probe(recursor: Recursor): Promise<void> {
+    const probe = this.#probes.get(recursor) ?? this.#probe(recursor).finally(() => this.#probes.delete(recursor));
+    this.#probes.set(recursor, probe);
+    return probe;
+  }
+
+  async #probe(recursor: Recursor): Promise<void> {
     const { exchange, clock, random } = this.#options;
     const question = { ...rootQuestion, dnssecOk: false, checkingDisabled: false };
     const query = upstreamQuery(random.below(0x10000), question, false);
@@ -104,6 +108,5 @@ export class RecursorCheck {
     } catch (error) {
       recursor.failed(messageOf(error));
     }
-    this.#probed.delete(recursor);
   }
 }

@@ -4,8 +4,9 @@
 // so a flood of random names does not evict what clients really use.
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Name } from '../name.ts';
 import { Rcode } from '../protocol.ts';
-import type { Reply } from './upstream-query.ts';
+import { isPositive, type Reply } from './upstream-query.ts';
 
 export interface ReplyCacheBounds {
   readonly repliesMax: number;
@@ -14,7 +15,13 @@ export interface ReplyCacheBounds {
 
 const defaultBounds: ReplyCacheBounds = { repliesMax: 10_000, octetsMax: 16 * 1024 * 1024 };
 
-interface Kept {
+/** What a reply is about. Questions that differ in their flags have different keys. */
+export interface Subject {
+  readonly name: Name;
+  readonly type: number;
+}
+
+interface Kept extends Subject {
   readonly reply: Reply;
   readonly receivedMs: number;
 }
@@ -31,6 +38,7 @@ export class ReplyCache {
   readonly #bounds: ReplyCacheBounds;
   /** By question; the one that was used longest ago comes first. */
   readonly #replies = new Map<string, Kept>();
+  readonly #keysOfNames = new Map<Name, Set<string>>();
   readonly #staleForMs: number;
   #octets = 0;
 
@@ -50,21 +58,28 @@ export class ReplyCache {
     if (kept === undefined) return undefined;
     const { reply, receivedMs } = kept;
     const ageSeconds = Math.floor((this.#clock.monotonicMs() - receivedMs) / 1000);
+    // A name that did not exist may have appeared since.
     const staleForSeconds = isPositive(reply) ? this.#staleForMs / 1000 : 0;
-    this.#replies.delete(key);
     if (ageSeconds >= reply.ttlSeconds + staleForSeconds) {
-      this.#octets -= reply.octets.length;
+      this.#remove(key);
       return undefined;
     }
+    this.#replies.delete(key);
     this.#replies.set(key, kept);
     return { reply, ageSeconds, isStale: ageSeconds >= reply.ttlSeconds };
   }
 
-  /** Ignores replies that may not be cached. */
-  add(key: string, reply: Reply): void {
-    if (reply.ttlSeconds === 0) return;
+  /** Also a reply that may not be cached removes the older ones that it contradicts. */
+  add(key: string, { name, type }: Subject, reply: Reply): void {
+    if (reply.isTruncated) return;
     this.#remove(key);
-    this.#replies.set(key, { reply, receivedMs: this.#clock.monotonicMs() });
+    for (const other of isPositive(reply) ? [] : (this.#keysOfNames.get(name) ?? [])) {
+      const kept = this.#replies.get(other)!;
+      if (isPositive(kept.reply) && (reply.rcode === Rcode.NXDOMAIN || kept.type === type)) this.#remove(other);
+    }
+    if (reply.ttlSeconds === 0) return;
+    this.#replies.set(key, { name, type, reply, receivedMs: this.#clock.monotonicMs() });
+    this.#keysOfNames.set(name, (this.#keysOfNames.get(name) ?? new Set<string>()).add(key));
     this.#octets += reply.octets.length;
     for (const oldest of this.#replies.keys()) {
       if (this.#replies.size <= this.#bounds.repliesMax && this.#octets <= this.#bounds.octetsMax) return;
@@ -77,10 +92,8 @@ export class ReplyCache {
     if (kept === undefined) return;
     this.#replies.delete(key);
     this.#octets -= kept.reply.octets.length;
+    const keys = this.#keysOfNames.get(kept.name)!;
+    keys.delete(key);
+    if (keys.size === 0) this.#keysOfNames.delete(kept.name);
   }
-}
-
-/** A name that did not exist may have appeared since. */
-function isPositive({ rcode, answers }: Reply): boolean {
-  return rcode === Rcode.NOERROR && answers > 0;
 }

@@ -69,16 +69,25 @@ export function readReply(
   if ((message[2]! & responseBit) === 0 || (message[2]! & opcodeMask) !== 0) return undefined;
   const rcode = message[3]! & 0x0f;
   const questions = message.readUInt16BE(4);
-  // Servers without EDNS may return only the header.
-  if (questions === 0 && (rcode === Rcode.FORMERR || rcode === Rcode.NOTIMP)) return withoutRecords(message, rcode);
+  const isTruncated = (message[2]! & truncatedBit) !== 0;
+  // Servers without EDNS may return only the header, and so may those that truncate.
+  const mayBeBare = isTruncated || rcode === Rcode.FORMERR || rcode === Rcode.NOTIMP;
+  if (questions === 0 && mayBeBare) return withoutRecords(message, rcode, isTruncated);
   if (questions !== 1 || !isSameQuestion(message, question)) return undefined;
-  return new ReplyReader(message, headerOctets + question.length, type).read(rcode);
+  const reply = new ReplyReader(message, headerOctets + question.length, type).read(rcode);
+  // RFC 2181 section 9: a truncated reply may end anywhere, and still leads to TCP.
+  return reply ?? (isTruncated ? withoutRecords(message, rcode, isTruncated) : undefined);
 }
 
-function withoutRecords(message: Buffer, rcode: number): Reply {
+/** Whether it has records for the question, and does not say that there are none. */
+export function isPositive({ rcode, answers }: Reply): boolean {
+  return rcode === Rcode.NOERROR && answers > 0;
+}
+
+function withoutRecords(message: Buffer, rcode: number, isTruncated: boolean): Reply {
   const counts = { answers: 0, authorities: 0, ttlSeconds: 0, isReferral: false };
-  const octets = message.subarray(0, headerOctets);
-  return { octets, rcode, isTruncated: false, ends: [], ttlOffsets: [], ...counts };
+  const octets = Buffer.from(message.subarray(0, headerOctets));
+  return { octets, rcode, isTruncated, ends: [], ttlOffsets: [], ...counts };
 }
 
 /** Servers may change the letter case of the name, but nothing else. */

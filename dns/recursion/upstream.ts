@@ -1,19 +1,19 @@
-// Gets the reply to a question from the recursors, in their order: EDNS and TCP where they are
-// needed, the next recursor if one fails, all within the time that clients wait. forwarder.ts
-// decides what is asked and cached.
+// Gets the reply to a question from the recursors, in their order, within the time that clients
+// wait. Each recursor is treated as if it were the only one: its query stays open while the next
+// ones are asked. So a further recursor adds chances, and takes none away. forwarder.ts decides
+// what is asked and cached.
 
-import type { Clock } from '../../common/runtime/clock.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { Rcode } from '../protocol.ts';
 import { type Exchange, GuessedReplies } from './exchange.ts';
 import type { Recursor } from './recursor.ts';
-import { type ForeignQuestion, type Reply, readReply, upstreamQuery } from './upstream-query.ts';
+import { type ForeignQuestion, isPositive, type Reply, readReply, upstreamQuery } from './upstream-query.ts';
 
 /** Most clients wait for five seconds. */
 const totalMs = 4_500;
-/** How long to wait for one recursor while there are others, or another try. */
-const oneMsMax = 1_500;
-const oneMsMin = 500;
+/** How long a recursor may take before the next one is asked as well. */
+const headStartMsMax = 1_500;
 
 export interface UpstreamOptions {
   readonly recursors: readonly Recursor[];
@@ -21,8 +21,22 @@ export interface UpstreamOptions {
   readonly clock: Clock;
   /** Must be unpredictable, because it chooses the ids of queries. */
   readonly random: Random;
-  /** Called if nothing shows that a recursor still works. */
-  readonly doubt: (recursor: Recursor) => void;
+  /** Called if nothing shows that a recursor still works. Resolves when its state is known. */
+  readonly doubt: (recursor: Recursor) => Promise<void>;
+}
+
+/** What all queries for one question share. */
+interface Inquiry {
+  readonly question: ForeignQuestion;
+  readonly endMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** The question to one recursor. */
+interface Attempt {
+  readonly recursor: Recursor;
+  isOpen: boolean;
+  answer: Reply | undefined;
 }
 
 export class Upstream {
@@ -35,63 +49,76 @@ export class Upstream {
   /**
    * An answer, or undefined if no recursor has one. It is truncated only if TCP works with none.
    */
-  async ask(question: ForeignQuestion): Promise<Reply | undefined> {
-    const { clock } = this.#options;
-    const recursors = this.#inOrder();
-    const endMs = clock.monotonicMs() + totalMs;
-    const oneMs = Math.max(oneMsMin, Math.min(oneMsMax, totalMs / (recursors.length + 1)));
-    let hasFailed = false;
-    let partial: Reply | undefined;
-    // A query or its reply may be lost, so they are asked twice if all are silent.
-    for (const [index, recursor] of [...recursors, ...recursors].entries()) {
-      const leftMs = endMs - clock.monotonicMs();
-      const isSecondTry = index >= recursors.length;
-      if (leftMs <= 0 || (isSecondTry && hasFailed)) break;
-      const isLast = isSecondTry && recursors.length === 1;
-      const reply = await this.#askOne(recursor, question, isLast ? leftMs : Math.min(oneMs, leftMs));
-      if (reply !== undefined && isAnswer(reply)) {
-        if (!reply.isTruncated) return reply;
-        partial ??= reply;
-      }
-      hasFailed ||= reply !== undefined;
-    }
-    return partial;
+  ask(question: ForeignQuestion): Promise<Reply | undefined> {
+    const { clock, doubt } = this.#options;
+    const waiting = this.#inOrder();
+    const headStartMs = Math.min(headStartMsMax, totalMs / (waiting.length + 1));
+    const settled = new AbortController();
+    const inquiry = { question, endMs: clock.monotonicMs() + totalMs, signal: settled.signal };
+    const attempts: Attempt[] = [];
+    let timer: Timer | undefined;
+    return new Promise((resolve) => {
+      const decide = (): void => {
+        const answer = finalAnswer(attempts);
+        if (answer === undefined && attempts.some(({ isOpen }) => isOpen)) return;
+        timer?.cancel();
+        settled.abort();
+        resolve(answer ?? attempts.find((attempt) => attempt.answer !== undefined)?.answer);
+      };
+      const askNext = (): void => {
+        timer?.cancel();
+        const isAnswered = attempts.some(({ answer }) => answer?.isTruncated === false);
+        const recursor = isAnswered || clock.monotonicMs() >= inquiry.endMs ? undefined : waiting.shift();
+        if (recursor !== undefined) start({ recursor, isOpen: true, answer: undefined });
+        decide();
+      };
+      const start = (attempt: Attempt): void => {
+        const { recursor } = attempt;
+        const { replies } = recursor;
+        const moveOn = (): void => {
+          // A recursor may need long for one name, because the servers of that name do not reply.
+          if (recursor.replies === replies) void doubt(recursor).then(decide);
+          askNext();
+        };
+        attempts.push(attempt);
+        const ownTimer = clock.after(headStartMs, moveOn);
+        timer = ownTimer;
+        void this.#askOne(recursor, inquiry).then((reply) => {
+          if (settled.signal.aborted) return;
+          attempt.isOpen = false;
+          attempt.answer = reply !== undefined && isAnswer(reply) ? reply : undefined;
+          if (timer === ownTimer) moveOn();
+          else decide();
+        });
+      };
+      askNext();
+    });
   }
 
-  /** Asks one recursor. Resolves to undefined if it does not reply in time. */
-  async #askOne(recursor: Recursor, question: ForeignQuestion, timeoutMs: number): Promise<Reply | undefined> {
-    const endMs = this.#options.clock.monotonicMs() + timeoutMs;
-    const { replies } = recursor;
+  /** Asks one recursor, with EDNS and TCP where they are needed. Undefined without a reply. */
+  async #askOne(recursor: Recursor, inquiry: Inquiry): Promise<Reply | undefined> {
+    let hasEdns = true;
+    const over = (transport: 'udp' | 'tcp') => this.#exchange(recursor, inquiry, { transport, hasEdns });
+    const overUdp = () => over('udp').catch((error) => (error instanceof GuessedReplies ? over('tcp') : undefined));
     try {
-      const reply = await this.#askByUdp(recursor, question, endMs);
-      recursor.replied();
-      if (!reply.isTruncated) return reply;
-      return await this.#exchange(recursor, question, { transport: 'tcp', endMs }).catch(() => reply);
-    } catch {
-      // A recursor may need long for one name, because the servers of that name do not reply.
-      if (recursor.replies === replies) this.#options.doubt(recursor);
-      return undefined;
-    }
-  }
-
-  async #askByUdp(recursor: Recursor, question: ForeignQuestion, endMs: number): Promise<Reply> {
-    try {
-      const reply = await this.#exchange(recursor, question, { transport: 'udp', endMs });
-      const refusesEdns = reply.rcode === Rcode.FORMERR || reply.rcode === Rcode.NOTIMP;
+      let reply = await overUdp();
       // RFC 6891 section 7.
-      return refusesEdns
-        ? await this.#exchange(recursor, question, { transport: 'udp', endMs, hasEdns: false })
-        : reply;
-    } catch (error) {
-      if (error instanceof GuessedReplies) return this.#exchange(recursor, question, { transport: 'tcp', endMs });
-      throw error;
+      if (reply?.rcode === Rcode.FORMERR || reply?.rcode === Rcode.NOTIMP) {
+        hasEdns = false;
+        reply = await overUdp();
+      }
+      if (reply === undefined) return undefined;
+      recursor.replied();
+      return reply.isTruncated ? await over('tcp').catch(() => reply) : reply;
+    } catch {
+      return undefined;
     }
   }
 
   #exchange(
     { address }: Recursor,
-    question: ForeignQuestion,
-    { transport, endMs, hasEdns = true }: { transport: 'udp' | 'tcp'; endMs: number; hasEdns?: boolean },
+    { question, endMs, signal }: Inquiry,
+    { transport, hasEdns }: { readonly transport: 'udp' | 'tcp'; readonly hasEdns: boolean },
   ): Promise<Reply> {
     const { exchange, clock, random } = this.#options;
     const query = upstreamQuery(random.below(0x10000), question, hasEdns);
@@ -100,6 +127,7 @@ export class Upstream {
       query,
       read: (message) => readReply(message, query, question),
       timeoutMs: Math.max(1, endMs - clock.monotonicMs()),
+      signal,
       clock,
     });
   }
@@ -109,6 +137,19 @@ export class Upstream {
     const usable = this.#options.recursors.filter(({ state }) => state !== 'looping');
     return [...usable.filter(({ state }) => state !== 'silent'), ...usable.filter(({ state }) => state === 'silent')];
   }
+}
+
+/**
+ * The answer that need not wait for others. Records count at once. An absence waits for earlier
+ * recursors that work, because they may know an internal domain that later ones do not.
+ */
+function finalAnswer(attempts: readonly Attempt[]): Reply | undefined {
+  let isAwaited = false;
+  for (const { answer, isOpen, recursor } of attempts) {
+    if (answer?.isTruncated === false && (isPositive(answer) || !isAwaited)) return answer;
+    isAwaited ||= isOpen && recursor.state !== 'silent';
+  }
+  return undefined;
 }
 
 /** Whether the reply settles the question; otherwise another recursor may know more. */

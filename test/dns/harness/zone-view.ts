@@ -43,6 +43,7 @@ export interface TestZoneOptions {
   /** Domains besides `rollcall.internal`. */
   readonly otherDomains?: readonly string[];
   readonly clock?: Clock;
+  readonly host?: string;
   readonly forwarder?: Forwarder;
   readonly cacheBounds?: { readonly entriesMax: number; readonly octetsMax: number };
 }
@@ -81,6 +82,7 @@ export class TestZone {
       stats: this.stats,
       udpOctetsMax: options.udpOctetsMax ?? 1232,
       isLocal: (address) => address.startsWith('127.'),
+      host: options.host ?? '',
       forwarder: options.forwarder,
       ...(options.cacheBounds === undefined ? {} : { cacheBounds: options.cacheBounds }),
     });

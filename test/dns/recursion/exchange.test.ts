@@ -3,7 +3,9 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { exchange, GuessedReplies } from '../../../dns/recursion/exchange.ts';
+import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 const query = Buffer.from('a query');
 const isReply = (message: Buffer) => (message.toString() === 'the reply' ? message.toString() : undefined);
@@ -88,4 +90,18 @@ test('over TCP, a wrong message or the end of the connection is an error', async
   await t.throwsAsync(exchange('tcp', options(closing)), { message: /closed the connection/ });
   const silent = await tcpServer(t, (socket) => socket.resume());
   await t.throwsAsync(exchange('tcp', options(silent, 50)), { message: /no reply over TCP/ });
+});
+
+test('a query without a reply is sent again from the same port, until nobody needs the reply', async (t) => {
+  const { port, ports } = await udpServer(t, []);
+  const clock = new SimulatedClock();
+  const settled = new AbortController();
+  const reply = exchange('udp', { ...options(port), clock, signal: settled.signal });
+  await eventually('the query', () => ports.length === 1);
+  await clock.runFor(1_500);
+  await eventually('its copy', () => ports.length === 2);
+  t.is(ports[0], ports[1]);
+  settled.abort();
+  await t.throwsAsync(reply);
+  t.is(clock.pendingTimers, 0);
 });

@@ -4,6 +4,7 @@ import { Rcode } from '../../../dns/protocol.ts';
 import { parseNetwork } from '../../../dns/recursion/client-networks.ts';
 import { type Exchange, GuessedReplies } from '../../../dns/recursion/exchange.ts';
 import { Forwarder } from '../../../dns/recursion/forwarder.ts';
+import { withRecursors } from '../../../dns/recursion/host-lookup.ts';
 import { Recursor } from '../../../dns/recursion/recursor.ts';
 import { createStats } from '../../../dns/stats.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
@@ -19,7 +20,7 @@ interface Sent {
   readonly query: Buffer;
 }
 
-type Behavior = (sent: Sent) => ReplyOptions | Error | 'silent';
+type Behavior = (sent: Sent) => (ReplyOptions & { readonly afterMs?: number }) | Error | 'silent';
 
 const found: ReplyOptions = { answer: [['www.example.com', 'A', 60, address('192.0.2.1')]] };
 
@@ -36,8 +37,9 @@ function forwarding(...behaviors: readonly Behavior[]) {
     const message = { transport, server: server.host, query };
     sent.push(message);
     const behavior = behaviors[Number(server.host.split('.')[3]) - 1]!(message);
-    const isSilent = behavior === 'silent';
-    await new Promise<void>((resolve) => clock.after(isSilent ? timeoutMs : 10, resolve));
+    const afterMs = behavior === 'silent' ? Infinity : 'afterMs' in behavior ? behavior.afterMs! : 10;
+    const isSilent = behavior === 'silent' || afterMs > timeoutMs;
+    await new Promise<void>((resolve) => clock.after(Math.min(timeoutMs, afterMs), resolve));
     if (isSilent) throw new Error('no reply');
     if (behavior instanceof Error) throw behavior;
     return read(buildReply(query, behavior))!;
@@ -290,4 +292,69 @@ test('a recursor that sends our queries back is not used until it no longer does
   void ask();
   t.is(sent.length, 3);
   forwarder.close();
+});
+
+test('whatever further recursors do, a slow answer of the first one reaches the client', async (t) => {
+  const slow: Behavior = ({ query }) => (query[2] === 0 ? found : { ...found, afterMs: 4_000 });
+  const others: readonly Behavior[] = [
+    slow,
+    () => 'silent',
+    () => new Error('refused'),
+    () => ({ rcode: Rcode.SERVFAIL }),
+    () => ({ rcode: Rcode.NXDOMAIN }),
+    () => ({}),
+  ];
+  for (const other of others) {
+    for (const count of [0, 1, 7]) {
+      const { clock, ask } = forwarding(slow, ...Array<Behavior>(count).fill(other));
+      t.is((await clock.outcome(ask(), 4_001))?.answer.length, 1);
+    }
+  }
+});
+
+test('an absence from the second recursor counts once the first one is found to be silent', async (t) => {
+  const { clock, ask } = forwarding(
+    () => 'silent',
+    () => ({ rcode: Rcode.NXDOMAIN }),
+  );
+  t.is((await clock.outcome(ask(), 3_001))?.rcode, Rcode.NXDOMAIN);
+  t.is((await clock.outcome(ask('next.example.com'), 11))?.rcode, Rcode.NXDOMAIN);
+});
+
+test('a recursor without EDNS is also asked without it over TCP', async (t) => {
+  const { clock, ask } = forwarding(({ query, transport }) =>
+    query[11] === 1 ? { rcode: Rcode.FORMERR } : transport === 'udp' ? { isTruncated: true } : found,
+  );
+  t.is((await clock.outcome(ask()))?.answer.length, 1);
+});
+
+test('a name that was deleted does not return when the recursor falls silent', async (t) => {
+  let behavior: ReturnType<Behavior> = found;
+  const { clock, ask } = forwarding(() => behavior);
+  await clock.outcome(ask());
+  await clock.runFor(61_000);
+  behavior = { rcode: Rcode.NXDOMAIN };
+  t.is((await clock.outcome(ask()))?.rcode, Rcode.NXDOMAIN);
+  behavior = 'silent';
+  t.is(await clock.outcome(ask()), undefined);
+});
+
+test('the host name of an instance is looked up at the recursors if the system does not know it', async (t) => {
+  const records = [
+    ['db.example.com', 'CNAME', 60, wireName('www.example.com')],
+    ['www.example.com', 'A', 60, address('192.0.2.1')],
+    ['www.example.com', 'AAAA', 60, Buffer.from('20010db8000000000000000000000001', 'hex')],
+  ] as const;
+  let behavior: ReturnType<Behavior> = { answer: records };
+  const { clock, forwarder } = forwarding(() => behavior);
+  const lookUp = (system: () => Promise<string[]>) =>
+    clock.outcome(withRecursors(system, (question) => forwarder.askUncached(question))('db.example.com'));
+  const both = ['192.0.2.1', '2001:db8:0:0:0:0:0:1'];
+  t.deepEqual(await lookUp(async () => ['10.0.0.9']), ['10.0.0.9']);
+  t.deepEqual(await lookUp(async () => []), both);
+  t.deepEqual(await lookUp(() => Promise.reject(new Error('EAI_AGAIN'))), both);
+  behavior = { rcode: Rcode.NXDOMAIN };
+  t.deepEqual(await lookUp(async () => []), []);
+  behavior = 'silent';
+  await t.throwsAsync(lookUp(async () => []));
 });

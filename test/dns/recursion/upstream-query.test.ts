@@ -96,3 +96,11 @@ test('a server that only names others does not recurse', (t) => {
   t.true(read({ authority, recursionAvailable: false })?.isReferral);
   t.false(read({ authority })?.isReferral);
 });
+
+test('a reply with TC may end anywhere after its question', (t) => {
+  const reply = buildReply(query, { answer: [a, a], isTruncated: true });
+  for (let length = 12 + question.octets.length; length <= reply.length; length++) {
+    t.like(readReply(reply.subarray(0, length), query, question), { isTruncated: true, ttlSeconds: 0 });
+  }
+  t.is(readReply(reply.subarray(0, 20), query, question), undefined);
+});
