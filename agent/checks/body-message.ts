@@ -1,6 +1,8 @@
 // Finds the line in the body of a failed health check that says why it failed. The line goes into
 // the instance record, so only what is plain text, or an obvious message in JSON, is taken. Pure.
 
+import { maskUrls } from '../../common/runtime/mask-urls.ts';
+
 /** A longer line is cut, because every copy of the record has it. */
 const messageCharsMax = 120;
 /** Where servers put a message for people, the most specific ones first (RFC 9457 has `detail`). */
@@ -33,7 +35,7 @@ export function bodyMessage({ statusLine, contentType, body }: FailedAnswer): st
     : type === '' || type === 'text/plain'
       ? [plainMessage(text)]
       : [];
-  const message = candidates.map(firstLine).find(isNew) ?? '';
+  const message = maskUrls(candidates.map(firstLine).find(isNew) ?? '');
   // Markup and binary data say nothing to a person.
   if (message.startsWith('<') || /[\p{Cc}\ufffd]/u.test(message)) return '';
   return message.length <= messageCharsMax ? message : `${message.slice(0, messageCharsMax - 1)}…`;

@@ -4,6 +4,7 @@
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { formatHostPort } from '../../common/config/host-port.ts';
+import { hostTrust } from './host-trust.ts';
 
 export interface TlsWishes {
   /** The name to ask for, which the certificate must have; empty for the host. */
@@ -36,12 +37,13 @@ export function openProbeSocket(target: SocketTarget, lookup?: LookupFunction, p
     ...place,
     ...serverName(tls.serverName, host),
     rejectUnauthorized: !tls.skipVerify,
+    ...(tls.skipVerify ? {} : { secureContext: hostTrust() }),
     ...(protocols === undefined ? {} : { ALPNProtocols: protocols }),
   });
 }
 
 /** RFC 6066 section 3: an address is not a server name. */
-export function serverName(wanted: string, host: string): { readonly servername?: string } {
+function serverName(wanted: string, host: string): { readonly servername?: string } {
   const name = wanted === '' ? host : wanted;
   return isIP(name) === 0 ? { servername: name } : {};
 }

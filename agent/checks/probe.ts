@@ -4,6 +4,7 @@
 
 import { printableText } from '../../common/printable-text.ts';
 import type { CheckStatus } from '../../common/registry/instance.ts';
+import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { opensslReason } from '../../common/tls/tls-problem.ts';
 
 /** How many bytes of output are kept for the local API; the same as in Consul. */
@@ -43,12 +44,12 @@ export interface ProbeProgress {
  */
 export type Probe = (signal: AbortSignal, progress?: ProbeProgress) => Promise<ProbeResult>;
 
-/** In the URL of a database, which servers like to name when they cannot reach it. */
-const passwords = /\/\/[^\s/@:]*:[^\s/@]*@/g;
-
-/** A result whose long form equals its summary. */
+/**
+ * A result whose long form equals its summary. URLs are masked, because servers like to name that
+ * of a database when they cannot reach it.
+ */
 export function probeResult(status: CheckStatus, summary: string): ProbeResult {
-  const line = readable(summary).replace(passwords, '//').replace(/\s+/g, ' ').trim().slice(0, probeSummaryLengthMax);
+  const line = maskUrls(readable(summary)).replace(/\s+/g, ' ').trim().slice(0, probeSummaryLengthMax);
   // A cut between the halves of a surrogate pair would leave an invalid character.
   const whole = line.replace(/[\ud800-\udbff]$/, '');
   return { status, summary: whole, output: whole };

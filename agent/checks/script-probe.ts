@@ -2,6 +2,7 @@
 // everything else is critical (the rule of Consul, and of Nagios except for its codes above 2).
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { type Random, randomMark } from '../../common/runtime/random.ts';
 import { type ProgramEnd, runProgram } from '../exec/run-program.ts';
 import { isShortage, type Probe, type ProbeResult, probeOutput, probeOutputBytesMax, probeResult } from './probe.ts';
@@ -41,7 +42,9 @@ export function scriptProbe(command: readonly string[], { clock, random, env }: 
 
 /** What the program has written may say why it hangs. */
 function withOutput(problem: ProbeResult, output: string): ProbeResult {
-  return output === '' ? problem : { ...problem, output: probeOutput(`${problem.output}; its output:\n${output}`) };
+  return output === ''
+    ? problem
+    : { ...problem, output: probeOutput(`${problem.output}; its output:\n${maskUrls(output)}`) };
 }
 
 function report(name: string, { exitCode, output, problem, startError }: ProgramEnd): ProbeResult {
@@ -51,7 +54,7 @@ function report(name: string, { exitCode, output, problem, startError }: Program
   const line = output.split('\n').find((each) => each.trim() !== '');
   const fallback = `${name}: exit code ${exitCode}`;
   const { summary } = probeResult(status, line ?? fallback);
-  const result = { status, summary, output: probeOutput(output) || fallback } as const;
+  const result = { status, summary, output: probeOutput(maskUrls(output)) || fallback } as const;
   return isShortage(startError) ? { ...result, undecided: true } : result;
 }
 

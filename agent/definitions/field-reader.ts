@@ -3,6 +3,7 @@
 
 import { nearestName } from '../../common/config/nearest.ts';
 import { formatDuration, parseDuration } from '../../common/config/units.ts';
+import { maskUrls } from '../../common/runtime/mask-urls.ts';
 
 /** Keys and list indexes, starting at the top of the document. */
 export type FieldPath = readonly (string | number)[];
@@ -41,10 +42,22 @@ export interface NumberRule {
 
 const shownLengthMax = 60;
 
-/** Formats a wrong value for a message: short, and on one line. */
+/** Fields of a check that may have secrets, in our format and in Consul's. */
+const secretField = /^(?:headers?|body|script|(?:script_?)?args|token)$/i;
+
+/**
+ * Formats a wrong value for a message: short, on one line, and without the secrets of checks,
+ * because problems are logged and published.
+ */
 export function shown(value: unknown): string {
-  const text = JSON.stringify(value) ?? String(value);
+  const masked = (name: string, content: unknown): unknown =>
+    secretField.test(name) ? '***' : typeof content === 'string' ? maskUrls(content) : content;
+  const text = JSON.stringify(value, masked) ?? String(value);
   return text.length <= shownLengthMax ? text : `${text.slice(0, shownLengthMax)}…`;
+}
+
+function isSecret(path: FieldPath): boolean {
+  return !path.includes('meta') && path.some((step) => secretField.test(String(step)));
 }
 
 export interface FieldReaderOptions {
@@ -102,7 +115,7 @@ export class FieldReader {
   }
 
   #expected(path: FieldPath, expected: string, value: unknown): undefined {
-    return this.fail(path, `expected ${expected}, got ${shown(value)}`);
+    return this.fail(path, isSecret(path) ? `expected ${expected}` : `expected ${expected}, got ${shown(value)}`);
   }
 
   /** Returns a mapping that has only keys from `keys`. */
@@ -129,7 +142,8 @@ export class FieldReader {
 
   text(value: unknown, path: FieldPath, rule: TextRule): string | undefined {
     if (typeof value === 'number' || typeof value === 'boolean') {
-      return this.fail(path, `expected ${rule.expected}, got the ${typeof value} ${value}: put it in quotes`);
+      const got = isSecret(path) ? `a ${typeof value}` : `the ${typeof value} ${value}`;
+      return this.fail(path, `expected ${rule.expected}, got ${got}: put it in quotes`);
     }
     if (typeof value !== 'string') return this.#expected(path, rule.expected, value);
     if (value.length > rule.lengthMax) return this.fail(path, `longer than ${rule.lengthMax} characters`);

@@ -107,7 +107,7 @@ function readCommand(value: unknown, path: FieldPath, reader: FieldReader): read
   const words = Array.isArray(value) ? reader.list(value, path, definitionLimits.scriptArguments) : undefined;
   if (Array.isArray(value) && words === undefined) return undefined;
   if (words === undefined || words.length === 0 || words[0] === '') {
-    return reader.fail(path, `expected a line for the shell, or a program and its arguments, got ${shown(value)}`);
+    return reader.fail(path, 'expected a line for the shell, or a program and its arguments');
   }
   const command = words.map((word, index) => reader.text(word, [...path, index], rule));
   return command.includes(undefined) ? undefined : (command as readonly string[]);
@@ -161,7 +161,9 @@ function readUrl(value: unknown, path: FieldPath, reader: FieldReader, servicePo
   }
   const url = likeGo(text);
   if (/^https?:\/\//i.test(url) && URL.canParse(url)) return new URL(url).href;
-  return reader.fail(path, `expected ${expected}, got ${shown(value)}`);
+  // In a broken URL, nothing says where a password or a query ends.
+  const visible = text.replace(/^.*@/s, '***@').replace(/\?.*/s, '?***');
+  return reader.fail(path, `expected ${expected}, got ${shown(visible)}`);
 }
 
 /**
@@ -189,7 +191,7 @@ function readHeaders(
   const headers: [string, readonly string[]][] = [];
   if (value === undefined) return {};
   if (!isMapping(value)) {
-    reader.fail(path, `expected a mapping of header names to values, got ${shown(value)}`);
+    reader.fail(path, 'expected a mapping of header names to values');
     return {};
   }
   const names = Object.keys(value);

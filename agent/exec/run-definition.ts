@@ -4,7 +4,7 @@
 import { formatDuration } from '../../common/config/units.ts';
 import { dnsLabel } from '../../common/registry/dns-label.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { type FieldPath, FieldReader } from '../definitions/field-reader.ts';
+import { type FieldPath, FieldReader, shown } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
 import type { DefinitionDefaults, ServiceDefinition } from '../definitions/service-definition.ts';
 
@@ -84,7 +84,9 @@ function checkTarget(given: string, port: number | undefined): Target | undefine
   }
   if (text === 'grpc' && port !== undefined) return { grpc: `:${port}` };
   if (text.startsWith('tcp:')) return { tcp: text.slice('tcp:'.length) };
-  throw new UsageError(`--check: expected http:/PATH, an http URL, tcp, tcp:HOST:PORT, grpc or none, got "${text}"`);
+  throw new UsageError(
+    `--check: expected http:/PATH, an http URL, tcp, tcp:HOST:PORT, grpc or none, got ${shown(text)}`,
+  );
 }
 
 function flagOf(path: FieldPath): string {

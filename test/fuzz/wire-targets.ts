@@ -10,6 +10,7 @@ import { PutRequest, RangeRequest, WatchCreateRequest, WatchRequest } from '../.
 import { methods } from '../../common/api/generated/service.ts';
 import { messageTypeOf } from '../../common/api/json.ts';
 import type { Method } from '../../common/api/method.ts';
+import { AnswerError, AnswerReader } from '../../common/probe/answer-reader.ts';
 import { createGrpcServer, type StreamHandler, type UnaryHandler } from '../../common/wire/grpc/server.ts';
 import { ConnectionError } from '../../common/wire/http2/error-code.ts';
 import { clientPreface, encodeSettings, Setting } from '../../common/wire/http2/frame.ts';
@@ -250,6 +251,22 @@ function passOnReply(input: Buffer): void {
 const dnsStreams = (): Buffer[] =>
   queries().map((query) => Buffer.concat([Buffer.of(query.length >> 8, query.length & 0xff), query, query]));
 
+// ---- HTTP checks
+
+function checkAnswers(): Buffer[] {
+  return [
+    'HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 302 Found\r\nLocation: /a\r\nContent-Length: 2\r\n\r\nup',
+    'HTTP/1.1 200 OK\nTransfer-Encoding: chunked\n\n2\r\nup\r\n0\r\n\r\n',
+  ].map((text) => Buffer.from(text));
+}
+
+function readCheckAnswer(input: Buffer): void {
+  const reader = new AnswerReader('GET', 16);
+  for (let at = 0; at < input.length; at += 7) reader.receive(input.subarray(at, at + 7));
+  reader.end();
+  assert.ok((reader.answer?.body.length ?? 0) <= 16);
+}
+
 export const wireTargets: readonly FuzzTarget[] = [
   target('gRPC server', grpcCalls, serveGrpc),
   target('HTTP/2 frames to a server', grpcCalls, frames('server')),
@@ -263,6 +280,7 @@ export const wireTargets: readonly FuzzTarget[] = [
   target('peer frames', peerFrames, readPeerFrame, WireError),
   target('peer messages', unsealed(peerFrames), (input) => readPeerFrame(sealed(input)), WireError),
   target('peer snapshots', unsealed(snapshotFrames), (input) => decodeSnapshotFrame(sealed(input)), WireError),
+  target('responses to HTTP checks', checkAnswers, readCheckAnswer, AnswerError),
   target('DNS queries', queries, answerQuery),
   target('DNS over TCP', dnsStreams, readDnsStream),
   target('replies of DNS recursors', dnsReplies, passOnReply),

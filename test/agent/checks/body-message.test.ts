@@ -19,7 +19,7 @@ test('the message is the first line of plain text that says more than the status
 
 test('a summary has no password, because everybody who reads the registry sees it', (t) => {
   const { summary } = probeResult('critical', 'cannot reach postgres://web:s3cret@db:5432/shop');
-  t.is(summary, 'cannot reach postgres://db:5432/shop');
+  t.is(summary, 'cannot reach postgres://***@db:5432/shop');
 });
 
 test('Kubernetes lists what works first', (t) => {

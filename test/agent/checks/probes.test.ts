@@ -157,7 +157,7 @@ test('a redirect in a circle ends as critical', async (t) => {
   });
   const result = await probe(url);
   t.is(result.status, 'critical');
-  t.is(result.summary, `HTTP GET ${url}: more than 10 redirects`);
+  t.is(result.summary, `HTTP GET ${url}/: more than 10 redirects`);
   t.is(requests, 11);
 });
 
@@ -215,4 +215,43 @@ test('an aborted TCP probe settles at once', async (t) => {
   controller.abort();
   t.is((await result).status, 'critical');
   t.is((await tcpProbe({ host: '192.0.2.1', port: 9 })(AbortSignal.abort())).status, 'critical');
+});
+
+test('no secret of a check is in its result, whatever the server repeats', async (t) => {
+  const secrets = ['pass-word', 'open sesame', '9f8e7d6c5b4a', 'bearer-value', 'cookie-value', 'body-value'];
+  const origin = await httpServer(t, async (request, response) => {
+    let body = '';
+    for await (const chunk of request) body += chunk;
+    const { url = '', headers } = request;
+    if (url.startsWith('/circle')) response.writeHead(302, { location: url }).end();
+    else if (url.startsWith('/reset')) response.destroy();
+    else response.writeHead(403, `no ${headers['x-key']}`).end([secrets, url, body, headers.authorization].join(' '));
+  });
+  const headers = { 'X-Key': ['Bearer bearer-value'], Cookie: ['id=cookie-value; theme=dark'] };
+  for (const path of ['circle', 'reset', 'echo']) {
+    const url = `${origin.replace('//', '//ann:pass-word@')}/${path}/9f8e7d6c5b4a?token=open%20sesame`;
+    const { summary, output } = await probe(url, { headers, body: '{"key":"body-value"}' });
+    t.regex(output, /\/\*\*\*\?token=\*\*\*/);
+    for (const secret of [...secrets, 'sesame', btoa('ann:pass-word')])
+      t.false(`${summary} ${output}`.includes(secret), output);
+  }
+});
+
+test('the user and password of a URL are sent as Basic authentication', async (t) => {
+  const url = await httpServer(t, ({ headers }, response) => {
+    response.writeHead(headers.authorization === `Basic ${btoa('ann:p@ss')}` ? 200 : 401).end();
+  });
+  t.is((await probe(url.replace('//', '//ann:p%40ss@'))).status, 'passing');
+});
+
+test('the answer of a script, with bare line feeds and no length, is passing', async (t) => {
+  const server = createTcpServer((socket) =>
+    socket
+      .on('error', () => {})
+      .resume()
+      .end('HTTP/1.1 200 OK\n\nup\n'),
+  );
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  t.teardown(() => server.close());
+  t.like(await probe(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`), { summary: '200 OK' });
 });

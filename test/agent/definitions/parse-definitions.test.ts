@@ -226,7 +226,7 @@ const broken: readonly [title: string, file: string, text: string, expected: rea
       'a.yaml:6: checks[2].rise: expected a whole number from 1 to 100, got 0',
       'a.yaml:6: checks[2].fall: expected a whole number from 1 to 100, got 1.5',
       'a.yaml:7: checks[3].headers.a b: is not a valid header name',
-      'a.yaml:7: checks[3].headers.X: expected a header value, got "a\\nb"',
+      'a.yaml:7: checks[3].headers.X: expected a header value',
       'a.yaml:9: checks[5].id: another check has the id "t"',
     ],
   ],
@@ -329,4 +329,22 @@ test('ids that are no DNS label are taken where Consul clients make them up, and
   const text = 'service: web\nid: host:web:8080\nport: 8080\n';
   t.is(parseDefinitions('a.yaml', text, { ...defaults, lenientNames: true }).services[0]!.id, 'host:web:8080');
   t.is(problems('a.yaml', text).length, 1);
+});
+
+test('problems do not repeat the secrets of a check', (t) => {
+  const checks = [
+    '[{ http: "htp://ann:sesame@host/" }]',
+    '[{ http: "ann:sesame@host?token=sesame" }]',
+    '[{ http: "/health?token=sesame" }]',
+    '["http://host/health?token=sesame"]',
+    '{ headers: { X-Key: sesame } }',
+    '[{ http: "http://host/", headers: "X-Key: sesame" }]',
+    '[{ http: "http://host/", headers: { X-Key: "sesame\\n" } }]',
+    '[{ http: "http://host/", body: { key: sesame } }]',
+  ];
+  for (const check of checks) {
+    const found = parseDefinitions('a.yaml', `{ service: web, checks: ${check} }`, defaults).problems;
+    t.true(found.length > 0, check);
+    t.notRegex(found.map(formatProblem).join(), /sesame/);
+  }
 });
