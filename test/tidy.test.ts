@@ -85,6 +85,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/client/dial.ts', 'connections to endpoints'],
   ['common/client/server-facts.ts', 'connections to endpoints'],
   ['common/registry/keeper/tcp-reach.ts', 'connections to instances'],
+  ['common/registry/keeper/repeat-check.ts', 'connections to instances'],
   ['common/registry/registry-copy.ts', 'a file'],
   ['common/client/srv-lookup.ts', 'name lookups'],
   ['common/serve/client-port.ts', 'a listening socket'],

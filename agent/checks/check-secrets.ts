@@ -1,6 +1,7 @@
 // Decides which parts of an HTTP check may be secret, and keeps them out of the texts that others
 // read. Servers like to repeat in their errors what they were sent. Pure.
 
+import { plainHeaders } from '../../common/registry/hold-terms.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 
 export interface CheckRequest {
@@ -12,8 +13,6 @@ export interface CheckRequest {
 const mask = '***';
 /** Shorter values, such as `true` or `json`, are also ordinary words of a response. */
 const secretCharsMin = 6;
-/** Headers that only describe the request. */
-const plainHeaders: readonly string[] = ['host', 'accept', 'content-type', 'user-agent'];
 
 /** The URL for people: without user, password, query values, and tokens in its path. */
 export function shownUrl({ origin, pathname, search }: URL): string {

@@ -19,6 +19,7 @@ const names: Readonly<Record<string, readonly [string, string?]>> = {
   warning_weight: ['Weights', 'Warning'],
   tagged_addresses: ['TaggedAddresses'],
   enable_tag_override: ['EnableTagOverride'],
+  drop_expired: ['DropExpired'],
   checks: ['Checks'],
 };
 const unsupported = ['Kind', 'Proxy', 'Connect', 'SocketPath', 'Namespace', 'Partition', 'Ports'];
@@ -57,6 +58,7 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
       ...weights(service, path, reader),
       tagged_addresses: service.get('TaggedAddresses'),
       enable_tag_override: service.get('EnableTagOverride'),
+      drop_expired: service.get('DropExpired'),
       checks: checks.map(({ fields }) => fields),
     }),
     checks,

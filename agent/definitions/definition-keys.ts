@@ -66,6 +66,11 @@ export const serviceKeys = {
     default: '1',
     help: 'instances with the lowest number are used first, 0 to 65535 (RFC 2782)',
   },
+  drop_expired: {
+    example: 'true',
+    default: '`false`',
+    help: 'never [hold](#when-agents-go-silent) the instance when its agent goes silent; for services with a single writer',
+  },
   checks: {
     example: '[{ http: /healthz }]',
     default: 'none',

@@ -83,6 +83,7 @@ function readFaultless(
       ...(lenient ? { defaultName: `Service '${service}' check` } : {}),
     }),
     ...(lenient ? { hasAgentWideCheckIds: true as const } : {}),
+    ...(readFlag(fields.drop_expired, at('drop_expired'), reader) ? { dropExpired: true as const } : {}),
     ...readTaggedAddresses(fields.tagged_addresses, at('tagged_addresses'), reader),
     ...(readFlag(fields.enable_tag_override, at('enable_tag_override'), reader)
       ? { enableTagOverride: true as const }

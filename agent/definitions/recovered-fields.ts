@@ -59,6 +59,7 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, udpPorts }: Ev
     priority,
     ...(instance.taggedAddresses === undefined ? {} : { tagged_addresses: instance.taggedAddresses }),
     ...(enableTagOverride ? { enable_tag_override: true } : {}),
+    ...(instance.dropExpired ? { drop_expired: true } : {}),
     checks: [...reported, ...(port !== 0 ? [portCheck] : reported.length === 0 ? [deadline] : [])],
   };
 }

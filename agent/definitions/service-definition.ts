@@ -70,6 +70,8 @@ export interface ServiceDefinition {
   /** Stored only because Consul's clients expect it back. */
   readonly enableTagOverride?: true;
   readonly priority: number;
+  /** It is never held when the agent goes silent. */
+  readonly dropExpired?: true;
   readonly checks: readonly CheckDefinition[];
   /** The ids of the checks are unique in the agent and not only in the service, as in Consul. */
   readonly hasAgentWideCheckIds?: true;

@@ -13,6 +13,7 @@ import { instanceSlot } from '../../common/registry/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../common/registry/key-layout.ts';
 import { formatNode } from '../../common/registry/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
+import { holdChecksOf } from '../checks/hold-checks.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
 
 export interface DesiredRecord {
@@ -94,6 +95,9 @@ export function instanceRecord({ definition, address, checks, node, since }: Ins
     checks: checks.map(storedCheck),
     ...consulDetails(definition),
     ...(definition.address === '' ? { onHostAddress: true } : {}),
+    ...(definition.dropExpired
+      ? { dropExpired: true }
+      : { holdChecks: holdChecksOf(definition.checks, { address, port }) }),
   };
   const whole = formatInstance(instance);
   // Nobody could read a larger one, and the output of checks is what can be left out.

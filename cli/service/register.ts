@@ -20,7 +20,7 @@ import { randomMark } from '../../common/runtime/random.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { hex16, parseInt64 } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, textFlag } from '../verb.ts';
+import { defineVerb, flag, textFlag } from '../verb.ts';
 import { serviceNameOf, usageError } from './arguments.ts';
 import { placeOf } from './place.ts';
 
@@ -52,6 +52,7 @@ const registerOptions = {
     section,
     help: 'how long the registration stays if this process is killed',
   },
+  'drop-expired': flag('never hold the instance when its lease expires; for services with a single writer'),
   lease: textFlag('', 'ID', 'register with this lease (hexadecimal) and exit'),
 } as const;
 
@@ -140,6 +141,7 @@ function instanceOf(
     status: 'passing',
     since: clock.wallMs(),
     checks: [],
+    ...(values.dropExpired ? { dropExpired: true } : {}),
   };
 }
 

@@ -7,6 +7,7 @@ import { unmappedAddress } from '../host/address-octets.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { parseConsulDetails } from './consul-details.ts';
 import { labelProblem, quoted, serviceOctetsMax } from './dns-label.ts';
+import { parseHoldTerms } from './hold-terms.ts';
 import {
   checkOutputCharsMax,
   checkStatuses,
@@ -159,6 +160,7 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
     checks: checksField(fields.checks),
     ...(typeof ttl === 'number' && Number.isInteger(ttl) && ttl >= 0 ? { ttlSeconds: ttl } : {}),
     ...parseConsulDetails(fields),
+    ...parseHoldTerms(fields),
   };
 }
 

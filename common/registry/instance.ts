@@ -3,6 +3,7 @@
 // to instances.
 
 import { type ConsulDetails, consulDetails } from './consul-details.ts';
+import { type HoldTerms, holdTerms } from './hold-terms.ts';
 
 export const checkStatuses = ['passing', 'warning', 'critical'] as const;
 export type CheckStatus = (typeof checkStatuses)[number];
@@ -35,7 +36,7 @@ export interface InstanceCheck {
   readonly ofNode?: true;
 }
 
-export interface Instance extends ConsulDetails {
+export interface Instance extends ConsulDetails, HoldTerms {
   readonly service: string;
   /** Unique on its node, as in Consul: two hosts may use the same id. */
   readonly id: string;
@@ -125,5 +126,6 @@ export function formatInstance(instance: Instance): string {
     node,
     checks,
     ...consulDetails(instance),
+    ...holdTerms(instance),
   });
 }

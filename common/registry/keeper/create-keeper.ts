@@ -6,12 +6,18 @@ import type { KeeperTask } from './change-stream.ts';
 import { ForgetDrains } from './forget-drains.ts';
 import { HoldInstances } from './hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper.ts';
+import { failsCheck } from './repeat-check.ts';
 import { tcpReach } from './tcp-reach.ts';
 
 export function createKeeper(options: Omit<KeeperOptions, 'tasks'>): Keeper {
   const { prefix = defaultPrefix } = options;
   const tasks: readonly KeeperTask[] = [
-    new HoldInstances({ ...options, prefix, reach: tcpReach }),
+    new HoldInstances({
+      ...options,
+      prefix,
+      reach: tcpReach,
+      failsCheck: (address, check) => failsCheck(address, check, options.clock),
+    }),
     new ForgetDrains({ ...options, prefix }),
     journalTask({ ...options, prefix, reach: tcpReach }),
   ];

@@ -29,6 +29,8 @@ const callTimeoutMs = 3_000;
 export interface Term {
   /** Whether it still lasts, as far as this process knows. */
   readonly isOver: boolean;
+  /** The store revision at which it began. */
+  readonly revision: number;
   /**
    * Carries out all writes, or none if another process has become the keeper. Resolves with their
    * responses, or with undefined.
@@ -202,11 +204,13 @@ export class Election {
 class ElectedTerm implements Term {
   readonly #service: Service;
   readonly #isKeeper: m.Compare;
+  readonly revision: number;
   isOver = false;
 
   constructor(service: Service, isKeeper: m.Compare) {
     this.#service = service;
     this.#isKeeper = isKeeper;
+    this.revision = isKeeper.createRevision ?? 0;
   }
 
   async write(operations: readonly m.RequestOp[]): Promise<readonly m.ResponseOp[] | undefined> {

@@ -3,7 +3,7 @@
 // lease that nobody renews, so a hold ends by itself, also if no keeper is left.
 
 import type { Hold } from '../instance.ts';
-import { defaultPrefix, instanceKey } from '../key-layout.ts';
+import { defaultPrefix, instanceKey, servicesPrefix } from '../key-layout.ts';
 import { registryPrefix } from './keeper-keys.ts';
 
 export interface HeldRecord extends Hold {
@@ -25,6 +25,11 @@ export function heldPrefix(service?: string, prefix: string = defaultPrefix): st
 /** `/rollcall/registry/held/web/host-a~web-1~…` for `/rollcall/services/web/host-a~web-1~…`. */
 export function heldKey(service: string, slot: string, prefix: string = defaultPrefix): string {
   return `${heldPrefix(service, prefix)}${slot}`;
+}
+
+/** The key of the held record for the key of an instance. */
+export function heldKeyOf(key: string, prefix: string = defaultPrefix): string {
+  return heldPrefix(undefined, prefix) + key.slice(servicesPrefix(prefix).length);
 }
 
 /** The key that the instance had. */

@@ -11,6 +11,8 @@ import { formatHeldRecord, type HeldRecord } from './held-record.ts';
 
 /** etcd's default --max-txn-ops is 128. */
 const writesPerCall = 50;
+/** etcd's default --max-request-bytes is 1.5 MiB. A larger record gets a call of its own. */
+const bytesPerCall = 256 * 1024;
 const timeoutMs = 3_000;
 
 export interface Holding {
@@ -35,15 +37,10 @@ export async function writeHolds(
     m.LeaseGrantRequest.create({ ttl: ttlSeconds }),
     outgoingCall({ timeoutMs }),
   );
-  for (let start = 0; start < holdings.length; start += writesPerCall) {
-    const part = holdings.slice(start, start + writesPerCall);
+  for (const part of partsOf(holdings)) {
     const responses = await term.write(
-      part.map(({ heldKey, instanceKey, record }) => {
-        const put = m.PutRequest.create({
-          key: Buffer.from(heldKey),
-          value: Buffer.from(formatHeldRecord(record)),
-          lease,
-        });
+      part.map(({ heldKey, instanceKey, value }) => {
+        const put = m.PutRequest.create({ key: Buffer.from(heldKey), value, lease });
         const isAbsent = m.Compare.create({
           key: Buffer.from(instanceKey),
           target: m.CompareCompareTarget.CREATE,
@@ -60,6 +57,23 @@ export async function writeHolds(
     written.push(...part.map((_, index) => responses?.[index]?.responseTxn?.succeeded === true));
   }
   return written;
+}
+
+/** The holdings of each call, with their records as they are stored. */
+function* partsOf(holdings: readonly Holding[]): Generator<readonly (Holding & { readonly value: Buffer })[]> {
+  let part = [];
+  let bytes = 0;
+  for (const holding of holdings) {
+    const value = Buffer.from(formatHeldRecord(holding.record));
+    if (part.length === writesPerCall || (part.length > 0 && bytes + value.length > bytesPerCall)) {
+      yield part;
+      part = [];
+      bytes = 0;
+    }
+    part.push({ ...holding, value });
+    bytes += value.length;
+  }
+  yield part;
 }
 
 /** Many keys in few calls. `why` is for the journal. */

@@ -1,47 +1,50 @@
 // The keeper's task of holding instances whose agents went silent (hold-rule.ts says when). It
 // writes a held record at once, so that no answer is missing, and then probes: readers return the
-// instance for as long as it accepts connections, or for one more lease time if it cannot be
-// probed, and for ten minutes at most.
+// instance for as long as it passes (probe-queue.ts) and nobody takes its place (succession.ts),
+// for one more lease time if it cannot be probed, and for ten minutes at most.
 
 import * as m from '../../api/generated/messages.ts';
 import type { Service } from '../../api/generated/service.ts';
 import { outgoingCall } from '../../client/outgoing-call.ts';
 import { prefixRange } from '../../client/prefix-range.ts';
 import type { Logger } from '../../log.ts';
-import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { Clock } from '../../runtime/clock.ts';
 import { messageOf } from '../../runtime/error-text.ts';
+import { dropsExpired } from '../hold-terms.ts';
 import { type Instance, isServing } from '../instance.ts';
 import { parseInstance } from '../key-layout.ts';
 import type { ChangeBatch, KeeperTask } from './change-stream.ts';
+import { claimedAmong } from './claimed-addresses.ts';
 import type { Term } from './election.ts';
-import { heldKey, heldPrefix, keyOfHeld, parseHeldRecord } from './held-record.ts';
+import { heldKey, heldKeyOf, heldPrefix, keyOfHeld, parseHeldRecord } from './held-record.ts';
 import { deleteKeys, writeHolds } from './held-writes.ts';
 import { isHeld } from './hold-rule.ts';
 import { LeaseWatch } from './lease-watch.ts';
 import { leasesOfServing } from './present-instances.ts';
-import { ProbeQueue } from './probe-queue.ts';
+import { ProbeQueue, type Probes } from './probe-queue.ts';
+import { RecentRevisions } from './recent-revisions.ts';
 import type { RegistryChange } from './registry-change.ts';
-import type { Reach } from './tcp-reach.ts';
+import { type Silent, Succession } from './succession.ts';
 
 const holdMaxSeconds = 600;
 /** Losses that are remembered, to notice that most of a service vanishes one by one. */
 const lossesMax = 50_000;
+/** An agent is silent for one lease time before that expires, or two if the leader changes. */
+const silentLeaseTimes = 2;
 const servicesLoggedMax = 5;
 const pageKeys = 1_000;
 const callTimeoutMs = 5_000;
 const retryMs = 1_000;
 
-export interface HoldInstancesOptions {
+export interface HoldInstancesOptions extends Probes {
   readonly service: Service;
   readonly clock: Clock;
   readonly log: Logger;
   readonly prefix: string;
-  readonly reach: (address: string, port: number) => Promise<Reach>;
 }
 
 /** An instance whose lease has expired. */
-interface Loss {
-  readonly instance: Instance;
+interface Loss extends Silent {
   readonly key: string;
   readonly value: string;
   readonly ttlSeconds: number;
@@ -53,19 +56,19 @@ export class HoldInstances implements KeeperTask {
   readonly name = 'to hold instances whose agents went silent';
   readonly #options: HoldInstancesOptions;
   readonly #probes: ProbeQueue;
-  /** The keys of all held records. */
-  readonly #held = new Set<string>();
+  /** By the keys of their held records. */
+  readonly #held = new Map<string, Instance>();
+  #succession = new Succession();
+  #revisions = new RecentRevisions();
   /** By the key of the instance, the oldest first. */
   readonly #losses = new Map<string, Loss>();
   #term: Term | undefined;
   /** Reading the records of the last keeper; undefined if that is still to be done. */
   #resuming: Promise<void> | undefined;
-  #retry: Timer | undefined;
 
   constructor(options: HoldInstancesOptions) {
     this.#options = options;
-    const { clock, reach } = options;
-    this.#probes = new ProbeQueue({ clock, reach, onDead: (keys) => void this.#drop(keys) });
+    this.#probes = new ProbeQueue({ ...options, onDead: (keys, why) => void this.#drop(keys, why, this.#term) });
   }
 
   begin(term: Term): void {
@@ -77,20 +80,30 @@ export class HoldInstances implements KeeperTask {
   end(): void {
     this.#term = undefined;
     this.#resuming = undefined;
-    this.#retry?.cancel();
     this.#probes.clear();
     this.#held.clear();
     this.#losses.clear();
+    this.#succession = new Succession();
+    this.#revisions = new RecentRevisions();
   }
 
-  async handle({ changes, events }: ChangeBatch, term: Term): Promise<void> {
+  async handle({ changes, events, revision }: ChangeBatch, term: Term): Promise<void> {
+    const { clock, prefix } = this.#options;
     await this.#resume(term);
-    for (const { type, kv } of events) {
-      if (type === m.EventEventType.DELETE && kv !== undefined) this.#forget(kv.key.toString());
+    this.#revisions.add(clock.monotonicMs(), revision);
+    for (const { type, prevKv } of events) {
+      if (type !== m.EventEventType.DELETE || prevKv === undefined) continue;
+      if (this.#readHeld(prevKv) !== undefined) this.#forget(prevKv.key.toString());
     }
+    const lost = changes.flatMap((change) => this.#see(change) ?? []);
     await this.#release(changes, term);
-    const lost = changes.flatMap((change) => this.#lossOf(change) ?? []);
     if (lost.length > 0) await this.#decide(lost, term);
+    // Among the changes that the last keeper has seen, those that return may still look new.
+    if (revision < term.revision) return;
+    const { claimed, succeeded } = this.#succession.takeEnded();
+    const records = (keys: readonly string[]) => keys.map((key) => heldKeyOf(key, prefix));
+    void this.#drop(records(claimed), 'another instance is registered at its address', term);
+    void this.#drop(records(succeeded), 'another instance has taken its place', term);
   }
 
   /** Continues the probes of the last keeper. */
@@ -110,10 +123,8 @@ export class HoldInstances implements KeeperTask {
       const { kvs, more } = await service.range(request, outgoingCall({ timeoutMs: callTimeoutMs }));
       if (term.isOver) return;
       for (const kv of kvs) {
-        const instanceKey = keyOfHeld(kv.key.toString(), prefix);
-        const record = parseHeldRecord(kv.value);
-        const parsed = instanceKey && record ? parseInstance(instanceKey, record.value, prefix) : undefined;
-        if (parsed !== undefined && 'instance' in parsed) this.#follow(kv.key.toString(), parsed.instance);
+        const instance = this.#readHeld(kv);
+        if (instance !== undefined) this.#follow({ instance, heardRevision: 0 });
       }
       const last = kvs.at(-1);
       if (!more || last === undefined) return;
@@ -121,17 +132,39 @@ export class HoldInstances implements KeeperTask {
     }
   }
 
-  #follow(key: string, { address, port, protocol }: Instance): void {
+  /** The instance in a held record; undefined for other keys. */
+  #readHeld({ key, value, createRevision }: m.KeyValue): Instance | undefined {
+    const instanceKey = keyOfHeld(key.toString(), this.#options.prefix);
+    const record = instanceKey === undefined ? undefined : parseHeldRecord(value);
+    if (instanceKey === undefined || record === undefined) return undefined;
+    const instance = this.#parse(instanceKey, record.value);
+    if (instance !== undefined) this.#succession.wasHeld(instanceKey, instance, createRevision);
+    return instance;
+  }
+
+  #parse(key: string, value: string | Buffer | undefined): Instance | undefined {
+    const parsed = value === undefined ? undefined : parseInstance(key, value, this.#options.prefix);
+    return parsed !== undefined && 'instance' in parsed ? parsed.instance : undefined;
+  }
+
+  #follow({ instance, heardRevision }: Silent): void {
+    const { prefix } = this.#options;
+    const key = heldKey(instance.service, instance.slot, prefix);
     if (this.#held.has(key)) return;
-    this.#held.add(key);
-    if (isProbeable({ port, protocol })) this.#probes.add(key, { address, port });
+    this.#held.set(key, instance);
+    this.#succession.hold(keyOfHeld(key, prefix)!, { instance, heardRevision });
+    if (isProbeable(instance)) this.#probes.add(key, instance);
   }
 
   /** The hold is over, perhaps by command: the instance must not be held again with later ones. */
   #forget(key: string): void {
-    if (!this.#held.delete(key)) return;
+    const instance = this.#held.get(key);
+    if (instance === undefined) return;
+    const instanceKey = keyOfHeld(key, this.#options.prefix)!;
+    this.#held.delete(key);
     this.#probes.remove(key);
-    this.#losses.delete(keyOfHeld(key, this.#options.prefix) ?? '');
+    this.#losses.delete(instanceKey);
+    this.#succession.release(instanceKey, instance);
   }
 
   /** The agents are back. */
@@ -148,14 +181,22 @@ export class HoldInstances implements KeeperTask {
     this.#options.log.info('instances that were held are registered again', { count: returned.length });
   }
 
-  #lossOf({ cause, before, lease }: RegistryChange): Loss | undefined {
-    if (cause !== 'expired' || before === undefined || lease === undefined || lease.dropExpired) return undefined;
-    const key = before.key.toString();
-    const parsed = parseInstance(key, before.value, this.#options.prefix);
-    if ('problem' in parsed || !isServing(parsed.instance)) return undefined;
-    const atMs = this.#options.clock.monotonicMs();
+  /** Returns a loss if the change is the expiry of an instance that may be held. */
+  #see({ after, before, lease, revision, subject }: RegistryChange): Loss | undefined {
+    if (subject.kind !== 'instance') return undefined;
+    const key = (after ?? before)!.key.toString();
+    if (after !== undefined) this.#succession.returned(key, revision);
+    if (lease === undefined && !this.#succession.hasHolds) return undefined;
+    const instance = this.#parse(key, before?.value);
+    this.#succession.see({ key, service: subject.service, before: instance, after: this.#parse(key, after?.value) });
+    if (lease === undefined || before === undefined || instance === undefined) return undefined;
+    this.#succession.expired(key, instance, revision);
+    if (lease.dropExpired || instance.dropExpired || dropsExpired(instance.meta) || !isServing(instance))
+      return undefined;
     const { holder, ttlSeconds } = lease;
-    return { instance: parsed.instance, key, value: before.value.toString(), ttlSeconds, holder, atMs };
+    const atMs = this.#options.clock.monotonicMs();
+    const heardRevision = Math.max(before.modRevision, this.#revisions.at(atMs - silentLeaseTimes * ttlSeconds * 1000));
+    return { instance, heardRevision, key, value: before.value.toString(), ttlSeconds, holder, atMs };
   }
 
   async #decide(lost: readonly Loss[], term: Term): Promise<void> {
@@ -166,7 +207,7 @@ export class HoldInstances implements KeeperTask {
     const wanted: Loss[] = [];
     const droppedBefore: Loss[] = [];
     await Promise.all(
-      [...byService(lost)].map(async ([name, losses]) => {
+      [...grouped(lost, serviceOf)].map(async ([name, losses]) => {
         const others = (earlier.get(name) ?? []).filter(({ key }) => !losses.some((loss) => loss.key === key));
         const present = await leasesOfServing(service, name, prefix);
         const vanished = losses.length + others.length;
@@ -176,24 +217,29 @@ export class HoldInstances implements KeeperTask {
         droppedBefore.push(...others);
       }),
     );
-    await this.#hold(wanted, term);
+    await this.#hold(wanted, leases, term);
     // When they were dropped, they seemed to be the only ones. Readers need not wait for the
     // probes.
     void this.#living(droppedBefore)
-      .then((living) => this.#hold(living, term))
+      .then((living) => this.#hold(living, leases, term))
       .catch((error: unknown) => log.debug('cannot hold instances again', { error: messageOf(error) }));
   }
 
-  async #hold(wanted: readonly Loss[], term: Term): Promise<void> {
-    const { log, prefix } = this.#options;
-    const probeable = wanted.filter(({ instance }) => isProbeable(instance));
-    const others = wanted.filter(({ instance }) => !isProbeable(instance));
-    const held = [
-      ...(await this.#write(probeable, holdMaxSeconds, term)),
-      ...(await this.#write(others, Math.max(0, ...others.map(({ ttlSeconds }) => ttlSeconds)), term)),
-    ];
+  async #hold(wanted: readonly Loss[], leases: LeaseWatch, term: Term): Promise<void> {
+    const { log, prefix, service } = this.#options;
+    if (wanted.length === 0 || term.isOver) return;
+    const sources = { service, prefix, leases, succession: this.#succession };
+    const claimed = await claimedAmong(wanted, sources).catch((error: unknown) => {
+      log.warn('cannot find out whether the addresses of silent instances are taken', { error: messageOf(error) });
+      return new Set<Loss>();
+    });
+    const free = wanted.filter((loss) => !claimed.has(loss));
+    const held: Loss[] = [];
+    for (const [seconds, losses] of grouped(free, holdSeconds)) {
+      for (const loss of await this.#write(losses, seconds, term)) held.push(loss);
+    }
     if (held.length === 0 || term.isOver) return;
-    for (const { instance } of held) this.#follow(heldKey(instance.service, instance.slot, prefix), instance);
+    for (const loss of held) this.#follow(loss);
     const names = [...new Set(held.map(({ instance }) => instance.service))];
     log.warn('many instances went silent together: returning them for as long as they accept connections', {
       count: held.length,
@@ -220,46 +266,52 @@ export class HoldInstances implements KeeperTask {
     for (const [key, { atMs, ttlSeconds }] of this.#losses) {
       if (atMs + ttlSeconds * 1000 < nowMs || this.#losses.size > lossesMax) this.#losses.delete(key);
     }
-    return byService(this.#losses.values());
+    return grouped(this.#losses.values(), serviceOf);
   }
 
   /** Dead instances must not return, not even for the time of a probe. */
   async #living(losses: readonly Loss[]): Promise<readonly Loss[]> {
-    const { prefix, reach } = this.#options;
+    const { prefix } = this.#options;
     const candidates = losses.filter(
       ({ instance }) => isProbeable(instance) && !this.#held.has(heldKey(instance.service, instance.slot, prefix)),
     );
-    const reached = await Promise.all(candidates.map(({ instance }) => reach(instance.address, instance.port)));
-    return candidates.filter((_, index) => reached[index] === 'alive');
+    const areFit = await Promise.all(candidates.map(({ instance }) => this.#probes.isFit(instance)));
+    return candidates.filter((_, index) => areFit[index]);
   }
 
-  async #drop(keys: readonly string[]): Promise<void> {
+  /** Ends holds by the keys of their records. Tries until they are over, or the term is. */
+  async #drop(wanted: readonly string[], why: string, term: Term | undefined): Promise<void> {
     const { clock, log, prefix } = this.#options;
-    const term = this.#term;
-    if (term === undefined) return;
+    const keys = wanted.filter((key) => this.#held.has(key));
+    if (term === undefined || term.isOver || keys.length === 0) return;
     try {
-      await deleteKeys(term, keys, { why: 'it accepts no connections', prefix });
+      await deleteKeys(term, keys, { why, prefix });
     } catch (error) {
       log.debug('cannot end a hold: trying again', { error: messageOf(error) });
-      this.#retry = clock.after(retryMs, () => void this.#drop(keys));
+      clock.after(retryMs, () => void this.#drop(keys, why, term));
       return;
     }
-    for (const key of keys) {
-      this.#held.delete(key);
-      this.#losses.delete(keyOfHeld(key, prefix) ?? '');
-    }
-    log.info('held instances no longer accept connections: dropped', { count: keys.length });
+    for (const key of keys) this.#forget(key);
+    log.info('held instances are dropped', { count: keys.length, why });
   }
 }
 
-function byService(losses: Iterable<Loss>): ReadonlyMap<string, readonly Loss[]> {
-  const groups = new Map<string, Loss[]>();
+function grouped<T>(losses: Iterable<Loss>, by: (loss: Loss) => T): ReadonlyMap<T, readonly Loss[]> {
+  const groups = new Map<T, Loss[]>();
   for (const loss of losses) {
-    const group = groups.get(loss.instance.service);
-    if (group === undefined) groups.set(loss.instance.service, [loss]);
+    const group = groups.get(by(loss));
+    if (group === undefined) groups.set(by(loss), [loss]);
     else group.push(loss);
   }
   return groups;
+}
+
+function serviceOf({ instance }: Loss): string {
+  return instance.service;
+}
+
+function holdSeconds({ instance, ttlSeconds }: Loss): number {
+  return isProbeable(instance) ? holdMaxSeconds : Math.min(holdMaxSeconds, Math.ceil(ttlSeconds));
 }
 
 function reasonFor(instance: Instance): string {

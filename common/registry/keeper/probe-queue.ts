@@ -1,7 +1,9 @@
 // Probes held instances again and again, a limited number at a time, and reports those that no
-// longer accept connections. Hundreds of dead instances are reported in groups.
+// longer accept connections, or that fail their checks. Hundreds of them are reported in groups.
 
 import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { HoldCheck } from '../hold-terms.ts';
+import type { Instance } from '../instance.ts';
 import type { Reach } from './tcp-reach.ts';
 
 /** More wait for their turn. */
@@ -9,25 +11,42 @@ const runningMax = 400;
 const periodMs = 3_000;
 /** How long a finding may wait for others. */
 const groupingMs = 20;
+/** The end of a hold is final, so a single failure of a check is never enough. */
+const fallMin = 2;
 
-export interface Target {
-  readonly address: string;
-  readonly port: number;
+export type Target = Pick<Instance, 'address' | 'port' | 'holdChecks'>;
+
+/** Both never reject. */
+export interface Probes {
+  readonly reach: (address: string, port: number) => Promise<Reach>;
+  readonly failsCheck: (address: string, check: HoldCheck) => Promise<boolean>;
 }
 
-export interface ProbeQueueOptions {
+export interface ProbeQueueOptions extends Probes {
   readonly clock: Clock;
-  readonly reach: (address: string, port: number) => Promise<Reach>;
-  readonly onDead: (names: readonly string[]) => void;
+  /** `why` is for the journal. */
+  readonly onDead: (names: readonly string[], why: string) => void;
+}
+
+interface Finding {
+  readonly reach: Reach;
+  readonly failed: readonly HoldCheck[];
+}
+
+interface Followed {
+  readonly target: Target;
+  /** The checks that failed the last time, and how often in a row. */
+  failures: ReadonlyMap<HoldCheck, number>;
+  timer?: Timer;
 }
 
 export class ProbeQueue {
   readonly #options: ProbeQueueOptions;
-  readonly #targets = new Map<string, Target>();
-  readonly #timers = new Map<string, Timer>();
-  readonly #waiting: string[] = [];
+  readonly #followed = new Map<string, Followed>();
+  readonly #waiting: (() => Promise<void>)[] = [];
   #running = 0;
-  #dead: string[] = [];
+  /** By reason. */
+  readonly #dead = new Map<string, string[]>();
   #report: Timer | undefined;
 
   constructor(options: ProbeQueueOptions) {
@@ -36,54 +55,75 @@ export class ProbeQueue {
 
   /** Probes it at once, and then every few seconds. */
   add(name: string, target: Target): void {
-    this.#targets.set(name, target);
-    this.#waiting.push(name);
-    this.#next();
+    const followed = { target, failures: new Map() };
+    this.#followed.set(name, followed);
+    this.#follow(name, followed);
+  }
+
+  /** Probes it a single time. */
+  isFit(target: Target): Promise<boolean> {
+    return new Promise((resolve) =>
+      this.#inTurn(async () => {
+        const { reach, failed } = await this.#probe(target);
+        resolve(reach === 'alive' && failed.length === 0);
+      }),
+    );
   }
 
   remove(name: string): void {
-    this.#targets.delete(name);
-    this.#timers.get(name)?.cancel();
-    this.#timers.delete(name);
+    this.#followed.get(name)?.timer?.cancel();
+    this.#followed.delete(name);
   }
 
   clear(): void {
-    for (const name of [...this.#targets.keys()]) this.remove(name);
+    for (const name of [...this.#followed.keys()]) this.remove(name);
     this.#report?.cancel();
     this.#report = undefined;
-    this.#dead = [];
+    this.#dead.clear();
   }
 
-  #next(): void {
-    while (this.#running < runningMax) {
-      const name = this.#waiting.shift();
-      if (name === undefined) return;
-      const target = this.#targets.get(name);
-      if (target === undefined) continue;
-      this.#running++;
-      void this.#options.reach(target.address, target.port).then((reach) => {
-        this.#running--;
-        if (this.#targets.get(name) === target) this.#found(name, reach);
-        this.#next();
-      });
+  #inTurn(task: () => Promise<void>): void {
+    this.#waiting.push(task);
+    if (this.#running < runningMax) void this.#work();
+  }
+
+  async #work(): Promise<void> {
+    this.#running++;
+    while (this.#waiting.length > 0) await this.#waiting.shift()!();
+    this.#running--;
+  }
+
+  async #probe({ address, port, holdChecks = [] }: Target): Promise<Finding> {
+    const reach = await this.#options.reach(address, port);
+    const failed: HoldCheck[] = [];
+    for (const check of reach === 'alive' ? holdChecks : []) {
+      if (await this.#options.failsCheck(address, check)) failed.push(check);
     }
+    return { reach, failed };
   }
 
-  #found(name: string, reach: Reach): void {
+  #follow(name: string, followed: Followed): void {
+    this.#inTurn(async () => {
+      if (this.#followed.get(name) !== followed) return;
+      const { reach, failed } = await this.#probe(followed.target);
+      if (this.#followed.get(name) !== followed) return;
+      followed.failures = new Map(failed.map((check) => [check, (followed.failures.get(check) ?? 0) + 1]));
+      const isFailing = [...followed.failures].some(([{ fall }, count]) => count >= Math.max(fallMin, fall));
+      if (reach === 'dead') this.#end(name, 'it accepts no connections');
+      else if (isFailing) this.#end(name, 'it fails its check');
+      else followed.timer = this.#options.clock.after(periodMs, () => this.#follow(name, followed));
+    });
+  }
+
+  #end(name: string, why: string): void {
     const { clock, onDead } = this.#options;
-    if (reach !== 'dead') {
-      const again = (): void => {
-        this.#waiting.push(name);
-        this.#next();
-      };
-      this.#timers.set(name, clock.after(periodMs, again));
-      return;
-    }
     this.remove(name);
-    this.#dead.push(name);
+    if (!this.#dead.has(why)) this.#dead.set(why, []);
+    this.#dead.get(why)!.push(name);
     this.#report ??= clock.after(groupingMs, () => {
       this.#report = undefined;
-      onDead(this.#dead.splice(0));
+      for (const [reason, names] of this.#dead) onDead(names, reason);
+      this.#dead.clear();
     });
   }
 }

@@ -13,6 +13,7 @@ import type { Probe } from '../../../agent/checks/probe.ts';
 import { tcpProbe } from '../../../agent/checks/tcp-probe.ts';
 import { udpProbe } from '../../../agent/checks/udp-probe.ts';
 import { healthMethods } from '../../../common/operations/grpc-health.ts';
+import { failsCheck } from '../../../common/registry/keeper/repeat-check.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import type { Codec } from '../../../common/wire/protobuf/codec.ts';
 import { issueCertificate } from '../../../common/x509/issue-certificate.ts';
@@ -90,6 +91,12 @@ test('a gRPC probe asks for the server or for one of its services', async (t) =>
   t.is(await ask(''), `passing gRPC check ${host}:${port}: success`);
   t.is(await ask('orders'), `critical gRPC check ${host}:${port}/orders: NOT_SERVING`);
   t.is(await ask('nope'), `critical gRPC check ${host}:${port}/nope: unknown service`);
+});
+
+test('the keeper repeats a gRPC check of a held instance', async (t) => {
+  const port = await healthServer(t, { '': 1, orders: 2 });
+  t.false(await failsCheck(host, { kind: 'grpc', port, fall: 1, service: '' }, realClock));
+  t.true(await failsCheck(host, { kind: 'grpc', port, fall: 1, service: 'orders' }, realClock));
 });
 
 test('an H2PING probe needs a server that speaks HTTP/2 and a valid certificate', async (t) => {

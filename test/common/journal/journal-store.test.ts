@@ -17,6 +17,7 @@ test('some batches are read without those after them, which may be many megabyte
   };
   const store = new JournalStore({ ...etcd.service, range }, '/rollcall/', {
     isOver: false,
+    revision: 1,
     write: async () => undefined,
   });
   const visited: number[] = [];

@@ -1,4 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
+import { TxnRequest } from '../../../../common/api/generated/messages.ts';
 import { SilentWorld } from './silent-world.ts';
 
 async function fourAgents(t: ExecutionContext, more: Readonly<Record<string, unknown>> = {}): Promise<SilentWorld> {
@@ -112,4 +113,25 @@ test('without any keeper, instances whose leases expired are dropped after some 
   t.deepEqual(world.web(), [1]);
   await world.clock.runFor(11_000);
   t.deepEqual(world.web(), []);
+});
+
+test('large instances are held in calls that the cluster accepts', async (t) => {
+  const world = new SilentWorld();
+  t.teardown(() => world.close());
+  const { service } = world.etcd;
+  const txn = service.txn.bind(service);
+  service.txn = ((request, call) =>
+    TxnRequest.size(request) > 1.5 * 2 ** 20
+      ? Promise.reject(new Error('too large'))
+      : txn(request, call)) as typeof txn;
+  world.candidate();
+  await world.clock.runFor(1_000);
+  world.agent(1);
+  const meta = Object.fromEntries(Array.from({ length: 40 }, (_, index) => [`m${index}`, 'x'.repeat(1_000)]));
+  for (let port = 2; port <= 50; port++) {
+    world.etcd.put(world.keyOf(port), JSON.stringify({ address: '10.0.0.1', port, meta }), 1n);
+  }
+  world.silence(1);
+  await world.clock.runFor(30_000);
+  t.is(world.heldKeys.length, 50);
 });

@@ -4,6 +4,7 @@
 import { silentLogger } from '../../../../common/log.ts';
 import { Catalog } from '../../../../common/registry/catalog.ts';
 import { CatalogFeed } from '../../../../common/registry/catalog-feed.ts';
+import type { HoldCheck } from '../../../../common/registry/hold-terms.ts';
 import { HoldInstances } from '../../../../common/registry/keeper/hold-instances.ts';
 import { Keeper } from '../../../../common/registry/keeper/keeper.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../../common/registry/keeper/lease-record.ts';
@@ -20,6 +21,8 @@ export class SilentWorld {
   readonly catalog = new Catalog([rollcallLayout()]);
   /** Ports that accept no connections. */
   readonly deadPorts = new Set<number>();
+  /** Ports whose checks fail. */
+  readonly failingPorts = new Set<number>();
   readonly #feed: CatalogFeed;
   readonly #keepers: Keeper[] = [];
   readonly #silent = new Set<bigint>();
@@ -58,7 +61,9 @@ export class SilentWorld {
     const random = seededRandom(this.#keepers.length + 2);
     const options = { service: this.etcd.service, clock, random, log: silentLogger, prefix: '/rollcall/' };
     const reach = async (_: string, port: number) => (this.deadPorts.has(port) ? 'dead' : 'alive') as 'dead' | 'alive';
-    const keeper = new Keeper({ ...options, name: 'test', tasks: [new HoldInstances({ ...options, reach })] });
+    const failsCheck = async (_: string, { port }: HoldCheck) => this.failingPorts.has(port);
+    const tasks = [new HoldInstances({ ...options, reach, failsCheck })];
+    const keeper = new Keeper({ ...options, name: 'test', tasks });
     this.#keepers.push(keeper);
     keeper.start();
     return keeper;
@@ -70,20 +75,25 @@ export class SilentWorld {
     return members.map(({ instance }) => instance.port).toSorted((a, b) => a - b);
   }
 
-  /** An agent with an instance of `web` on port `host`. */
-  agent(host: number, more: Readonly<Record<string, unknown>> = {}): void {
+  /** An agent with an instance of `web`, or of another service, on port `host`. */
+  agent(host: number, more: Readonly<Record<string, unknown>> = {}, service = 'web'): void {
     const lease = BigInt(host);
     const node = `host-${host}`;
     this.#silent.delete(lease);
     this.etcd.grant(lease, ttlSeconds);
     const record = formatLeaseRecord({ node, holder: 'agent', ttlSeconds, since: 1 });
     this.etcd.put(leaseRecordKey(node, lease), record, lease);
-    const value = { address: '10.0.0.1', port: host, ...more };
-    this.etcd.put(this.keyOf(host), JSON.stringify(value), lease);
+    this.write(host, more, service);
   }
 
-  keyOf(host: number): string {
-    return `/rollcall/services/web/host-${host}~web~1`;
+  /** The agent writes its instance. */
+  write(host: number, more: Readonly<Record<string, unknown>> = {}, service = 'web'): void {
+    const value = { address: '10.0.0.1', port: host, ...more };
+    this.etcd.put(this.keyOf(host, service), JSON.stringify(value), BigInt(host));
+  }
+
+  keyOf(host: number, service = 'web'): string {
+    return `/rollcall/services/${service}/host-${host}~web~1`;
   }
 
   /** The agents no longer renew their leases. */
