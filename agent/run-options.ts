@@ -2,6 +2,7 @@
 
 import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions } from '../common/config/option.ts';
+import { dropExpired } from '../common/registry/registry-options.ts';
 
 const section = 'Service';
 const checks = 'Check';
@@ -43,6 +44,22 @@ export const options = defineOptions({
     placeholder: 'NAME=VALUE',
     section,
     help: 'free-form information; may be repeated',
+  },
+  weight: {
+    kind: 'integer',
+    default: 1,
+    min: 0,
+    max: 65535,
+    section,
+    help: 'share of the clients among instances of equal priority',
+  },
+  priority: {
+    kind: 'integer',
+    default: 1,
+    min: 0,
+    max: 65535,
+    section,
+    help: 'instances with the lowest number are used first',
   },
   address: {
     kind: 'string',
@@ -89,6 +106,17 @@ export const options = defineOptions({
     maxMs: 3_600_000,
     section,
     help: 'how long the process goes on after it has left the answers, before it gets SIGTERM; at least the TTL of the DNS answers',
+  },
+  'stop-timeout': {
+    kind: 'duration',
+    default: undefined,
+    maxMs: 86_400_000,
+    section,
+    help: 'how long the processes may take to end after the signal, before they are killed (default: no limit for the command, 30s for what it leaves running)',
+  },
+  'drop-expired': {
+    ...dropExpired('never hold the instance when this command goes silent; for services with a single writer'),
+    section,
   },
   'lease-ttl': {
     kind: 'duration',

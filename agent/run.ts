@@ -11,6 +11,7 @@ import type { OptionValues } from '../common/config/option.ts';
 import { addressDecided, chosenAddress, followHostAddress, type HostAddress } from '../common/host/host-address.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { type Mark, signalMarked } from '../common/host/marked-processes.ts';
+import type { Timer } from '../common/runtime/clock.ts';
 import { randomMark } from '../common/runtime/random.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import { type Child, ChildStartError, startChild } from './exec/child.ts';
@@ -137,6 +138,7 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
     service: flags.service,
     hasOwnAddress: flags.address !== '',
     leaseTtlSeconds: Math.ceil(flags.leaseTtl / 1000),
+    dropExpired: flags.dropExpired,
     definitionAt: (port: number) => runDefinition({ ...flags, port }, defaults),
     port: flags.port,
     reachFlags,
@@ -147,6 +149,8 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
   let isDraining = false;
   let stopSignal: NodeJS.Signals | undefined;
   let hasExited = false;
+  let isOver = false;
+  let kill: Timer | undefined;
   const exited = child.exited.then(async (exitCode) => {
     hasExited = true;
     if (exitCode !== 0) return exitCode;
@@ -174,6 +178,13 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
     isDraining = true;
     log.info('draining before the process stops', { signal });
     void service.drain(flags.drain, exited).then(() => {
+      if (flags.stopTimeout !== undefined && !isOver) {
+        kill = clock.after(flags.stopTimeout, () => {
+          log.warn('the process did not end within --stop-timeout: killing it');
+          child.signal('SIGKILL');
+          signalMarked(mark, 'SIGKILL');
+        });
+      }
       if (alreadyDelivered) return;
       stopSignal = signal;
       send(signal);
@@ -181,7 +192,9 @@ async function superviseChild(supervised: Supervised, signals: SignalRelay): Pro
   };
   for (const signal of signals.pending.splice(0)) signals.deliver(signal, false);
   const exitCode = await exited;
-  if (stopSignal !== undefined) await endLeftovers({ clock, mark, signal: stopSignal });
+  if (stopSignal !== undefined) await endLeftovers({ clock, mark, signal: stopSignal, patienceMs: flags.stopTimeout });
+  isOver = true;
+  kill?.cancel();
   await service.close();
   return exitCode;
 }

@@ -10,6 +10,7 @@ import { serviceRegister } from './service/register.ts';
 import { serviceRelease } from './service/release.ts';
 import { serviceResolve } from './service/resolve.ts';
 import { serviceShow } from './service/show.ts';
+import { serviceWait } from './service/wait.ts';
 import { serviceWatch } from './service/watch.ts';
 import type { Verb } from './verb.ts';
 import { alarmDisarm, alarmList } from './verbs/alarm.ts';
@@ -50,6 +51,7 @@ export const verbs: readonly Verb[] = [
   serviceList,
   serviceShow,
   serviceResolve,
+  serviceWait,
   serviceRegister,
   serviceDeregister,
   serviceRelease,

@@ -7,18 +7,20 @@ import type { Clock } from '../../common/runtime/clock.ts';
 /** They may have got the signal from the command, and be about to end. */
 const pauseMs = 500;
 const lookEveryMs = 200;
-/** After this time, they are killed. */
-const patienceMs = 10_000;
+/** What Kubernetes gives a pod. */
+const defaultPatienceMs = 30_000;
 
 export interface Leftovers {
   readonly clock: Clock;
   /** A variable in the environment of the processes. */
   readonly mark: Mark;
   readonly signal: NodeJS.Signals;
+  /** After this time, they are killed. */
+  readonly patienceMs?: number | undefined;
 }
 
 /** Resolves once none is left. */
-export async function endLeftovers({ clock, mark, signal }: Leftovers): Promise<void> {
+export async function endLeftovers({ clock, mark, signal, patienceMs = defaultPatienceMs }: Leftovers): Promise<void> {
   const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
   if (signalMarked(mark, 0) === 0) return;
   await pause(pauseMs);

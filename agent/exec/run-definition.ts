@@ -16,6 +16,9 @@ export interface RunFlags {
   readonly tag: readonly string[];
   /** Each has the form `name=value`. */
   readonly meta: readonly string[];
+  readonly weight?: number;
+  readonly priority?: number;
+  readonly dropExpired?: boolean;
   /**
    * `http:/path`, `http://…`, `https://…`, `tcp`, `tcp:HOST:PORT`, `grpc`, `none`; empty for `tcp`,
    * or without a port for `none`.
@@ -55,6 +58,9 @@ export function runDefinition(flags: RunFlags, defaults: RunDefaults): ServiceDe
     ...(port === undefined ? {} : { port }),
     ...(id === '' ? {} : { id }),
     tags: flags.tag,
+    weight: flags.weight,
+    priority: flags.priority,
+    drop_expired: flags.dropExpired,
     meta: Object.fromEntries(flags.meta.map(readPair)),
     checks: check === undefined ? [] : [{ ...check, ...timing }],
   };

@@ -29,6 +29,7 @@ export interface WrappedServiceOptions extends Pick<FollowPortOptions, 'sockets'
   /** The user chose the address, so it is right whatever the process listens on. */
   readonly hasOwnAddress: boolean;
   readonly leaseTtlSeconds: number;
+  readonly dropExpired: boolean;
   readonly service: string;
   readonly definitionAt: (port: number) => ServiceDefinition;
   /** Undefined to find out where the process listens; 0 if it listens nowhere. */
@@ -60,7 +61,7 @@ export class WrappedService {
       random,
       log,
       leaseTtlSeconds,
-      holder: { node, name: 'run', dropExpired: false },
+      holder: { node, name: 'run', dropExpired: options.dropExpired },
     });
     this.#local = new LocalServices({
       clock,

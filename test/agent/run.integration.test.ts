@@ -38,6 +38,7 @@ withEtcd(
     const etcd = await RegistryEtcd.start(t);
     const wrapper = wrap(t, etcd.endpoint, [
       ...['--port', '8080', '--check', 'none', '--tag', 'v2', '--tag', 'blue', '--meta', 'version=1.4'],
+      ...['--weight', '10', '--priority', '2', '--drop-expired'],
       ...script(`
       const { PORT, ROLLCALL_SERVICE, ROLLCALL_INSTANCE_ID, ROLLCALL_ADDRESS } = process.env;
       process.on('SIGUSR2', () => process.exit(42));
@@ -48,6 +49,9 @@ withEtcd(
     await holds(etcd, ['web/host-a-web-8080 passing']);
     const [value] = Object.values(await etcd.keys('/rollcall/services/'));
     t.like(JSON.parse(value!), {
+      weight: 10,
+      priority: 2,
+      dropExpired: true,
       ...{ service: 'web', localId: 'host-a-web-8080', address: '127.0.0.1', port: 8080, node: 'host-a' },
       ...{ tags: ['v2', 'blue'], meta: { version: '1.4' } },
     });
@@ -276,3 +280,10 @@ withEtcd(
     t.deepEqual(await etcd.instances(), []);
   },
 );
+
+test('a command that does not end within --stop-timeout is killed', async (t) => {
+  const stubborn = script(`process.on('SIGTERM', () => {}); console.log('running'); setInterval(() => {}, 1000);`);
+  const wrapper = wrap(t, nowhere, ['--port', '0', '--drain', '0s', '--stop-timeout', '100ms', ...stubborn]);
+  await eventually('the command runs', () => wrapper.stdout.includes('running'));
+  t.like(await wrapper.end('SIGTERM'), { code: 137 });
+});

@@ -184,3 +184,25 @@ withEtcd('held instances are shown as such, and one command drops them', async (
   t.is((await service('service resolve web')).stdout, '10.0.0.3:80\n');
   t.is((await service('service release web')).stderr, 'Error: no instance of "web" is held\n');
 });
+
+withEtcd('service wait returns when enough instances are answered, or says what they lack', async (t) => {
+  const etcd = await Etcd.start(t);
+  const service = at(etcd);
+  const put = (id: string, value: string) => etcdctl(etcd.endpoint, 'put', `/rollcall/services/web/${id}`, value);
+  await put('web-1', '10.0.0.1:80');
+  await put(
+    'web-2',
+    '{"address":"10.0.0.2","status":"critical","checks":[{"id":"http","status":"critical","output":"500"}]}',
+  );
+  t.like(await service('service wait web'), { exitCode: 0, stdout: 'answered web/web-1 at 10.0.0.1:80\n' });
+  t.like(await service('service wait web --count 2 --timeout 0s'), {
+    exitCode: 1,
+    stderr: 'Error: web: 1 of 2 answered after 0s; web-2: http: 500\n',
+  });
+  t.like(await service('service wait web --tag v2 --timeout 0s'), { exitCode: 1 });
+  const waiting = service('service wait web web-2 -w json');
+  await put('web-2', '10.0.0.2:80');
+  t.like(await waiting, { exitCode: 0, stdout: '["10.0.0.2:80"]\n' });
+  await service('service drain web web-1');
+  t.like(await service('service wait web web-1 --timeout 0s'), { exitCode: 1 });
+});

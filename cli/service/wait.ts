@@ -1,0 +1,87 @@
+// `service wait`: returns when a service has enough instances in the answers, for deploy scripts.
+
+import { isLasting } from '../../common/client/stream-errors.ts';
+import { formatDuration } from '../../common/config/units.ts';
+import { printableLine } from '../../common/printable-text.ts';
+import { type Instance, isServing } from '../../common/registry/instance.ts';
+import { problemOf, verdictOf } from '../../common/registry/verdict.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, textFlag } from '../verb.ts';
+import { usageError } from './arguments.ts';
+import { serviceHint } from './known-names.ts';
+import { placeOf } from './place.ts';
+import { readRegistry } from './registry-read.ts';
+
+const section = 'Flags';
+/** The pause between two reads doubles from the first to the second. */
+const pauseMs = { min: 50, max: 500 } as const;
+const problemsShownMax = 5;
+
+export const serviceWait = defineVerb({
+  name: 'service wait',
+  usage: 'NAME [ID] [flags]',
+  summary: 'waits until instances of a service are answered',
+  details: 'Prints the instances, and exits with 0. After --timeout, it says what they lack, and exits with 1.',
+  options: {
+    count: { kind: 'integer', default: 1, min: 1, max: 1_000_000, section, help: 'how many must be answered' },
+    tag: textFlag('', 'TAG', 'only instances with this tag'),
+    timeout: { kind: 'duration', default: '1m', minMs: 0, maxMs: 86_400_000, section, help: 'how long to wait' },
+  },
+  async run({ args, values: { count, tag, timeout }, session }) {
+    const [service, id, ...more] = args;
+    if (!service || id === '' || more.length > 0) {
+      throw usageError('service wait needs the name of a service, and optionally the id of an instance');
+    }
+    const isWanted = (instance: Instance): boolean =>
+      (id === undefined || id === instance.id || id === instance.slot) && (tag === '' || instance.tags.includes(tag));
+    const instances = await awaited(session, { service, isWanted, count, timeoutMs: timeout });
+    const answered = instances.filter(isServing);
+    if (answered.length >= count) {
+      const lines = answered.map((each) => `${printableLine(`answered ${service}/${each.id} at ${placeOf(each)}`)}\n`);
+      session.out.write(
+        session.printer.format === 'json' ? `${JSON.stringify(answered.map(placeOf))}\n` : lines.join(''),
+      );
+      return 0;
+    }
+    const what = `${service}${id === undefined ? '' : `/${id}`}${tag === '' ? '' : ` with tag "${tag}"`}`;
+    const problems = instances
+      .filter((instance) => !isServing(instance))
+      .slice(0, problemsShownMax)
+      .map((instance) => printableLine(`; ${instance.id}: ${problemOf(verdictOf(instance)) ?? instance.status}`));
+    const why =
+      instances.length > 0
+        ? problems.join('')
+        : `; none is registered${id || tag ? '' : await serviceHint(session, service)}`;
+    throw new ExitError(
+      exitCodes.error,
+      `${what}: ${answered.length} of ${count} answered after ${formatDuration(timeout)}${why}`,
+    );
+  },
+});
+
+interface Wish {
+  readonly service: string;
+  readonly isWanted: (instance: Instance) => boolean;
+  readonly count: number;
+  readonly timeoutMs: number;
+}
+
+/** The wanted instances, as soon as enough of them are answered, or when the time is up. */
+async function awaited(session: Session, { service, isWanted, count, timeoutMs }: Wish): Promise<readonly Instance[]> {
+  const { clock } = session;
+  const endMs = clock.monotonicMs() + timeoutMs;
+  for (let pause: number = pauseMs.min; ; pause = Math.min(2 * pause, pauseMs.max)) {
+    try {
+      const instances = (await readRegistry(session, service)).instances
+        .map(({ instance }) => instance)
+        .filter(isWanted);
+      if (instances.filter(isServing).length >= count || clock.monotonicMs() >= endMs) return instances;
+    } catch (error) {
+      // The cluster may be restarting or electing a leader, which a deploy must survive.
+      if (isLasting((error as Error).cause as Error | undefined) || clock.monotonicMs() >= endMs) throw error;
+    }
+    const leftMs = Math.max(0, endMs - clock.monotonicMs());
+    await new Promise<void>((resolve) => clock.after(Math.min(pause, leftMs), resolve));
+  }
+}
