@@ -31,7 +31,7 @@ export const holdChecksMax = 4;
 /** How long the keeper waits for the result of a check. */
 export const holdCheckTimeoutMs = 10_000;
 /** Headers that only describe a request, so that they are no secrets. */
-export const plainHeaders: readonly string[] = ['host', 'accept', 'content-type', 'user-agent'];
+export const plainHeaders: readonly string[] = ['host', 'accept', 'content-type'];
 
 /** The same fields in the order in which they are stored. */
 export function holdTerms({ dropExpired, holdChecks = [] }: HoldTerms): HoldTerms {

@@ -71,6 +71,7 @@ test('records carry status and check output under the key of the instance', asyn
       { id: 'tcp', name: 'TCP check', type: 'tcp', status: 'passing', since, interval: '5s', output: '200 OK' },
     ],
     onHostAddress: true,
+    holdChecks: [{ kind: 'http', port: 80, fall: 1, method: 'GET', path: '/a', headers: { host: '10.0.0.9' } }],
   });
 });
 
