@@ -30,7 +30,7 @@ export interface HttpListener {
   /** Whether systemd keeps the port open until the next process of the unit listens. */
   readonly isKept: boolean;
   handle(listener: (request: IncomingMessage, response: ServerResponse) => void): void;
-  /** Answers the requests in progress first. */
+  /** Answers the requests in progress first. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -57,6 +57,16 @@ export async function listenHttp(
   const bound = await bind(port.listener, place).catch((error: NodeJS.ErrnoException) => {
     throw listenError(error, place, flag);
   });
+  const close = async (): Promise<void> => {
+    const closed = port.close();
+    connections.dismiss();
+    const timer = clock.after(stopGraceMs, () => server.closeAllConnections());
+    await Promise.race([closed, farewell(clock)]);
+    server.closeIdleConnections();
+    await closed;
+    timer.cancel();
+  };
+  let closing: Promise<void> | undefined;
   return {
     address: { ...place, ...bound },
     get isKept() {
@@ -67,14 +77,9 @@ export async function listenHttp(
       server.on('request', listener);
       for (const [request, response] of early.splice(0)) listener(request, response);
     },
-    async close() {
-      const closed = port.close();
-      connections.dismiss();
-      const timer = clock.after(stopGraceMs, () => server.closeAllConnections());
-      await Promise.race([closed, farewell(clock)]);
-      server.closeIdleConnections();
-      await closed;
-      timer.cancel();
+    close() {
+      closing ??= close();
+      return closing;
     },
   };
 }

@@ -3,7 +3,7 @@
 import { browserOptions } from '../common/config/browser-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
-import { defineOptions } from '../common/config/option.ts';
+import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { dropExpired } from '../common/registry/registry-options.ts';
 import { dockerOptions } from './docker/docker-options.ts';
 import { webhookOptions } from './webhooks/webhooks.ts';
@@ -95,3 +95,5 @@ export const options = defineOptions({
   ...listenerTlsOptions,
   ...browserOptions,
 });
+
+export type AgentValues = OptionValues<typeof options>;

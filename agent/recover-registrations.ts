@@ -14,7 +14,6 @@ import type { Agent } from './agent.ts';
 import type { RegistrationStore } from './persistence/registration-store.ts';
 import type { AgentMemory } from './registration/agent-memory.ts';
 import { heldInstances, type LastAgent, previousInstances } from './registration/previous-records.ts';
-import { udpPorts } from './registration/udp-ports.ts';
 
 const retryMs = 500;
 /** While the cluster answers other calls. */
@@ -30,6 +29,7 @@ export interface RecoveryOptions {
   readonly last: LastAgent;
   readonly leaseTtlMs: number;
   readonly service: Service;
+  readonly udpPorts: () => ReadonlySet<number>;
   /** The lease of this agent. Without one, the cluster does not answer, and nothing is put. */
   readonly leaseId: () => bigint | undefined;
   readonly isStopped: () => boolean;
@@ -53,7 +53,7 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<vo
     const found = instances.filter((it) => !seen.has(it.id) && !isElsewhere(it) && !agent.hadInFile(it.id));
     if (found.length === 0) return;
     for (const { id } of found) seen.add(id);
-    const losses = { changed, isDamaged, leaseTtlMs, udpPorts: udpPorts() };
+    const losses = { changed, isDamaged, leaseTtlMs, udpPorts: options.udpPorts() };
     const services = agent.registrations.recover(found, losses);
     if (services.length > 0) log.warn('recovered services from the registry', { services: services.join(' ') });
     agent.loadStored();

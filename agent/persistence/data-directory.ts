@@ -1,8 +1,8 @@
 // What an agent keeps on disk, which is all files of --data-dir.
 
 import type { ClusterMemory } from '../../common/client/cluster-tracker.ts';
-import { claimHostDirectory } from '../../common/runtime/data-format.ts';
-import { type DataHome, dataHome } from '../../common/runtime/data-home.ts';
+import type { DataHome } from '../../common/runtime/data-home.ts';
+import type { Disk } from '../../common/runtime/disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Identity } from '../identity.ts';
 import { type LeaseJournal, noLeaseJournal, openLeaseJournal } from '../registration/lease-journal.ts';
@@ -38,20 +38,19 @@ const noDataDirectory: DataDirectory = {
 const noHome: DataHome = { id: '', uptimeMs: () => 0 };
 
 /**
- * Creates the directory if it does not exist. With `''`, nothing is kept. Rejects only for a newer
- * format: an agent must not lose its services because a disk is full or has the wrong owner.
+ * Creates the directory if it does not exist. With `''`, nothing is kept. Never rejects: an agent
+ * must not lose its services because a disk is full or has the wrong owner.
  */
 export async function openDataDirectory(
   dataDir: string,
   { address = defaultAddress01(), node }: Identity,
-  { clock, log }: RoleEnvironment,
+  { clock, disk, log, random }: RoleEnvironment & { readonly disk: Disk },
 ): Promise<DataDirectory> {
   if (dataDir === '') return noDataDirectory;
-  await claimHostDirectory(dataDir, log);
-  const files = new DataFiles({ directory: dataDir, clock, log });
+  const files = new DataFiles({ directory: dataDir, disk, clock, log });
   await files.create();
-  const home = await dataHome(dataDir).catch(() => noHome);
-  const store = await openRegistrationStore({ files, clock, home: home.id, address01: address });
+  const home = await disk.home(dataDir).catch(() => noHome);
+  const store = await openRegistrationStore({ files, clock, random, home: home.id, address01: address });
   return {
     files,
     store,

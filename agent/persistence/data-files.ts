@@ -1,12 +1,11 @@
-// Adapter: the files of --data-dir. The agent works without them: what cannot be written stays in
+// The files of --data-dir. The agent works without them: what cannot be written stays in
 // memory and is tried again, and operators learn what a restart would lose. So a full disk, a wrong
 // owner or a read-only file system removes no service.
 
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { makeDirectory, replaceFile } from '../../common/runtime/durable-files.ts';
+import type { Disk } from '../../common/runtime/disk.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 
 const retryMs = 10_000;
@@ -22,12 +21,14 @@ interface Trouble {
 export interface DataFilesOptions {
   /** Created if it does not exist. */
   readonly directory: string;
+  readonly disk: Disk;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
 export class DataFiles {
   readonly directory: string;
+  readonly disk: Disk;
   /** Called when `problems` has changed. */
   onProblems: () => void = () => {};
   readonly #clock: Clock;
@@ -42,7 +43,8 @@ export class DataFiles {
   #missing: unknown;
   #isClosed = false;
 
-  constructor({ clock, directory, log }: DataFilesOptions) {
+  constructor({ clock, directory, disk, log }: DataFilesOptions) {
+    this.disk = disk;
     this.directory = directory;
     this.#clock = clock;
     this.#log = log;
@@ -55,7 +57,7 @@ export class DataFiles {
   /** A failure is reported with the first file that is read or written. */
   async create(): Promise<void> {
     this.#missing = undefined;
-    await makeDirectory(this.directory).catch((error: unknown) => {
+    await this.disk.makeDirectory(this.directory).catch((error: unknown) => {
       this.#missing = error;
     });
   }
@@ -78,7 +80,7 @@ export class DataFiles {
   /** Undefined if the file does not exist, or cannot be read. */
   async read(name: string): Promise<string | undefined> {
     try {
-      return await readFile(this.pathOf(name), 'utf8');
+      return (await this.disk.read(this.pathOf(name))).toString();
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.failed(name, 'read', error);
       return undefined;
@@ -99,7 +101,7 @@ export class DataFiles {
   async #writeLatest(name: string): Promise<void> {
     try {
       for (let text = this.#texts.get(name); text !== undefined; text = this.#texts.get(name)) {
-        await replaceFile(this.pathOf(name), text);
+        await this.disk.replace(this.pathOf(name), text);
         if (this.#texts.get(name) === text) this.#texts.delete(name);
       }
       this.worked(name);

@@ -1,4 +1,4 @@
-// Adapter: a map of texts that survives a power loss. Changes are appended to one file, and all
+// A map of texts that survives a power loss. Changes are appended to one file, and all
 // that arrive while the disk is busy are written together, so a hundred clients at once cost little
 // more than one.
 //
@@ -16,11 +16,9 @@
 // it, and otherwise combines both. The last change identifies the contents, because the numbers of
 // a new file start at random.
 
-import { randomInt } from 'node:crypto';
-import { constants } from 'node:fs';
-import { type FileHandle, open, readFile, stat } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
-import { replaceFile } from '../../common/runtime/durable-files.ts';
+import type { Disk, DiskFile } from '../../common/runtime/disk.ts';
+import type { Random } from '../../common/runtime/random.ts';
 
 /** The file grows by this many bytes. */
 const growthBytes = 256 * 1024;
@@ -28,7 +26,7 @@ const growthBytes = 256 * 1024;
 const reserveBytes = 64 * 1024;
 /** The file is rewritten without old changes once it is this many times as long as after that. */
 const garbageFactor = 4;
-const firstNumberMax = 2 ** 40;
+const firstNumberMax = 2n ** 40n;
 /** The version of an empty file. */
 const noChanges = 'empty';
 /** A line has eight digits, a space and a number before its JSON, and a line feed after it. */
@@ -42,8 +40,14 @@ interface Change {
   readonly failed: (error: unknown) => void;
 }
 
+export interface MapPlace {
+  readonly path: string;
+  readonly disk: Disk;
+  readonly random: Random;
+}
+
 export class DurableMap {
-  readonly #path: string;
+  readonly #place: MapPlace;
   readonly #entries = new Map<string, string>();
   /** Keys of which the file said that they were removed, when it was read. */
   readonly #removed = new Set<string>();
@@ -58,7 +62,7 @@ export class DurableMap {
   readonly isNew: boolean;
   /** Why nothing could be written at the start. */
   openError: unknown;
-  #file: FileHandle | undefined;
+  #file: DiskFile | undefined;
   #changes: Change[] = [];
   /** Settles when nothing is left to write; undefined while that is so. */
   #writing: Promise<void> | undefined;
@@ -70,22 +74,20 @@ export class DurableMap {
   #length = 0;
   #allocated = 0;
   #rewriteAt = 0;
-  /** The inode of the file, which another process may have replaced. */
-  #inode = 0;
   /** A write has failed, so the file may have changes that are not in the map. */
   #isUncertain = false;
 
-  private constructor(path: string, text: string) {
-    this.#path = path;
+  private constructor(place: MapPlace, text: string) {
+    this.#place = place;
     this.damagedLines = this.#read(text);
     this.isNew = text === '';
     this.isCut = !this.isNew && text[this.#length] !== '\0';
   }
 
   /** Creates the file if it does not exist. On a read-only disk, the map can be read. */
-  static async open(path: string): Promise<DurableMap> {
-    const text = await textOf(path);
-    const map = new DurableMap(path, text);
+  static async open(place: MapPlace): Promise<DurableMap> {
+    const text = await textOf(place);
+    const map = new DurableMap(place, text);
     map.#allocated = text.length;
     try {
       if (text === '') await map.#rewrite();
@@ -179,7 +181,7 @@ export class DurableMap {
     if (this.#file !== undefined && (await this.#isUntouched())) return;
     await this.#file?.close();
     this.#file = undefined;
-    const text = await textOf(this.#path);
+    const text = await textOf(this.#place);
     const before = new Map(this.#entries);
     this.#entries.clear();
     this.#removed.clear();
@@ -195,13 +197,10 @@ export class DurableMap {
   }
 
   async #isUntouched(): Promise<boolean> {
-    const inode = await stat(this.#path).then(
-      ({ ino }) => ino,
-      () => 0,
-    );
+    const inode = await this.#place.disk.inode(this.#place.path).catch(() => 0);
     const next = Buffer.alloc(1);
-    await this.#file!.read(next, 0, 1, this.#length);
-    return inode === this.#inode && next[0] === 0;
+    await this.#file!.read(next, this.#length);
+    return inode === this.#file!.inode && next[0] === 0;
   }
 
   async #append(changes: readonly Change[]): Promise<void> {
@@ -210,10 +209,7 @@ export class DurableMap {
     let written = 0;
     this.#isUncertain = true;
     // A write may end early on a full disk; the next one then says why.
-    while (written < lines.length) {
-      const rest = lines.length - written;
-      written += (await this.#file!.write(lines, written, rest, this.#length + written)).bytesWritten;
-    }
+    while (written < lines.length) written += await this.#file!.write(lines.subarray(written), this.#length + written);
     this.#isUncertain = false;
     this.#length += lines.length;
     this.#version = versionIn(text) ?? this.#version;
@@ -229,8 +225,7 @@ export class DurableMap {
     try {
       if (this.#length >= this.#rewriteAt) await this.#rewrite();
       while (this.#length + bytes + reserveBytes > this.#allocated) {
-        const { bytesWritten } = await this.#file!.write(Buffer.alloc(growthBytes), 0, growthBytes, this.#allocated);
-        this.#allocated += bytesWritten;
+        this.#allocated += await this.#file!.write(Buffer.alloc(growthBytes), this.#allocated);
       }
       return undefined;
     } catch (error) {
@@ -243,7 +238,7 @@ export class DurableMap {
     const lines = [...this.#entries].map(([key, value]) => this.#line({ key, value })).join('');
     const length = Buffer.byteLength(lines);
     const allocated = length + reserveBytes + growthBytes;
-    await replaceFile(this.#path, lines + '\0'.repeat(allocated - length));
+    await this.#place.disk.replace(this.#place.path, lines + '\0'.repeat(allocated - length));
     await this.#file?.close();
     this.#version = versionIn(lines) ?? noChanges;
     this.#length = length;
@@ -253,14 +248,12 @@ export class DurableMap {
 
   async #openFile(): Promise<void> {
     this.#file = undefined;
-    // Every write returns after its data is on disk.
-    this.#file = await open(this.#path, constants.O_RDWR | (constants.O_DSYNC ?? constants.O_SYNC));
-    this.#inode = (await this.#file.stat()).ino;
+    this.#file = await this.#place.disk.open(this.#place.path);
     this.#rewriteAt = garbageFactor * Math.max(this.#length, growthBytes);
   }
 
   #line(change: Pick<Change, 'key' | 'value'>): string {
-    this.#number = (this.#number || randomInt(firstNumberMax)) + 1;
+    this.#number = (this.#number || Number(this.#place.random.bits64() % firstNumberMax)) + 1;
     const content = `${this.#number} ${jsonOf(change)}`;
     return `${checksum(content)} ${content}\n`;
   }
@@ -296,11 +289,13 @@ export class DurableMap {
 }
 
 /** One character for each byte; empty if there is no file. */
-async function textOf(path: string): Promise<string> {
-  return readFile(path, 'latin1').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return '';
+async function textOf({ disk, path }: MapPlace): Promise<string> {
+  try {
+    return (await disk.read(path)).toString('latin1');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
     throw error;
-  });
+  }
 }
 
 /** At most this many. */

@@ -6,6 +6,7 @@
 import { checkStatuses } from '../../common/registry/instance.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { Random } from '../../common/runtime/random.ts';
 import type { CheckMemory } from '../checks/check-memory.ts';
 import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readNodeCheck } from '../definitions/read-node-check.ts';
@@ -109,6 +110,7 @@ export const registrationsFile = 'registrations.log';
 export interface RegistrationStoreOptions {
   readonly files: DataFiles;
   readonly clock: Clock;
+  readonly random: Random;
   /** That of the data directory; see data-home.ts. */
   readonly home?: string;
   /** The address that version 0.1 stored in every registration without one. */
@@ -116,12 +118,13 @@ export interface RegistrationStoreOptions {
 }
 
 export async function openRegistrationStore(options: RegistrationStoreOptions): Promise<RegistrationStore> {
-  const { address01, clock, files, home = '' } = options;
-  const entries = await SavedEntries.open({ files, clock, home, name: registrationsFile });
+  const { address01, clock, files, home = '', random } = options;
+  const entries = await SavedEntries.open({ files, clock, random, home, name: registrationsFile });
   const set = (kind: EntryKind, id: string, value: unknown): Promise<boolean> =>
     entries.set(entryKey(kind, id), value === undefined ? undefined : JSON.stringify(value));
   const moveProblems = await moveServiceFiles({
     dataDir: files.directory,
+    disk: files.disk,
     address01,
     save: (id, fields) => set('service', id, fields),
   });

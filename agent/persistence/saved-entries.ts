@@ -4,6 +4,7 @@
 // would otherwise believe an old file.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Random } from '../../common/runtime/random.ts';
 import type { DataFiles } from './data-files.ts';
 import { DurableMap } from './durable-map.ts';
 import type { UnsavedChanges, UnsavedState } from './unsaved-changes.ts';
@@ -21,6 +22,7 @@ export interface SavedEntriesOptions {
   readonly files: DataFiles;
   readonly name: string;
   readonly clock: Clock;
+  readonly random: Random;
   /** That of the data directory (data-home.ts), or empty. */
   readonly home: string;
 }
@@ -169,7 +171,7 @@ export class SavedEntries {
   async #read(): Promise<void> {
     const { files, name } = this.#options;
     try {
-      this.#map = await DurableMap.open(files.pathOf(name));
+      this.#map = await DurableMap.open({ path: files.pathOf(name), disk: files.disk, random: this.#options.random });
     } catch (error) {
       files.failed(name, 'read', error, () => void this.#read().then(() => this.#map && this.onChange()));
       return;

@@ -23,6 +23,8 @@ import { silentLogger } from '../../common/log.ts';
 import { MetricsRegistry } from '../../common/operations/metrics.ts';
 import { parseInstance } from '../../common/registry/key-layout.ts';
 import { type Random, seededRandom } from '../../common/runtime/random.ts';
+import { realDisk } from '../../common/runtime/real-disk.ts';
+import { systemRandom } from '../../common/runtime/system-random.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
@@ -77,8 +79,8 @@ class Host {
           : target[name as keyof Service],
     });
     const common = { clock, random, log: silentLogger };
-    const files = new DataFiles({ directory: this.#directory, ...common });
-    const store = await this.until(openRegistrationStore({ files, clock, home: 'host-a' }));
+    const files = new DataFiles({ disk: realDisk, directory: this.#directory, ...common });
+    const store = await this.until(openRegistrationStore({ random: systemRandom, files, clock, home: 'host-a' }));
     const agent = new Agent({
       ...{ ...common, gate: new ProbeGate({ clock }), node: 'host-a', store, metrics: new MetricsRegistry() },
       hostAddress: chosenAddress('10.0.0.9'),
@@ -98,6 +100,7 @@ class Host {
     void recoverRegistrations({
       ...{ ...common, agent, store, memory, service, last: { node: 'host-a', leaseIds: journal.last?.leaseIds } },
       leaseTtlMs: leaseTtlSeconds * 1000,
+      udpPorts: () => new Set(),
       leaseId: () => registrar.leaseId,
       isStopped: () => isStopped,
     }).then(() => agent.publishTo(registrar));

@@ -10,6 +10,7 @@ import { inspectedContainer } from '../../../agent/docker/inspected-container.ts
 import { DataFiles } from '../../../agent/persistence/data-files.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
+import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
@@ -243,7 +244,7 @@ test('while the engine is away, a container whose process has ended is removed',
 
 test('containers stay registered if agent and engine restart together, unless their process has ended', async (t) => {
   const directory = temporaryDirectory(t);
-  const files = new DataFiles({ directory, clock: realClock, log: silentLogger });
+  const files = new DataFiles({ disk: realDisk, directory, clock: realClock, log: silentLogger });
   t.teardown(() => files.close());
   const memory = (): Promise<ContainerMemory> => openContainerMemory(files, silentLogger);
   const engine = await startFakeEngine(t);

@@ -7,6 +7,7 @@ import { parseDefinitions } from '../../../agent/definitions/parse-definitions.t
 import { openCheckStates } from '../../../agent/persistence/check-states.ts';
 import { DataFiles } from '../../../agent/persistence/data-files.ts';
 import { silentLogger } from '../../../common/log.ts';
+import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -25,7 +26,7 @@ async function host(t: ExecutionContext) {
   t.teardown(() => rm(dataDir, { recursive: true, force: true }));
   const clock = new SimulatedClock();
   let [uptimeMs, wallMs] = [5_000, 1_700_000_000_000];
-  const files = new DataFiles({ directory: dataDir, clock, log: silentLogger });
+  const files = new DataFiles({ disk: realDisk, directory: dataDir, clock, log: silentLogger });
   const open = (id = 'home') =>
     openCheckStates({
       files,

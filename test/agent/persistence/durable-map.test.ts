@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { DurableMap } from '../../../agent/persistence/durable-map.ts';
+import { realDisk } from '../../../common/runtime/real-disk.ts';
+import { systemRandom } from '../../../common/runtime/system-random.ts';
 
 async function directory(t: ExecutionContext): Promise<string> {
   const path = await mkdtemp(join(tmpdir(), 'rollcall-map-'));
@@ -11,7 +13,7 @@ async function directory(t: ExecutionContext): Promise<string> {
 }
 
 async function opened(t: ExecutionContext, path: string): Promise<DurableMap> {
-  const map = await DurableMap.open(path);
+  const map = await DurableMap.open({ path, disk: realDisk, random: systemRandom });
   t.teardown(() => map.close());
   return map;
 }
@@ -40,10 +42,12 @@ test('at every place where a crash may cut a write, all acknowledged changes are
     const cut = Buffer.from(whole);
     cut.fill(0, length);
     await writeFile(path, cut);
-    const { entries, damagedLines } = await DurableMap.open(path).then(async (again) => {
-      await again.close();
-      return again;
-    });
+    const { entries, damagedLines } = await DurableMap.open({ path, disk: realDisk, random: systemRandom }).then(
+      async (again) => {
+        await again.close();
+        return again;
+      },
+    );
     t.is(entries.size, ends.filter((end) => end <= length).length, `cut at ${length}`);
     t.deepEqual(damagedLines, []);
   }
@@ -100,7 +104,7 @@ test('a change that follows a rewrite of the file is not lost', async (t) => {
   for (let round = 0; round < 100; round++) {
     const key = String(round % 3);
     await map.set(key, `${round}${value}`);
-    const again = await DurableMap.open(path);
+    const again = await DurableMap.open({ path, disk: realDisk, random: systemRandom });
     await again.close();
     t.true(again.entries.get(key)?.startsWith(`${round}x`), `round ${round}`);
     t.is(again.version, map.version);
@@ -118,10 +122,12 @@ test('a file that was cut anywhere says so if it may have lost a change', async 
   for (let length = 1; length <= end + 1; length++) {
     const cut = join(folder, `cut-${length}`);
     await writeFile(cut, whole.subarray(0, length));
-    const { entries, isCut } = await DurableMap.open(cut).then(async (again) => {
-      await again.close();
-      return again;
-    });
+    const { entries, isCut } = await DurableMap.open({ path: cut, disk: realDisk, random: systemRandom }).then(
+      async (again) => {
+        await again.close();
+        return again;
+      },
+    );
     t.is(isCut, length <= end, `cut at ${length}`);
     if (!isCut) t.deepEqual([...entries.keys()], ['b', 'c']);
   }

@@ -11,6 +11,8 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { dataHome } from '../../../common/runtime/data-home.ts';
 import { makeDirectory } from '../../../common/runtime/durable-files.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
+import { realDisk } from '../../../common/runtime/real-disk.ts';
+import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -23,13 +25,14 @@ async function directory(t: ExecutionContext): Promise<string> {
 }
 
 function filesIn(t: ExecutionContext, path: string, clock: Clock = realClock): DataFiles {
-  const files = new DataFiles({ directory: path, clock, log: silentLogger });
+  const files = new DataFiles({ disk: realDisk, directory: path, clock, log: silentLogger });
   t.teardown(() => files.close());
   return files;
 }
 
 async function opened(t: ExecutionContext, dataDir: string, address01?: string) {
   const store = await openRegistrationStore({
+    random: systemRandom,
     files: filesIn(t, dataDir),
     clock: realClock,
     ...(address01 === undefined ? {} : { address01 }),
@@ -150,7 +153,7 @@ test('a file that cannot be read is left alone; what it has returns when it can 
   await mkdir(path);
   const clock = new SimulatedClock();
   const files = filesIn(t, dataDir, clock);
-  const store = await openRegistrationStore({ files, clock });
+  const store = await openRegistrationStore({ random: systemRandom, files, clock });
   t.teardown(() => store.close());
   await store.setService('new', { service: 'new', id: 'new' });
   const names = (): unknown => store.load(defaults).registrations.map(({ definition }) => definition.id);
@@ -173,7 +176,7 @@ test('what cannot be written is kept, reported, and written later', async (t) =>
   const dataDir = await directory(t);
   const clock = new SimulatedClock();
   const files = filesIn(t, join(dataDir, 'a/b'), clock);
-  const store = await openRegistrationStore({ files, clock });
+  const store = await openRegistrationStore({ random: systemRandom, files, clock });
   t.teardown(() => store.close());
   await store.setService('web', { service: 'web', id: 'web' });
   await files.write('checks.json', '{}');

@@ -1,0 +1,40 @@
+// Turns the agent's options into settings. Whatever can be refused is refused here, before the
+// agent opens its data directory or a port.
+
+import type { RoleEnvironment } from '../common/runtime/role.ts';
+import type { ListenAddress } from '../common/serve/client-port.ts';
+import { openTokenSource, type TokenSource } from '../common/serve/token-source.ts';
+import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
+import { dockerSocket } from './docker/docker-options.ts';
+import { type Identity, resolveDatacenter, resolveIdentity } from './identity.ts';
+import type { AgentValues } from './options.ts';
+import { type WebhookSettings, webhookSettings } from './webhooks/webhooks.ts';
+
+export interface AgentSettings {
+  readonly identity: Identity;
+  readonly datacenter: string;
+  readonly hooks: WebhookSettings;
+  readonly engineSocket: string | undefined;
+  readonly httpPlace: ListenAddress;
+  /** The caller closes it. */
+  readonly tokens: TokenSource;
+}
+
+/** Throws a UsageError or StartError. */
+export function readSettings(values: AgentValues, environment: RoleEnvironment): AgentSettings {
+  const tls = wantsTls(values) ? { tls: readServerTls({ ...values, alpn: ['http/1.1'] }) } : {};
+  return {
+    identity: resolveIdentity({ node: values.node, address: values.advertise }, '--advertise'),
+    datacenter: resolveDatacenter(values.datacenter),
+    hooks: webhookSettings(values),
+    engineSocket: dockerSocket(values),
+    httpPlace: { ...values.httpAddr, ...tls },
+    tokens: openTokenSource(
+      {
+        token: { flag: '--http-token', text: values.httpToken },
+        file: { flag: '--http-token-file', path: values.httpTokenFile },
+      },
+      environment,
+    ),
+  };
+}

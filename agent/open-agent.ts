@@ -1,0 +1,113 @@
+// Puts together the part of an agent that registers services: their table, the data directory and
+// the registrar. It opens no port and touches no real resource, so the simulator runs it as it is.
+
+import type { Service } from '../common/api/generated/service.ts';
+import { atMost } from '../common/runtime/at-most.ts';
+import { messageOf } from '../common/runtime/error-text.ts';
+import { Agent, type AgentOptions } from './agent.ts';
+import type { FileContent } from './definitions/definition-files.ts';
+import type { DataDirectory } from './persistence/data-directory.ts';
+import { recoverRegistrations } from './recover-registrations.ts';
+import { AgentMemory } from './registration/agent-memory.ts';
+import { Registrar } from './registration/registrar.ts';
+
+/** How long a stopping agent waits for the cluster to remove its registrations. */
+const revokeTimeoutMs = 3000;
+/** How long it waits for the cluster to renew the leases that the next agent takes over. */
+const handOverTimeoutMs = 2000;
+/** How long it waits for the disk. */
+const saveTimeoutMs = 1000;
+
+export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' | 'recallService' | 'onMemory'> {
+  readonly service: Service;
+  readonly data: DataDirectory;
+  readonly leaseTtlMs: number;
+  /** Its instances are never held. */
+  readonly dropExpired: boolean;
+  /** Whether `setFiles` will be called. */
+  readonly hasFiles: boolean;
+  /** The ports of this host that receive datagrams. */
+  readonly udpPorts: () => ReadonlySet<number>;
+}
+
+export interface OpenedAgent {
+  readonly agent: Agent;
+  /** The contents of the definition directory, by file name. */
+  setFiles(files: ReadonlyMap<string, FileContent>): void;
+  /**
+   * Gets a lease; until then, nothing is written to the cluster. Publishes once `sourcesRead` has
+   * resolved, because services that are missing then are deregistered.
+   */
+  begin(sourcesRead: Promise<unknown>): Registrar;
+  /** `handsOver`: the registrations stay for the next agent. Never rejects. */
+  stop(options: { readonly handsOver: boolean }): Promise<void>;
+}
+
+export function openAgent(options: OpenAgentOptions): OpenedAgent {
+  const { clock, data, dropExpired, leaseTtlMs, log, node } = options;
+  const { files, fileVersions, journal, states, store } = data;
+  const agent = new Agent({
+    ...options,
+    store,
+    recall: (serviceId, check) => states.recall(serviceId, check),
+    recallService: (serviceId) => states.recallService(serviceId),
+    onMemory: () => states.changed(),
+  });
+  const memory = new AgentMemory(options);
+  agent.loadStored();
+  if (options.hasFiles) agent.recallFiles(fileVersions.last);
+  if (files !== undefined) {
+    files.onProblems = () => agent.setProblems('disk', files.problems);
+    files.onProblems();
+  }
+  let registrar: Registrar | undefined;
+  let isStopped = false;
+  const publish = async (to: Registrar): Promise<void> => {
+    states.begin(() => agent.checkMemories());
+    const last = { node, leaseIds: journal.last?.leaseIds };
+    await recoverRegistrations({
+      ...options,
+      agent,
+      store,
+      memory,
+      last,
+      leaseId: () => to.leaseId,
+      isStopped: () => isStopped,
+    });
+    agent.publishTo(to);
+  };
+  return {
+    agent,
+    setFiles(contents) {
+      fileVersions.save(agent.setFiles(contents));
+      void memory.changed();
+    },
+    begin(sourcesRead) {
+      const holder = { node, name: 'agent', dropExpired };
+      const started = new Registrar({ ...options, leaseTtlSeconds: Math.ceil(leaseTtlMs / 1000), journal, holder });
+      registrar = started;
+      void sourcesRead.then(() => publish(started));
+      return started;
+    },
+    async stop({ handsOver }) {
+      agent.stopChecks();
+      await atMost(
+        clock,
+        saveTimeoutMs,
+        Promise.all([states.close(), store.close()]).then(() => {}),
+      );
+      // What the disk has refused until the end.
+      await memory.changed();
+      memory.close();
+      if (handsOver) {
+        log.info('leaving the registrations to the next agent; without one, they expire with their lease');
+        await registrar?.handOver(handOverTimeoutMs);
+      } else {
+        await registrar?.stop(revokeTimeoutMs).catch((error: unknown) => {
+          log.warn('could not deregister; the registrations expire with their lease', { error: messageOf(error) });
+        });
+      }
+      isStopped = true;
+    },
+  };
+}

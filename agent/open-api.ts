@@ -1,0 +1,101 @@
+// Puts together what clients of the agent's HTTP port get: Consul's API with its key-value store,
+// and the dashboard.
+
+import type { ClusterClient } from '../common/client/cluster-client.ts';
+import { BodyReader } from '../common/gateway/request-body.ts';
+import { atMost } from '../common/runtime/at-most.ts';
+import type { RoleEnvironment } from '../common/runtime/role.ts';
+import { BrowserPolicy } from '../common/serve/browser-policy.ts';
+import { isOpenToNetwork } from '../common/serve/exposure.ts';
+import { inTurns } from '../common/serve/pipelined-requests.ts';
+import type { Declaration } from '../common/serve/routes.ts';
+import { UnreadSockets } from '../common/wire/unread-output.ts';
+import type { Agent } from './agent.ts';
+import { agentDashboard, commandAccess } from './agent-dashboard.ts';
+import type { AgentSettings } from './agent-settings.ts';
+import { agentRequestListener } from './api/agent-routes.ts';
+import { ApiAccess } from './api/api-access.ts';
+import { requestBytesMax } from './api/json-body.ts';
+import { ExternalNodes } from './external/external-nodes.ts';
+import { Transactions } from './external/transactions.ts';
+import { ConsulKv } from './kv/consul-kv.ts';
+import type { HttpListener } from './listen.ts';
+import type { AgentValues } from './options.ts';
+import type { RegistryReader } from './registry-reader.ts';
+import { ownChecks, sessionChecks } from './session-checks.ts';
+
+/** How long a stopping agent waits for the cluster to renew its sessions. */
+const renewTimeoutMs = 2000;
+
+export interface ApiParts extends RoleEnvironment, AgentSettings {
+  readonly values: AgentValues;
+  readonly agent: Agent;
+  readonly client: ClusterClient;
+  readonly registry: RegistryReader;
+  readonly listener: HttpListener;
+}
+
+export interface AgentApi {
+  readonly routes: readonly Declaration[];
+  /** Until then, requests wait. */
+  serve(): void;
+  /** Answers the requests in progress. `hasSuccessor`: the next agent gets the same port. */
+  close(options: { readonly hasSuccessor: boolean }): Promise<void>;
+}
+
+export function openApi(parts: ApiParts): AgentApi {
+  const { agent, client, clock, datacenter, listener, log, random, registry, values } = parts;
+  const { node } = parts.identity;
+  const access = openAccess(parts);
+  const bodies = new BodyReader(clock, requestBytesMax);
+  const unread = new UnreadSockets(clock);
+  const kv = new ConsulKv({ service: client, clock, random, log, node, checks: () => ownChecks(agent) });
+  agent.onChange(() => kv.keeper.checksChanged());
+  const dashboard = agentDashboard({ ...parts, node, cluster: client, access, commandAccess: commandAccess(values) });
+  const routes = agentRequestListener({
+    access,
+    bodies,
+    clock,
+    dashboard,
+    datacenter,
+    kv,
+    log,
+    registry,
+    control: agent,
+    cluster: client,
+    external: new ExternalNodes({ node, service: client, clock, registry }),
+    transactions: new Transactions({ node, datacenter, store: kv.store, registry, clock }),
+    browsers: new BrowserPolicy({ corsOrigins: values.cors, hostWhitelist: values.hostWhitelist }),
+    sessionChecks: sessionChecks(node, agent, registry),
+  });
+  return {
+    routes: routes.declarations,
+    serve() {
+      const serve = inTurns(routes, clock);
+      listener.handle((request, response) => {
+        unread.add(request.socket);
+        serve(request, response);
+      });
+    },
+    async close(options) {
+      agent.polls.close(options);
+      await listener.close();
+      // The next agent has a whole TTL to start before the sessions of this one end.
+      await atMost(clock, renewTimeoutMs, kv.keeper.renew());
+      for (const part of [kv, dashboard, bodies, unread]) part.close();
+    },
+  };
+}
+
+function openAccess({ listener, log, tokens }: ApiParts): ApiAccess {
+  const isOpenPort = isOpenToNetwork(listener.address);
+  if (tokens.current === undefined && isOpenPort) {
+    log.warn(
+      'the HTTP API refuses requests from other hosts until the agent has a token: ' +
+        'rollcall token create FILE, then --http-token-file FILE',
+    );
+  }
+  const access = new ApiAccess({ tokens, isOpenPort });
+  tokens.onChange = () => access.tokensChanged();
+  return access;
+}
