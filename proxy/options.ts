@@ -126,9 +126,9 @@ export const options = defineOptions({
   },
   'http-hedge-after': {
     kind: 'duration',
-    default: '1s',
+    default: '0s',
     section: services,
-    help: 'after this time without a response, another instance gets an idempotent request as well; 0 means never',
+    help: 'after this time without a response, a second instance gets a GET, HEAD or OPTIONS as well; 0 means never',
   },
   'http-response-timeout': {
     kind: 'duration',
@@ -141,7 +141,7 @@ export const options = defineOptions({
     kind: 'duration',
     default: '1h',
     section: services,
-    help: 'how long a request, a response, a WebSocket or a tunnel may be silent; 0 means no limit',
+    help: 'how long a request, a response, a WebSocket or a tunnel may be silent or unread; 0 means no limit',
   },
   'access-log': {
     kind: 'string',

@@ -16,7 +16,7 @@ import type { Clock } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type ClientTls, connectTls } from '../common/tls/client-tls.ts';
 import { readBoundedBody } from '../common/v2-api/bounded-body.ts';
-import { isConnectionField } from './http/connection-fields.ts';
+import { isConnectionField } from './http/header-fields.ts';
 
 export interface V2ForwardingOptions {
   /** This proxy in the path of a request, which ends loops. */

@@ -149,7 +149,6 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['dns/recursion/exchange.ts', 'queries to other DNS servers'],
   ['proxy/access-log.ts', 'a log file'],
   ['proxy/http/http2-upstream.ts', 'HTTP/2 connections to instances'],
-  ['proxy/http/upstream-connection.ts', 'HTTP/1.1 connections to instances'],
   ['proxy/v2-forwarding.ts', 'connections to members'],
   ['proxy/routes/frozen-probes.ts', 'connections to instances'],
   ['proxy/routes/open-instance.ts', 'connections to instances'],

@@ -17,13 +17,6 @@ import { inTurns, type RequestListener } from './pipelined-requests.ts';
 export interface HttpHandler {
   handle(request: IncomingMessage, response: ServerResponse): void;
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
-  /** CONNECT requests, for a proxy. Without it, their connections are closed. */
-  connect?(request: IncomingMessage, socket: Duplex, head: Buffer): void;
-  /**
-   * The handler answers `Expect: 100-continue` itself. Without it, clients are asked for the body
-   * at once.
-   */
-  readonly continues?: boolean;
   close(): void;
 }
 
@@ -74,16 +67,7 @@ export class HttpSide {
     this.#server.maxHeadersCount = 0;
     answerHalfOpen(this.#server, clock);
     this.#server.on('request', (request, response) => this.#request(request, response));
-    if (handler.continues === true) {
-      this.#server.on('checkContinue', (request, response) => this.#request(request, response));
-    }
     this.#server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
-    if (handler.connect !== undefined) {
-      this.#server.on('connect', (request, socket, head) => {
-        this.#upgraded(socket);
-        handler.connect!(request, socket, head);
-      });
-    }
     this.#server.on('clientError', (error: NodeJS.ErrnoException, socket) => this.#malformed(error, socket));
     this.#unread = new UnreadSockets(clock);
     this.#sweeper = clock.every(sweepMs, () => this.#sweep());

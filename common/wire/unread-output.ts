@@ -7,11 +7,11 @@ import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../runtime/clock.ts';
 
 export const unreadSweepMs = 10_000;
-/**
- * The number of successive sweeps that must find the same data waiting; the first one starts the
- * minute.
- */
-export const unreadSweepsMax = 7;
+
+/** How many sweeps in a row must find the same data waiting; the first one starts the time. */
+export function unreadSweeps(unreadMs = 60_000): number {
+  return Math.ceil(unreadMs / unreadSweepMs) + 1;
+}
 
 /** Closes sockets whose peers do not read. */
 export class UnreadSockets {
@@ -47,7 +47,7 @@ export class UnreadOutput {
     this.#socket = socket;
   }
 
-  isStalled(): boolean {
+  isStalled(sweepsMax = unreadSweeps()): boolean {
     const { writableLength } = this.#socket;
     const { bytesWritten = 0, _handle: handle } = this.#socket as NetSocketParts;
     const taken = bytesWritten - writableLength;
@@ -59,7 +59,7 @@ export class UnreadOutput {
     this.#beingSent = beingSent;
     if (writableLength === 0) this.#sweeps = 0;
     else this.#sweeps = isSame ? this.#sweeps + 1 : 1;
-    return this.#sweeps >= unreadSweepsMax;
+    return this.#sweeps >= sweepsMax;
   }
 }
 

@@ -2,8 +2,7 @@
 // has listed. Everything else is refused, so that the port is no open proxy.
 
 import { isIP } from 'node:net';
-import type { Balancer } from '../routes/balancer.ts';
-import { type Candidates, OutsideHost, ServiceCandidates } from './candidates.ts';
+import type { Target } from '../routes/attempts.ts';
 import type { Refusal } from './refusal.ts';
 import type { Authority } from './request-target.ts';
 import { ServiceNames } from './service-names.ts';
@@ -12,13 +11,12 @@ export interface AccessRulesOptions {
   readonly domains: readonly string[];
   /** Names, or `*.example.com` for all names below it, or `*`. */
   readonly allowedHosts: readonly string[];
-  readonly balancer: Balancer;
 }
 
 const domainName = /^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*\.?$/;
 
 /** Why the settings are invalid, or undefined if they are not. */
-export function rulesProblem({ domains, allowedHosts }: Omit<AccessRulesOptions, 'balancer'>): string | undefined {
+export function rulesProblem({ domains, allowedHosts }: AccessRulesOptions): string | undefined {
   if (domains.length === 0) return '--domain is empty';
   const wrongDomain = domains.find((domain) => !domainName.test(domain));
   if (wrongDomain !== undefined) return `--domain ${JSON.stringify(wrongDomain)} is not a domain name`;
@@ -33,20 +31,17 @@ export class AccessRules {
   readonly #domains: readonly string[];
   readonly #names: ServiceNames;
   readonly #allowed: ReadonlySet<string>;
-  readonly #balancer: Balancer;
 
-  constructor({ domains, allowedHosts, balancer }: AccessRulesOptions) {
+  constructor({ domains, allowedHosts }: AccessRulesOptions) {
     this.#domains = domains;
     this.#names = new ServiceNames(domains);
     this.#allowed = new Set(allowedHosts.map((host) => host.toLowerCase()));
-    this.#balancer = balancer;
   }
 
-  candidates({ host, port }: Authority, defaultPort: number): Candidates | Refusal {
+  target({ host, port }: Authority, defaultPort: number): Target | Refusal {
     const destination = this.#names.destination(host);
-    if (destination !== undefined) return new ServiceCandidates(destination, this.#balancer);
-    if (this.#allows(host.toLowerCase().replace(/\.$/, '')))
-      return new OutsideHost({ host, port: port ?? defaultPort });
+    if (destination !== undefined) return destination;
+    if (this.#allows(host.toLowerCase().replace(/\.$/, ''))) return { host, port: port ?? defaultPort };
     const names = this.#domains.map((domain) => `SERVICE.service.${domain}`).join(', ');
     return {
       status: 403,

@@ -1,232 +1,199 @@
-// One gRPC call on its way through the proxy: the client's stream on one side, a stream to an
-// instance on the other. Messages, trailers and resets pass unchanged. A call that an instance has
-// certainly not processed goes to the next one, as gRPC clients do themselves ("transparent
-// retries"). There is no time limit, because clients have deadlines and streams may be silent.
-//
-// A call that waits for a frozen instance is not repeated, because the instance will process it
-// when it continues. It fails when the instance has been frozen for `--http-response-timeout`.
-// Later calls avoid the instance.
+// The protocol of gRPC calls: the client's stream on one side, a stream to an instance on the
+// other. Messages, trailers and resets pass unchanged. No header says that a call may be repeated,
+// so only one that an instance has certainly not processed goes to the next. There is no time limit
+// for an instance that runs, because clients have deadlines and streams may be silent.
 
 import { Status } from '../../common/api/status.ts';
-import { formatDuration } from '../../common/config/units.ts';
 import { errorResponse, errorTrailers } from '../../common/wire/grpc/status-fields.ts';
 import type { ErrorCode } from '../../common/wire/http2/error-code.ts';
 import { FieldKind, type HeaderField, makeField } from '../../common/wire/http2/header-field.ts';
-import type { RequestHead, ResponseHead } from '../../common/wire/http2/header-rules.ts';
+import type { RequestHead } from '../../common/wire/http2/header-rules.ts';
 import { encodeStateless } from '../../common/wire/http2/hpack-encoder.ts';
 import type { AbortCause, Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
-import type { Candidate, Candidates } from './candidates.ts';
-import { keptBytesMax } from './client-body.ts';
+import type { AccessRecord } from '../access-log.ts';
+import { Attempts, type Failure, type Repeat, type Target, type Work } from '../routes/attempts.ts';
+import { ClientBytes, type Sink } from '../routes/client-bytes.ts';
+import type { Leg } from '../routes/leg.ts';
+import type { Peer } from './client-request.ts';
 import type { HttpContext } from './http-context.ts';
-import type { Http2Pool, Waiting } from './http2-pool.ts';
+import { fieldsOf, rawOf } from './http2-request.ts';
 import type { Http2Upstream } from './http2-upstream.ts';
-import { type Ticking, tickMs } from './ticker.ts';
+import { refusalOfFailure } from './refusal.ts';
+import { withForwarded } from './request-fields.ts';
 
 const noBytes: Buffer = Buffer.alloc(0);
+/** What status 5xx is in HTTP. */
+const serverErrors = [Status.UNKNOWN, Status.INTERNAL, Status.UNAVAILABLE, Status.DATA_LOSS].map(String);
 
-export interface GrpcRelayParts {
+export interface GrpcCall {
   readonly client: Http2Stream;
   readonly head: RequestHead;
-  readonly peer: string | undefined;
-  readonly candidates: Candidates;
-  readonly pool: Http2Pool;
+  readonly peer: Peer;
 }
 
-export class GrpcRelay implements StreamReceiver, Waiting, Ticking {
+export class GrpcRelay implements Work, StreamReceiver {
+  readonly isRequest = true;
+  readonly isClientsTurn = false;
   readonly #context: HttpContext;
-  readonly #parts: GrpcRelayParts;
-  readonly #beganMs: number;
-  #candidate: Candidate | undefined;
+  readonly #call: GrpcCall;
+  readonly #target: Target;
+  readonly #attempts: Attempts;
+  readonly #messages: ClientBytes;
   #instance: Http2Stream | undefined;
-  /** What the client has sent, while it may have to be sent again. */
-  #kept: Buffer[] | undefined = [];
-  #bytesReceived = 0;
-  #bytesSent = 0;
-  #hasEnded = false;
-  #isAnswered = false;
-  #silentMs = 0;
-  #isOver = false;
-  #cause: string | undefined;
+  /** The HTTP status, for the metrics; 0 until the response begins. */
+  #httpStatus = 0;
+  #status: string | undefined;
 
-  constructor(context: HttpContext, parts: GrpcRelayParts) {
+  constructor(context: HttpContext, call: GrpcCall, target: Target) {
     this.#context = context;
-    this.#parts = parts;
-    this.#beganMs = context.clock.monotonicMs();
+    this.#call = call;
+    this.#target = target;
+    this.#messages = new ClientBytes(call.client);
+    const limits = { ...context.limits, hedgeMs: 0, responseMs: 0, idleMs: 0 };
+    this.#attempts = new Attempts(context, this, { target, limits });
   }
 
-  start(hasEnded: boolean): void {
-    this.#hasEnded = hasEnded;
-    this.#context.ticker.add(this);
-    this.#next();
+  start(hasEnded: boolean): this {
+    if (hasEnded) this.#messages.end();
+    this.#attempts.start();
+    return this;
   }
 
-  #next(): void {
-    const { candidates, pool } = this.#parts;
-    const candidate = candidates.next(false);
-    this.#candidate = candidate;
-    if (candidate === undefined) this.#fail(candidates.refusal(this.#cause).message);
-    else pool.request(candidate, this);
+  // Called by the loop.
+
+  get repeat(): Repeat {
+    return this.#messages.isKept ? 'unprocessed' : 'never';
   }
 
-  ready(upstream: Http2Upstream): void {
-    const instance = upstream.open(this.#fromInstance, this.#parts.head, () => this.#fields());
-    this.#instance = instance;
-    this.#silentMs = 0;
-    for (const bytes of this.#kept!) instance.sendData(bytes, false);
-    if (this.#hasEnded) instance.sendData(noBytes, true);
-    else this.#parts.client.resume();
+  open(leg: Leg): void {
+    const { http2Pool } = this.#context;
+    const waiting = {
+      ready: (upstream: Http2Upstream) => this.#send(leg, upstream),
+      failed: (cause: string) => leg.lost('broken', cause),
+    };
+    leg.cancel = () => http2Pool.cancel(leg, waiting);
+    http2Pool.request(leg, waiting);
   }
 
-  tick(): void {
-    const { hedgeMs, responseMs } = this.#context.times;
-    if (this.#instance !== undefined && this.#candidate!.frozenMs >= responseMs) {
-      this.#instance.cancel();
-      this.#fail(`the instance has been frozen for ${formatDuration(responseMs)}; it may still process the call`);
-      return;
-    }
-    if (this.#isAnswered || !this.#hasEnded || this.#instance === undefined) return;
-    this.#silentMs += tickMs;
-    if (this.#silentMs >= hedgeMs) this.#candidate!.unanswered(hedgeMs);
+  abort(failure: Failure): void {
+    const { client } = this.#call;
+    const text = `rollcall: ${refusalOfFailure(failure, this.#target).message}`;
+    if (this.#httpStatus !== 0) client.sendTrailers(errorTrailers(Status.UNAVAILABLE, text));
+    else client.sendHeaders(errorResponse(Status.UNAVAILABLE, text), true);
+    this.#httpStatus ||= 503;
+    this.#status = String(Status.UNAVAILABLE);
   }
 
-  failed(cause: string): void {
-    this.#cause = cause;
-    this.#candidate!.failed(cause);
-    this.#next();
+  ended(service: string): void {
+    this.#messages.forget();
+    this.#context.metrics.finished(service, this.#httpStatus);
   }
 
-  #fields(): HeaderField[] {
-    const { head, peer } = this.#parts;
-    const { via, setsForwarded } = this.#context;
-    const pseudo = [
-      makeField(':method', head.method),
-      makeField(':scheme', 'http'),
-      makeField(':path', head.path),
-      makeField(':authority', head.authority),
-    ];
-    const fields = head.fields.filter(
-      ({ name, kind }) => (kind === FieldKind.REGULAR || kind === FieldKind.TE) && name !== 'host',
-    );
-    if (setsForwarded && peer !== undefined) fields.push(makeField('x-forwarded-for', peer));
-    return [...pseudo, ...fields, makeField('via', via.replace('1.1 ', '2.0 '))];
+  record(): AccessRecord {
+    return callRecord(this.#call, this.#status);
   }
 
-  // From the client.
+  // Called by the client's stream.
 
   headers(): void {}
 
   data(source: Buffer, start: number, end: number, endStream: boolean): void {
-    if (this.#isOver) return;
-    const bytes = source.subarray(start, end);
-    this.#bytesReceived += bytes.length;
-    if (endStream) this.#hasEnded = true;
-    if (this.#kept !== undefined) {
-      if (this.#bytesReceived <= keptBytesMax || this.#instance === undefined) this.#kept.push(bytes);
-      else this.#kept = undefined;
-    }
-    if (this.#instance === undefined) {
-      if (this.#bytesReceived > keptBytesMax) this.#parts.client.pause();
-    } else if (!this.#instance.sendData(bytes, endStream) && !endStream) this.#parts.client.pause();
+    this.#messages.add(source.subarray(start, end));
+    if (endStream) this.#messages.end();
   }
 
+  /** gRPC has none in requests. */
   trailers(): void {
-    // gRPC has no trailers in requests.
-    this.data(noBytes, 0, 0, true);
+    this.#messages.end();
   }
 
   aborted({ message }: AbortCause): void {
-    this.#instance?.cancel();
-    this.#parts.pool.cancel(this);
-    this.#finish(undefined, `client: ${message}`);
+    this.#attempts.finish(`client: ${message}`);
   }
 
   drained(): void {
     this.#instance?.resume();
   }
 
-  // From the instance.
-
-  readonly #fromInstance: StreamReceiver = {
-    headers: (head, endStream) => this.#answer(head, endStream),
-    data: (source, start, end, endStream) => {
-      this.#bytesSent += end - start;
-      const hasRoom = this.#parts.client.sendData(source.subarray(start, end), endStream);
-      if (endStream) this.#finish('', undefined);
-      else if (!hasRoom) this.#instance!.pause();
-    },
-    trailers: (fields) => {
-      this.#parts.client.sendTrailers(encodeStateless(fields));
-      this.#finish(statusOf(fields), undefined);
-    },
-    aborted: (cause) => this.#lost(cause),
-    drained: () => this.#parts.client.resume(),
-  };
-
-  #answer(head: ResponseHead, endStream: boolean): void {
-    if (head.status >= 200) {
-      this.#isAnswered = true;
-      this.#kept = undefined;
-      this.#candidate!.opened();
-      this.#candidate!.heard();
-    }
-    this.#parts.client.sendHeaders(encodeStateless(head.fields), endStream);
-    if (endStream) this.#finish(statusOf(head.fields), undefined);
+  #send(leg: Leg, upstream: Http2Upstream): void {
+    const instance = upstream.open(this.#receiverFor(leg), this.#call.head, () => this.#fields());
+    const sink: Sink = {
+      write(chunk) {
+        leg.sent(chunk.length);
+        return instance.sendData(chunk, false);
+      },
+      end: () => instance.sendData(noBytes, true),
+    };
+    this.#instance = instance;
+    leg.cancel = () => {
+      this.#messages.detach(sink);
+      instance.cancel();
+    };
+    leg.connected();
+    leg.sent(0);
+    this.#messages.attach(sink);
   }
 
-  #lost({ code, message, source, unprocessed }: AbortCause): void {
-    this.#instance = undefined;
-    if (unprocessed && this.#kept !== undefined) {
-      // The instance is stopping, or at its limit. It has not failed.
-      this.#candidate!.closed();
-      this.#next();
-    } else if (source === 'peer') {
-      this.#parts.client.reset(code as ErrorCode);
-      this.#finish(undefined, message);
-    } else {
-      if (!this.#isAnswered) this.#candidate!.failed(message);
-      this.#fail(`the connection to the instance was lost: ${message}`);
-    }
+  #fields(): HeaderField[] {
+    const { head, peer } = this.#call;
+    const origin = this.#context.originOf(peer, head.authority);
+    const fields = head.fields.filter(
+      ({ name, kind }) => (kind === FieldKind.REGULAR || kind === FieldKind.TE) && name !== 'host',
+    );
+    return [
+      makeField(':method', head.method),
+      makeField(':scheme', 'http'),
+      makeField(':path', head.path),
+      makeField(':authority', head.authority),
+      ...(origin === undefined ? fields : fieldsOf(withForwarded(rawOf(fields), origin))),
+      makeField('via', this.#context.via.replace('1.1 ', '2.0 ')),
+    ];
   }
 
-  #fail(message: string): void {
-    const { client } = this.#parts;
-    const text = `rollcall: ${message}`;
-    if (this.#isAnswered) client.sendTrailers(errorTrailers(Status.UNAVAILABLE, text));
-    else client.sendHeaders(errorResponse(Status.UNAVAILABLE, text), true);
-    this.#finish(String(Status.UNAVAILABLE), message);
-  }
-
-  /** `status` is the gRPC status as text, if there is one. */
-  #finish(status: string | undefined, problem: string | undefined): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    const { metrics, accessLog, clock, ticker } = this.#context;
-    ticker.delete(this);
-    const { head, peer, candidates } = this.#parts;
-    const candidate = this.#candidate;
-    candidate?.sent(this.#bytesReceived);
-    candidate?.received(this.#bytesSent);
-    candidate?.closed();
-    metrics.finished(candidate?.instance?.service ?? '', this.#isAnswered ? 200 : problem === undefined ? 0 : 503);
-    accessLog?.write({
-      time: new Date(clock.wallMs()).toISOString(),
-      kind: 'grpc',
-      client: peer,
-      host: head.authority,
-      path: head.path,
-      status,
-      service: candidates.destination?.service,
-      tag: candidates.destination?.tag,
-      instance: candidate?.instance?.id,
-      upstream: candidate === undefined ? undefined : `${candidate.host}:${candidate.port}`,
-      durationMs: Math.round((clock.monotonicMs() - this.#beganMs) * 1000) / 1000,
-      bytesReceived: this.#bytesReceived,
-      bytesSent: this.#bytesSent,
-      problem,
-    });
+  #receiverFor(leg: Leg): StreamReceiver {
+    const { client } = this.#call;
+    const end = (fields: readonly HeaderField[]): void => {
+      this.#status = fields.find(({ name }) => name === 'grpc-status')?.value;
+      if (this.#httpStatus >= 500) leg.judged(`status ${this.#httpStatus}`);
+      else leg.judged(serverErrors.includes(this.#status ?? '') ? `gRPC status ${this.#status}` : undefined);
+      this.#attempts.finish();
+    };
+    return {
+      headers: ({ status, fields }, endStream) => {
+        leg.received(0);
+        client.sendHeaders(encodeStateless(fields), endStream);
+        if (status < 200) return;
+        this.#httpStatus = status;
+        leg.answered();
+        this.#messages.forget();
+        if (endStream) end(fields);
+      },
+      data: (source, start, stop, endStream) => {
+        leg.received(stop - start);
+        // A stream may never end, so its first message is its outcome until then.
+        if (leg.bytesReceived === stop - start && this.#httpStatus < 500) leg.judged(undefined);
+        const hasRoom = client.sendData(source.subarray(start, stop), endStream);
+        if (endStream) end([]);
+        else if (!hasRoom) this.#instance!.pause();
+      },
+      trailers: (fields) => {
+        client.sendTrailers(encodeStateless(fields));
+        end(fields);
+      },
+      aborted: ({ code, message, source, unprocessed }) => {
+        if (unprocessed || source !== 'peer') {
+          leg.lost(unprocessed ? 'declined' : 'broken', message);
+          return;
+        }
+        client.reset(code as ErrorCode);
+        this.#attempts.finish(message);
+      },
+      drained: () => this.#messages.drained(),
+    };
   }
 }
 
-function statusOf(fields: readonly HeaderField[]): string | undefined {
-  return fields.find(({ name }) => name === 'grpc-status')?.value;
+/** `status` is the gRPC status, if there is one. */
+export function callRecord({ head, peer }: GrpcCall, status: string | undefined): AccessRecord {
+  return { kind: 'grpc', client: peer.address, host: head.authority, path: head.path, status };
 }

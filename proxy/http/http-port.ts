@@ -4,17 +4,18 @@
 import type { MetricsRegistry } from '../../common/operations/metrics.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
 import { type ListenAddress, listen, urlOf } from '../../common/serve/client-port.ts';
-import { HttpSide } from '../../common/serve/http-side.ts';
 import { readServerTls, wantsTls } from '../../common/tls/server-tls.ts';
-import type { AccessLog } from '../access-log.ts';
 import type { ProxyValues } from '../options.ts';
 import type { Balancer } from '../routes/balancer.ts';
-import { type ClientSocket, localHeader, proxyHeaderFor } from '../routes/proxy-protocol.ts';
+import { localHeader, proxyHeaderFor } from '../routes/proxy-protocol.ts';
 import { AccessRules, rulesProblem } from './access-rules.ts';
+import type { Peer } from './client-request.ts';
+import type { HttpContext } from './http-context.ts';
 import { createHttpMetrics } from './http-metrics.ts';
 import { HttpProxy } from './http-proxy.ts';
-import { createHttp2Side } from './http2-proxy.ts';
-import { Ticker } from './ticker.ts';
+import { Http1Side } from './http1-side.ts';
+import { Http2Pool } from './http2-pool.ts';
+import { createHttp2Side } from './http2-side.ts';
 import { UpstreamPool } from './upstream-pool.ts';
 
 export interface HttpPort {
@@ -45,7 +46,7 @@ export type HttpPortValues = Pick<
 export interface HttpPortParts {
   readonly values: HttpPortValues;
   readonly balancer: Balancer;
-  readonly accessLog: AccessLog | undefined;
+  readonly accessLog: HttpContext['accessLog'];
   readonly metrics: MetricsRegistry;
 }
 
@@ -56,42 +57,32 @@ export async function openHttpPort(
 ): Promise<HttpPort> {
   const problem = rulesProblem({ domains: values.domain, allowedHosts: values.httpAllowHost });
   if (problem !== undefined) throw new UsageError(problem);
-  const ticker = new Ticker(clock);
   if (values.httpTls && !wantsTls(values)) throw new UsageError('--http-tls needs --cert-file and --key-file');
   const tls = values.httpTls ? { tls: readServerTls(values) } : {};
   const hasPreamble = values.httpProxyProtocol === 'v2';
-  // The header at the start of a connection names one client.
-  const pool = new UpstreamPool(clock, { isShared: !hasPreamble });
-  const context = {
+  const preambleFor = ({ socket }: Peer) => (hasPreamble ? proxyHeaderFor(socket) : undefined);
+  const { httpConnectTimeout: connectMs, httpResponseTimeout: responseMs, httpIdleTimeout: idleMs } = values;
+  const unreadMs = idleMs || Number.POSITIVE_INFINITY;
+  const context: HttpContext = {
+    balancer,
     clock,
-    log,
-    pool,
-    ticker,
-    times: {
-      connectMs: values.httpConnectTimeout,
-      // A hedge can never be due after the response timeout.
-      hedgeMs: values.httpHedgeAfter === 0 ? Number.POSITIVE_INFINITY : values.httpHedgeAfter,
-      responseMs: values.httpResponseTimeout,
-      idleMs: values.httpIdleTimeout,
-    },
-    metrics: createHttpMetrics(metrics),
     accessLog,
+    pool: new UpstreamPool(clock, preambleFor),
+    http2Pool: new Http2Pool(clock, { connectMs, unreadMs, preamble: hasPreamble ? localHeader : undefined }),
+    limits: { connectMs, hedgeMs: values.httpHedgeAfter, responseMs, idleMs, frozenMs: responseMs, unmatchedMs: 0 },
+    metrics: createHttpMetrics(metrics),
     via: `1.1 rollcall-${random.bits64().toString(16)}`,
-    setsForwarded: values.httpForwarded,
-    preambleFor: (client: ClientSocket) => (hasPreamble ? proxyHeaderFor(client).toString('latin1') : ''),
+    originOf: ({ socket, address = 'unknown' }, host) =>
+      values.httpForwarded ? { address, isSecure: 'encrypted' in socket, host } : undefined,
+    preambleFor,
   };
-  const rules = new AccessRules({ domains: values.domain, allowedHosts: values.httpAllowHost, balancer });
-  const proxy = new HttpProxy(context, rules);
-  const http = new HttpSide(proxy, clock, log);
-  const http2 = createHttp2Side(context, {
-    rules,
-    preamble: hasPreamble ? localHeader : undefined,
-    handle: (request, response) => proxy.handle(request, response),
-  });
+  const proxy = new HttpProxy(context, new AccessRules({ domains: values.domain, allowedHosts: values.httpAllowHost }));
+  const http = new Http1Side({ handler: proxy, clock, idleMs });
+  const http2 = createHttp2Side(context, proxy);
   const closeSides = async (graceMs: number): Promise<void> => {
     await Promise.all([http.close(graceMs), http2.close(graceMs)]);
-    ticker.close();
-    pool.close();
+    context.pool.close();
+    context.http2Pool.close();
   };
   try {
     const port = await listen({ ...values.httpListen!, ...tls, http, http2, clock, log, option: '--http-listen' });

@@ -1,117 +1,111 @@
 // Takes the requests of the HTTP port, finds out where each may go, and starts what answers it: an
-// exchange, a tunnel or a WebSocket.
+// exchange, a tunnel, a gRPC call, or a refusal.
 
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
-import type { Duplex } from 'node:stream';
-import type { HttpHandler } from '../../common/serve/http-side.ts';
+import { Status } from '../../common/api/status.ts';
+import { errorResponse } from '../../common/wire/grpc/status-fields.ts';
+import { type StreamReceiver, silentReceiver } from '../../common/wire/http2/stream.ts';
+import type { AccessRecord } from '../access-log.ts';
+import type { Target } from '../routes/attempts.ts';
+import { Tunnel } from '../routes/tunnel.ts';
 import type { AccessRules } from './access-rules.ts';
-import type { Candidates } from './candidates.ts';
-import { Exchange } from './exchange.ts';
+import type { ClientRequest, Peer, RequestHandler } from './client-request.ts';
+import { Exchange, requestRecord } from './exchange.ts';
+import { callRecord, type GrpcCall, GrpcRelay } from './grpc-relay.ts';
+import { itemsOf, type MessageError } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
-import { loggedPath } from './logged-path.ts';
-import { badRequest, type Refusal, refuse, refuseSocket } from './refusal.ts';
-import { type RequestFields, readFields } from './request-fields.ts';
-import { parseTarget, type RequestTarget } from './request-target.ts';
-import { connectTunnel } from './tunnel.ts';
-import { Upgrade } from './upgrade.ts';
+import { badRequest, type Refusal, refusalOfFailure, refusalText, refuse } from './refusal.ts';
+import type { RequestHead } from './request-fields.ts';
+import { type Authority, parseAuthority, parseTarget, type RequestTarget } from './request-target.ts';
 
 /** More proxies than this are a loop, even if each has another name in Via. */
 const hopsMax = 20;
 
-interface Judged {
-  readonly target: RequestTarget;
-  readonly fields: RequestFields;
-  readonly candidates: Candidates;
-}
-
-export class HttpProxy implements HttpHandler {
-  readonly continues = true;
+export class HttpProxy implements RequestHandler {
   readonly #context: HttpContext;
   readonly #rules: AccessRules;
-  readonly #tunnels = new Set<Duplex>();
 
   constructor(context: HttpContext, rules: AccessRules) {
     this.#context = context;
     this.#rules = rules;
   }
 
-  handle(request: IncomingMessage, response: ServerResponse): void {
-    const judged = this.#judge(request, 80);
-    if ('error' in judged) {
-      this.#refused(request, judged);
-      // Reads the rest of the request, so that the client gets the answer.
-      request.resume();
-      refuse(response, judged);
-    } else {
-      const { target, fields, candidates } = judged;
-      new Exchange(this.#context, { request, response, target, fields, candidates }).start();
+  handle(request: ClientRequest): void {
+    const { head } = request;
+    const url = ownAnswer(head) ?? parseTarget(head);
+    if (typeof url === 'string' || 'error' in url) {
+      this.#refuse(request, typeof url === 'string' ? badRequest(url) : url);
+      return;
     }
+    const target = this.#targetOf(url.authority, head.via, head.method === 'CONNECT' ? 443 : 80);
+    if ('error' in target) this.#refuse(request, target);
+    else if (head.method === 'CONNECT') this.#connect(request, url, target);
+    else new Exchange(this.#context, { request, url, target }).start();
   }
 
-  upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const client = this.#takeOver(socket, head);
-    const judged = this.#judge(request, 80);
-    if ('error' in judged) {
-      this.#refused(request, judged);
-      refuseSocket(socket, judged);
-    } else new Upgrade(this.#context, { request, client, ...judged }).start();
+  relay(call: GrpcCall, hasEnded: boolean): StreamReceiver {
+    const authority = parseAuthority(call.head.authority);
+    const via = call.head.fields.flatMap(({ name, value }) => (name === 'via' ? value : [])).join();
+    const target = authority ? this.#targetOf(authority, via, 80) : badRequest('the :authority is not a valid host');
+    if (!('error' in target)) return new GrpcRelay(this.#context, call, target).start(hasEnded);
+    call.client.sendHeaders(errorResponse(Status.PERMISSION_DENIED, `rollcall: ${target.message}`), true);
+    this.#refused(callRecord(call, String(Status.PERMISSION_DENIED)), target);
+    return silentReceiver;
   }
 
-  connect(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const client = this.#takeOver(socket, head);
-    const judged = this.#judge(request, 443);
-    if ('error' in judged) {
-      this.#refused(request, judged);
-      refuseSocket(socket, judged);
-    } else void connectTunnel(this.#context, { request, client, ...judged });
+  unreadable({ address }: Peer, error: MessageError): void {
+    this.#refused({ kind: 'http', client: address, status: error.status }, error);
   }
 
-  /** Ends what is no longer HTTP; the HTTP side ends the rest. */
-  close(): void {
-    for (const socket of this.#tunnels) socket.destroy();
-  }
-
-  /** `head` is what the client has sent without waiting for an answer. */
-  #takeOver(socket: Duplex, head: Buffer): Socket {
-    socket.pause();
-    if (head.length > 0) socket.unshift(head);
-    this.#tunnels.add(socket);
-    socket.once('close', () => this.#tunnels.delete(socket));
-    // node:http gives no other sockets to these events.
-    return socket as Socket;
-  }
-
-  #judge(request: IncomingMessage, defaultPort: number): Judged | Refusal {
-    const fields = readFields(request.rawHeaders, this.#context.setsForwarded);
-    // HTTP/2 has the host in :authority, and the HTTP/2 side has compared it with `host`.
-    const hosts = request.httpVersionMajor === 2 ? [request.headers.host ?? ''] : fields.hosts;
-    const target = parseTarget({ method: request.method!, url: request.url!, hosts });
-    if (typeof target === 'string') return badRequest(target);
-    // The instance would get the body without knowing how it is coded.
-    if (fields.transferCoding !== undefined && fields.transferCoding.toLowerCase() !== 'chunked') {
-      return { status: 501, error: 'http_request_error', message: 'the only supported Transfer-Encoding is chunked' };
-    }
-    const hops = fields.via === '' ? [] : fields.via.split(',').map((hop) => hop.trim());
-    if (hops.length > hopsMax || hops.includes(this.#context.via)) {
+  #targetOf(authority: Authority, via: string, defaultPort: number): Target | Refusal {
+    const ownName = this.#context.via.slice('1.1'.length);
+    if (via.includes(ownName) || itemsOf(via).length > hopsMax) {
       return { status: 508, error: 'proxy_loop_detected', message: 'the request has already passed this proxy (Via)' };
     }
-    const candidates = this.#rules.candidates(target.authority, defaultPort);
-    return 'error' in candidates ? candidates : { target, fields, candidates };
+    return this.#rules.target(authority, defaultPort);
   }
 
-  #refused(request: IncomingMessage, { status, message }: Refusal): void {
+  /** A service has its own port, whatever port the client names. */
+  #connect(request: ClientRequest, url: RequestTarget, target: Target): void {
+    const { limits, metrics, preambleFor } = this.#context;
+    const client = request.takeOver();
+    let status = 0;
+    new Tunnel(this.#context, {
+      client,
+      target,
+      limits: { ...limits, hedgeMs: 0 },
+      preamble: preambleFor(request.peer),
+      accept() {
+        status = 200;
+        client.write('HTTP/1.1 200 Connection established\r\n\r\n');
+      },
+      refuse(failure) {
+        const refusal = refusalOfFailure(failure, target);
+        status = refusal.status;
+        client.resume().end(refusalText(refusal), () => client.destroy());
+      },
+      ended: (service) => metrics.finished(service, status),
+      record: () => requestRecord(request, url, status),
+    }).start();
+  }
+
+  #refuse(request: ClientRequest, refusal: Refusal): void {
+    this.#refused(requestRecord(request, undefined, refusal.status), refusal);
+    refuse(request, refusal);
+    request.release();
+  }
+
+  #refused(record: AccessRecord, { status, message }: Pick<Refusal, 'status' | 'message'>): void {
     const { metrics, accessLog, clock } = this.#context;
     metrics.finished('', status);
-    accessLog?.write({
-      time: new Date(clock.wallMs()).toISOString(),
-      kind: 'http',
-      client: request.socket.remoteAddress,
-      method: request.method,
-      host: request.headers.host,
-      path: loggedPath(request.url),
-      status,
-      problem: message,
-    });
+    accessLog?.write({ time: new Date(clock.wallMs()).toISOString(), ...record, problem: message });
   }
+}
+
+/** For requests that are not forwarded, whatever their host. */
+function ownAnswer({ method, version, maxForwards }: RequestHead): Refusal | undefined {
+  if (method === 'CONNECT' && version === '2') return { ...badRequest('CONNECT needs HTTP/1.1'), status: 501 };
+  if (maxForwards !== 0) return undefined;
+  // RFC 9110 section 7.6.2. TRACE would reflect the client's credentials.
+  const status = method === 'OPTIONS' ? 200 : 501;
+  return { status, error: 'proxy_internal_response', message: 'the request ends at this proxy (Max-Forwards)' };
 }

@@ -3,8 +3,9 @@
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { unreadSweepMs } from '../../common/wire/unread-output.ts';
+import type { Place } from '../routes/open-instance.ts';
 import { Http2Upstream, type Http2UpstreamOptions } from './http2-upstream.ts';
-import type { Place } from './upstream-connection.ts';
+import { keyOf } from './upstream-connection.ts';
 
 /** Most servers accept 100 streams on each. */
 const connectionsMax = 100;
@@ -38,7 +39,7 @@ export class Http2Pool {
 
   /** Calls `ready` at once if there is a connection with room, otherwise when there is one. */
   request(place: Place, call: Waiting): void {
-    const key = `${place.host} ${place.port}`;
+    const key = keyOf(place);
     const entries = this.#entries.get(key) ?? new Set<Entry>();
     this.#entries.set(key, entries);
     let opening: Entry | undefined;
@@ -57,8 +58,8 @@ export class Http2Pool {
   }
 
   /** The call no longer needs a connection. */
-  cancel(call: Waiting): void {
-    for (const entries of this.#entries.values()) for (const { waiting } of entries) waiting.delete(call);
+  cancel(place: Place, call: Waiting): void {
+    for (const { waiting } of this.#entries.get(keyOf(place)) ?? []) waiting.delete(call);
   }
 
   close(): void {

@@ -9,15 +9,19 @@ import { RepeatedFields } from '../../common/wire/http2/hpack-encoder.ts';
 import { clientLimits } from '../../common/wire/http2/limits.ts';
 import type { AbortCause, Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
 import { Http2Transport } from '../../common/wire/http2/transport.ts';
-import type { Place } from './upstream-connection.ts';
+import type { Place } from '../routes/open-instance.ts';
 
 /** grpc-go's servers close connections on which PINGs come more often than every 5 minutes. */
 const keepAliveMs = 6 * 60_000;
 const keepAliveTimeoutMs = 20_000;
+/** A client that does not read leaves one window in the proxy. */
+const limits = { ...clientLimits, streamWindow: 1024 * 1024 };
 
 export interface Http2UpstreamOptions {
   /** How long connecting may take, including the HTTP/2 handshake. */
   readonly connectMs: number;
+  /** How long the instance may leave data unread. */
+  readonly unreadMs: number;
   /** What the instance gets before HTTP/2 begins. */
   readonly preamble: Buffer | undefined;
 }
@@ -39,17 +43,17 @@ export class Http2Upstream implements ConnectionEvents {
 
   constructor(
     { host, port }: Place,
-    { connectMs, preamble }: Http2UpstreamOptions,
+    { connectMs, unreadMs, preamble }: Http2UpstreamOptions,
     clock: Clock,
     events: Http2UpstreamEvents,
   ) {
     this.#events = events;
     const nowMs = () => clock.monotonicMs();
-    this.#connection = new Http2Connection({ role: 'client', limits: clientLimits, events: this, nowMs });
+    this.#connection = new Http2Connection({ role: 'client', limits, events: this, nowMs });
     const times = { handshakeTimeoutMs: connectMs, keepAliveMs, keepAliveTimeoutMs, keepAliveWithoutStreams: false };
     const socket = connect({ host, port, noDelay: true });
     if (preamble !== undefined) socket.write(preamble);
-    this.#transport = new Http2Transport(this.#connection, socket, clock, times);
+    this.#transport = new Http2Transport(this.#connection, socket, clock, { ...times, unreadMs });
     this.#transport.start();
   }
 

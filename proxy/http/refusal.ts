@@ -1,9 +1,11 @@
 // What a client gets if the proxy itself answers: a status, one line that says why, and the reason
 // for programs in Proxy-Status (RFC 9209), which also shows that the answer is not the service's.
 
-import { type ServerResponse, STATUS_CODES } from 'node:http';
-import type { Duplex } from 'node:stream';
+import { STATUS_CODES } from 'node:http';
+import type { Failure, Target } from '../routes/attempts.ts';
 import type { Absence, Destination } from '../routes/balancer.ts';
+import type { ClientRequest } from './client-request.ts';
+import { linesOf, type MessageError, type RawHeaders } from './header-fields.ts';
 
 export interface Refusal {
   readonly status: number;
@@ -16,8 +18,21 @@ export function badRequest(message: string): Refusal {
   return { status: 400, error: 'http_request_error', message };
 }
 
+export function refusalOfMessage({ status, message }: MessageError): Refusal {
+  return { ...badRequest(message), status };
+}
+
+export function refusalOfFailure({ kind, cause, absence }: Failure, target: Target): Refusal {
+  const message = `the instance has not answered: ${cause}; it may have processed the request`;
+  if (kind === 'broken') return { status: 502, error: 'connection_terminated', message };
+  if (kind === 'timeout') return { status: 504, error: 'http_response_timeout', message };
+  if (kind === 'idle') return { ...badRequest('the client has not sent the rest of the request in time'), status: 408 };
+  if ('service' in target) return noInstance(target, absence ?? 'unreachable', cause);
+  return { status: 502, error: 'connection_refused', message: `cannot reach the host: ${cause}` };
+}
+
 /** `cause` is why the last instance failed. */
-export function noInstance({ service, tag, id }: Destination, absence: Absence, cause: string | undefined): Refusal {
+function noInstance({ service, tag, id }: Destination, absence: Absence, cause: string): Refusal {
   const selected = tag === undefined ? service : `${service} with the tag ${tag}`;
   const name = id === undefined ? selected : `${service} with the id ${id}`;
   const unavailable = { status: 503, error: 'destination_unavailable' };
@@ -36,32 +51,33 @@ export function noInstance({ service, tag, id }: Destination, absence: Absence, 
       return {
         status: 502,
         error: 'connection_refused',
-        message: `cannot reach any instance of ${name}${cause === undefined ? '' : `: ${cause}`}`,
+        message: `cannot reach any instance of ${name}${cause && `: ${cause}`}`,
       };
   }
 }
 
-function headersOf({ error }: Refusal, body: string): Record<string, string> {
+function partsOf({ status, error, message }: Refusal): { reason: string; headers: RawHeaders; body: Buffer } {
+  const body = Buffer.from(`rollcall: ${message}\n`);
+  const content = ['content-type', 'text/plain; charset=utf-8', 'content-length', String(body.length)];
   return {
-    'content-type': 'text/plain; charset=utf-8',
-    'content-length': String(Buffer.byteLength(body)),
-    'proxy-status': `rollcall; error=${error}`,
+    reason: STATUS_CODES[status] ?? '',
+    headers: [...content, 'proxy-status', `rollcall; error=${error}`],
+    body,
   };
 }
 
-export function refuse(response: ServerResponse, refusal: Refusal): void {
-  const body = `rollcall: ${refusal.message}\n`;
-  // A client that waits for `100 Continue` may now omit the body or send it: only a new connection
-  // is certain to begin with a request.
-  if (response.req.headers.expect !== undefined && !response.req.complete) response.shouldKeepAlive = false;
-  response.writeHead(refusal.status, headersOf(refusal, body));
-  response.end(body);
+export function refuse(request: ClientRequest, refusal: Refusal): void {
+  const { reason, headers, body } = partsOf(refusal);
+  const { status } = refusal;
+  // The client of a refused CONNECT may already be sending the other protocol.
+  if (status === 408 || request.head.method === 'CONNECT') request.isPersistent = false;
+  request.sendHead({ status, reason, headers, framing: body.length, isPersistent: true, upgrade: '' });
+  if (request.head.method !== 'HEAD') request.sendData(body);
+  request.sendEnd([]);
 }
 
-/** For a connection that was about to change its protocol. */
-export function refuseSocket(socket: Duplex, refusal: Refusal): void {
-  const body = `rollcall: ${refusal.message}\n`;
-  const headers = Object.entries(headersOf(refusal, body)).map(([name, value]) => `${name}: ${value}\r\n`);
-  const line = `HTTP/1.1 ${refusal.status} ${STATUS_CODES[refusal.status] ?? ''}\r\n`;
-  socket.end(`${line}Connection: close\r\n${headers.join('')}\r\n${body}`, () => socket.destroy());
+/** For an HTTP/1 connection that ends with it. */
+export function refusalText(refusal: Refusal): string {
+  const { reason, headers, body } = partsOf(refusal);
+  return `HTTP/1.1 ${refusal.status} ${reason}\r\n${linesOf(headers)}Connection: close\r\n\r\n${body}`;
 }

@@ -2,98 +2,142 @@
 // it sends to an instance instead (RFC 9110 section 7.6). Everything is written from parsed
 // fields, so the instance cannot see another request in it than the proxy did. Pure.
 
-import { isConnectionField, lowerNameOf, namedFields, type RawHeaders } from './connection-fields.ts';
+import {
+  fieldsWhere,
+  isConnectionField,
+  itemsOf,
+  joined,
+  linesOf,
+  lowerNameOf,
+  MessageError,
+  parseLength,
+  type RawHeaders,
+} from './header-fields.ts';
 import type { RequestTarget } from './request-target.ts';
 
-export interface RequestFields {
+export interface RequestHead {
+  readonly method: string;
+  /** The request target as the client sent it. */
+  readonly url: string;
+  readonly version: '1.0' | '1.1' | '2';
   /** All values of Host. */
   readonly hosts: readonly string[];
-  /** The end-to-end fields, one per line, without those that `headText` writes itself. */
-  readonly lines: string;
-  readonly contentLength: string | undefined;
-  /** `chunked`, or several codings: `gzip, chunked`. */
-  readonly transferCoding: string | undefined;
+  /** The end-to-end fields, without those that `headText` writes itself. */
+  readonly fields: RawHeaders;
+  /** Undefined if the request does not mention a body. */
+  readonly framing: number | 'chunked' | undefined;
+  /** The client's connection can carry another request afterwards. */
+  readonly isPersistent: boolean;
   /** The client waits for `100 Continue` before it sends the body. */
   readonly expectsContinue: boolean;
   readonly takesTrailers: boolean;
+  /** The protocols that the client wants to change to; mostly empty. */
+  readonly upgrade: string;
+  /** It has credentials of a scheme that logs in the connection instead of the request. */
+  readonly logsIn: boolean;
+  /** For OPTIONS and TRACE: how many more proxies may forward it. */
+  readonly maxForwards: number | undefined;
   readonly via: string;
-  readonly forwardedFor: string;
 }
 
-/** Fields that `headText` writes. */
-const ownFields = new Set(['host', 'content-length', 'expect', 'via']);
-const forwardedFields = new Set(['x-forwarded-for', 'x-forwarded-proto', 'x-forwarded-host']);
+const connectionLogin = /^(?:ntlm|negotiate|nego2|kerberos)\b/i;
 
-/** `setsForwarded`: the proxy writes the X-Forwarded fields itself. */
-export function readFields(raw: RawHeaders, setsForwarded: boolean): RequestFields {
+/** Throws a MessageError if it is uncertain where the request ends (RFC 9112 section 6). */
+export function readRequestHead(line: Pick<RequestHead, 'method' | 'url' | 'version'>, raw: RawHeaders): RequestHead {
+  const { method, url, version } = line;
   const hosts: string[] = [];
-  let lines = '';
-  let connection: string | undefined;
-  let contentLength: string | undefined;
-  let transferCoding: string | undefined;
-  let expectsContinue = false;
-  let takesTrailers = false;
-  let via = '';
-  let forwardedFor = '';
+  const fields: string[] = [];
+  let [connection, upgrade, via, cookie] = ['', '', '', ''];
+  let [expectsContinue, takesTrailers, logsIn] = [false, false, false];
+  let coding: string | undefined;
+  let length: number | undefined;
+  let maxForwards: number | undefined;
   for (let index = 0; index + 1 < raw.length; index += 2) {
-    const name = raw[index]!;
+    const name = lowerNameOf(raw[index]!);
     const value = raw[index + 1]!;
-    const lowerName = lowerNameOf(name);
-    if (lowerName === undefined) continue;
-    if (isConnectionField(lowerName)) {
-      if (lowerName === 'connection') connection = joined(connection, value);
-      else if (lowerName === 'transfer-encoding') transferCoding = joined(transferCoding, value);
-      else if (lowerName === 'te') takesTrailers ||= /\btrailers\b/i.test(value);
-    } else if (ownFields.has(lowerName)) {
-      if (lowerName === 'host') hosts.push(value);
-      else if (lowerName === 'content-length') contentLength = value;
-      else if (lowerName === 'expect') expectsContinue = true;
-      else via = joined(via, value);
-    } else if (setsForwarded && forwardedFields.has(lowerName)) {
-      if (lowerName === 'x-forwarded-for') forwardedFor = joined(forwardedFor, value);
-    } else {
-      lines += `${name}: ${value}\r\n`;
+    if (name === 'host') hosts.push(value);
+    else if (name === 'content-length') length = parseLength(value, length);
+    else if (name === 'transfer-encoding') coding = coding === undefined ? value : `${coding}, ${value}`;
+    else if (name === 'connection') connection = joined(connection, value);
+    else if (name === 'upgrade') upgrade = joined(upgrade, value);
+    else if (name === 'via') via = joined(via, value);
+    else if (name === 'te') takesTrailers ||= /\btrailers\b/i.test(value);
+    else if (name === 'expect' && value.toLowerCase() === '100-continue') expectsContinue = version !== '1.0';
+    // RFC 9113 section 8.2.3: HTTP/1.1 has all cookies in one field.
+    else if (name === 'cookie' && version === '2') cookie = cookie === '' ? value : `${cookie}; ${value}`;
+    else if (name === 'max-forwards' && (method === 'OPTIONS' || method === 'TRACE') && /^[0-9]{1,9}$/.test(value)) {
+      maxForwards = Number(value);
+    } else if (name !== undefined && !isConnectionField(name)) {
+      logsIn ||= name === 'authorization' && connectionLogin.test(value);
+      fields.push(raw[index]!, value);
     }
   }
-  const named = namedFields(connection);
-  if (named.size > 0)
-    lines = lines.replace(/^([^:]+):.*\r\n/gm, (line, name) => (named.has(name.toLowerCase()) ? '' : line));
-  return { hosts, lines, contentLength, transferCoding, expectsContinue, takesTrailers, via, forwardedFor };
+  if (cookie !== '') fields.push('cookie', cookie);
+  if (coding !== undefined) {
+    if (length !== undefined) throw new MessageError('the request has both Transfer-Encoding and Content-Length');
+    if (version === '1.0') throw new MessageError('HTTP/1.0 has no Transfer-Encoding');
+    if (coding.toLowerCase() !== 'chunked')
+      throw new MessageError('the only supported Transfer-Encoding is chunked', 501);
+  }
+  const options = itemsOf(connection);
+  const named = options.every((item) => item === 'keep-alive') ? undefined : new Set(options);
+  return {
+    method,
+    url,
+    version,
+    hosts,
+    fields: named === undefined ? fields : fieldsWhere(fields, (name) => !named.has(name)),
+    framing: coding === undefined ? length : 'chunked',
+    isPersistent: !options.includes('close') && (version !== '1.0' || options.includes('keep-alive')),
+    expectsContinue,
+    takesTrailers,
+    upgrade: version === '1.1' && options.includes('upgrade') ? withoutHttp2(upgrade) : '',
+    logsIn,
+    maxForwards,
+    via,
+  };
 }
 
-function joined(before: string | undefined, value: string): string {
-  return before === undefined || before === '' ? value : `${before}, ${value}`;
+/** After a change to HTTP/2, all requests of the client would go to one instance, unchecked. */
+function withoutHttp2(upgrade: string): string {
+  const protocols = upgrade.split(',').filter((protocol) => !/^[ \t]*(?:h2c?\b|HTTP\/)/i.test(protocol));
+  return protocols.join(',').replace(/^[ \t]+/, '');
 }
 
-export interface HeadOptions {
-  readonly method: string;
+/** What `--http-forwarded` tells an instance. */
+export interface Origin {
+  readonly address: string;
+  readonly isSecure: boolean;
+  /** The host as the client wrote it. */
+  readonly host: string;
+}
+
+/** Adds the client to X-Forwarded-For, and replaces its claims about protocol and host. */
+export function withForwarded(fields: RawHeaders, { address, isSecure, host }: Origin): RawHeaders {
+  const claimed = fieldsWhere(fields, (name) => name === 'x-forwarded-for').filter((_, index) => index % 2 === 1);
+  const chain = [...claimed.filter((value) => value !== ''), address].join(', ');
+  const others = fieldsWhere(fields, (name) => !/^x-forwarded-(?:for|proto|host)$/.test(name));
+  const proto = isSecure ? 'https' : 'http';
+  return [...others, 'X-Forwarded-For', chain, 'X-Forwarded-Proto', proto, 'X-Forwarded-Host', host];
+}
+
+export interface Forwarding {
   readonly target: RequestTarget;
-  readonly fields: RequestFields;
-  readonly body: 'none' | 'counted' | 'chunked';
   /** This proxy in Via: `1.1 rollcall-5f3a`. */
   readonly via: string;
-  /** The address of the client, if the instance gets X-Forwarded fields. */
-  readonly forwardedFor: string | undefined;
-  /** The client uses TLS. */
-  readonly isSecure: boolean;
-  /** The protocol of an upgrade. */
-  readonly upgrade?: string;
+  readonly origin: Origin | undefined;
 }
 
-/** The head for the instance, as latin1 text. */
-export function headText({ method, target, fields, body, via, forwardedFor, isSecure, upgrade }: HeadOptions): string {
-  const { path, authority } = target;
-  const viaBefore = fields.via === '' ? '' : `${fields.via}, `;
-  let text = `${method} ${path} HTTP/1.1\r\nHost: ${authority.text}\r\n${fields.lines}Via: ${viaBefore}${via}\r\n`;
-  if (body === 'counted') text += `Content-Length: ${fields.contentLength}\r\n`;
-  else if (body === 'chunked') text += 'Transfer-Encoding: chunked\r\n';
-  else if (fields.contentLength !== undefined) text += 'Content-Length: 0\r\n';
-  if (fields.expectsContinue && body !== 'none') text += 'Expect: 100-continue\r\n';
-  if (upgrade !== undefined) text += `Connection: Upgrade\r\nUpgrade: ${upgrade}\r\n`;
-  else if (fields.takesTrailers) text += 'Connection: TE\r\nTE: trailers\r\n';
-  if (forwardedFor !== undefined) {
-    const chain = fields.forwardedFor === '' ? forwardedFor : `${fields.forwardedFor}, ${forwardedFor}`;
-    text += `X-Forwarded-For: ${chain}\r\nX-Forwarded-Proto: ${isSecure ? 'https' : 'http'}\r\nX-Forwarded-Host: ${authority.text}\r\n`;
-  }
-  return `${text}\r\n`;
+/** The head for the instance. */
+export function headText(head: RequestHead, { target, via, origin }: Forwarding): string {
+  const { method, framing, upgrade, maxForwards } = head;
+  const lines = linesOf(origin === undefined ? head.fields : withForwarded(head.fields, origin));
+  let text = `${method} ${target.path} HTTP/1.1\r\nHost: ${target.authority.text}\r\n${lines}`;
+  if (framing === 'chunked') text += 'Transfer-Encoding: chunked\r\n';
+  else if (framing !== undefined) text += `Content-Length: ${framing}\r\n`;
+  if (head.expectsContinue) text += 'Expect: 100-continue\r\n';
+  if (maxForwards !== undefined) text += `Max-Forwards: ${maxForwards - 1}\r\n`;
+  if (upgrade !== '') text += `Connection: Upgrade\r\nUpgrade: ${upgrade}\r\n`;
+  else if (head.takesTrailers) text += 'Connection: TE\r\nTE: trailers\r\n';
+  return `${text}Via: ${joined(head.via, via)}\r\n\r\n`;
 }

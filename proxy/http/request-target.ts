@@ -41,15 +41,16 @@ export interface RequestLine {
 
 /** A text says why the request is invalid. */
 export function parseTarget({ method, url, hosts }: RequestLine): RequestTarget | string {
-  if (hosts.length !== 1)
-    return hosts.length === 0 ? 'the Host header is missing' : 'there is more than one Host header';
+  if (hosts.length > 1) return 'there is more than one Host header';
   if (!pathForm.test(url)) return 'the request target has characters that HTTP does not allow';
   if (method === 'CONNECT') {
     const authority = parseAuthority(url);
     return authority?.port === undefined ? 'CONNECT needs host:port' : { authority, path: '' };
   }
   if (url.startsWith('/') || (url === '*' && method === 'OPTIONS')) {
-    const authority = parseAuthority(hosts[0]!);
+    // The other forms name their host, and HTTP/1.0 needs no Host with them.
+    if (hosts[0] === undefined) return 'the Host header is missing';
+    const authority = parseAuthority(hosts[0]);
     return authority === undefined ? 'the Host header is not a valid host' : { authority, path: url };
   }
   if (!httpUrl.test(url)) return 'the request target is neither a path nor an http:// URL (https needs CONNECT)';

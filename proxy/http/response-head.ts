@@ -1,15 +1,17 @@
-// Parses the head of an HTTP/1.1 response, and decides how its body ends (RFC 9112 sections 4, 5
-// and 6.3). Pure.
+// What the head of an HTTP/1.1 response means to the proxy: which fields go on to the client, and
+// how the body ends (RFC 9112 section 6.3). Pure.
 
-import { isConnectionField, lowerNameOf, namedFields, type RawHeaders } from './connection-fields.ts';
-
-/** Why the message of an instance cannot be forwarded. */
-export class ResponseError extends Error {
-  override readonly name = 'ResponseError';
-}
-
-/** `none`; a number of bytes; in chunks; or everything until the connection closes. */
-export type Framing = 'none' | 'chunked' | 'close' | number;
+import {
+  fieldsWhere,
+  isConnectionField,
+  itemsOf,
+  joined,
+  lowerNameOf,
+  MessageError,
+  parseLength,
+  type RawHeaders,
+} from './header-fields.ts';
+import type { Framing } from './message-reader.ts';
 
 export interface ResponseHead {
   readonly status: number;
@@ -17,119 +19,50 @@ export interface ResponseHead {
   /** Without the fields that describe the connection. */
   readonly headers: RawHeaders;
   readonly framing: Framing;
-  /** It has a `Trailer` field. */
-  readonly announcesTrailers: boolean;
   /** The connection can carry another request afterwards. */
   readonly isPersistent: boolean;
-  /** The protocol of a 101 response. */
-  readonly upgrade: string | undefined;
+  /** The protocols that the instance offers, or has changed to; mostly empty. */
+  readonly upgrade: string;
 }
 
-const statusLine = /^HTTP\/1\.([01]) ([1-9][0-9][0-9])(?: ([\t -~\x80-\xff]*))?$/;
-const invalidCharacter = /[^\t\r\n -~\x80-\xff]/;
-
-/** `received` has the lines before the empty one. `method` is that of the request. */
-export function parseResponseHead(received: string, method: string): ResponseHead {
-  // RFC 9112 section 5.2: a value that continues on the next line becomes one line.
-  const text = /\n[ \t]/.test(received) ? received.replace(/\r?\n[ \t]+/g, ' ') : received;
-  if (invalidCharacter.test(text)) throw new ResponseError('invalid characters in the response headers');
-  let lineEnd = endOfLine(text, 0);
-  const firstLine = lineAt(text, 0, lineEnd);
-  const [, minor, code, reason = ''] = statusLine.exec(firstLine) ?? [];
-  if (code === undefined) {
-    throw new ResponseError(`not an HTTP/1.1 response: ${JSON.stringify(firstLine.slice(0, 80))}`);
-  }
+/** `method` is that of the request. Throws a MessageError. */
+export function readResponseHead(startLine: RegExpExecArray, fields: RawHeaders, method: string): ResponseHead {
+  const status = Number(startLine[2]);
   const headers: string[] = [];
-  let connection: string | undefined;
-  let coding: string | undefined;
-  let length: string | undefined;
-  let upgrade: string | undefined;
-  let announcesTrailers = false;
-  while (lineEnd < text.length) {
-    const start = lineEnd + 1;
-    lineEnd = endOfLine(text, start);
-    const { name, lowerName, value } = splitField(lineAt(text, start, lineEnd));
-    if (lowerName === 'content-length') {
-      if (length !== undefined && length !== value) throw new ResponseError('different Content-Length headers');
-      if (length !== undefined) continue;
-      length = value;
-    } else if (isConnectionField(lowerName)) {
-      if (lowerName === 'connection') connection = connection === undefined ? value : `${connection},${value}`;
-      else if (lowerName === 'transfer-encoding') coding = coding === undefined ? value : `${coding},${value}`;
-      else if (lowerName === 'upgrade') upgrade = value;
-      continue;
-    } else if (lowerName === 'trailer') announcesTrailers = true;
-    headers.push(name, value);
+  let connection = '';
+  let coding = '';
+  let upgrade = '';
+  let length: number | undefined;
+  for (let index = 0; index + 1 < fields.length; index += 2) {
+    const name = lowerNameOf(fields[index]!)!;
+    const value = fields[index + 1]!;
+    if (name === 'connection') connection = joined(connection, value);
+    else if (name === 'transfer-encoding') coding = joined(coding, value);
+    else if (name === 'upgrade') upgrade = joined(upgrade, value);
+    else if (name === 'content-length') {
+      if (length === undefined) headers.push(fields[index]!, value);
+      length = parseLength(value, length);
+    } else if (!isConnectionField(name)) headers.push(fields[index]!, value);
   }
-  const status = Number(code);
-  const framing = framingOf({ method, status, coding, length });
-  const named = namedFields(connection);
+  const hasBody = method !== 'HEAD' && status >= 200 && status !== 204 && status !== 304;
+  const isChunked = coding.toLowerCase() === 'chunked';
+  if (hasBody && coding !== '' && !isChunked) {
+    throw new MessageError(`unsupported Transfer-Encoding: ${coding.slice(0, 80)}`);
+  }
+  const framing = hasBody ? (isChunked ? 'chunked' : (length ?? 'close')) : 0;
+  const options = itemsOf(connection);
+  const isKeptAlive = startLine[1] === '0' ? options.includes('keep-alive') : !options.includes('close');
+  const keepsLength = coding === '' && status >= 200 && status !== 204;
+  const isPlain = (length === undefined || keepsLength) && options.every((item) => item === 'keep-alive');
+  const named = isPlain ? undefined : new Set(options);
   return {
     status,
-    reason,
-    headers: named.size > 0 || coding !== undefined ? without(headers, named, coding !== undefined) : headers,
+    reason: startLine[3] ?? '',
+    headers: named
+      ? fieldsWhere(headers, (name) => (name === 'content-length' ? keepsLength : !named.has(name)))
+      : headers,
     framing,
-    announcesTrailers,
-    isPersistent: minor === '1' && framing !== 'close' && !/\bclose\b/i.test(connection ?? ''),
+    isPersistent: isKeptAlive && framing !== 'close',
     upgrade,
   };
-}
-
-/** The position of the line feed, or the end of the text. */
-function endOfLine(text: string, start: number): number {
-  const feed = text.indexOf('\n', start);
-  return feed < 0 ? text.length : feed;
-}
-
-/** A sender may end lines with LF only, and old scripts do. */
-function lineAt(text: string, start: number, end: number): string {
-  const hasReturn = end < text.length && text.charCodeAt(end - 1) === 0x0d;
-  return text.slice(start, hasReturn ? end - 1 : end);
-}
-
-interface Field {
-  readonly name: string;
-  readonly lowerName: string;
-  readonly value: string;
-}
-
-/** For a line on its own, without its end: a trailer. */
-export function parseField(line: string): Field {
-  if (invalidCharacter.test(line)) throw new ResponseError('invalid characters in a trailer');
-  return splitField(line);
-}
-
-function splitField(line: string): Field {
-  const colon = line.indexOf(':');
-  const name = line.slice(0, Math.max(colon, 0));
-  const lowerName = lowerNameOf(name);
-  if (lowerName === undefined || line.includes('\r'))
-    throw new ResponseError(`invalid header line: ${JSON.stringify(line.slice(0, 80))}`);
-  return { name, lowerName, value: line.slice(colon + 1).trim() };
-}
-
-interface FramingFields {
-  readonly method: string;
-  readonly status: number;
-  readonly coding: string | undefined;
-  readonly length: string | undefined;
-}
-
-function framingOf({ method, status, coding, length }: FramingFields): Framing {
-  if (length !== undefined && !/^[0-9]{1,15}$/.test(length)) throw new ResponseError('invalid Content-Length');
-  if (method === 'HEAD' || status < 200 || status === 204 || status === 304) return 'none';
-  if (coding !== undefined) {
-    if (coding.toLowerCase() !== 'chunked')
-      throw new ResponseError(`unsupported Transfer-Encoding: ${coding.slice(0, 80)}`);
-    return 'chunked';
-  }
-  return length === undefined ? 'close' : Number(length);
-}
-
-/** RFC 9112 section 6.3: a Transfer-Encoding overrides the Content-Length, which is removed. */
-function without(headers: RawHeaders, named: ReadonlySet<string>, isCoded: boolean): RawHeaders {
-  return headers.filter((_, index) => {
-    const name = headers[index - (index % 2)]!.toLowerCase();
-    return name === 'content-length' ? !isCoded : !named.has(name);
-  });
 }

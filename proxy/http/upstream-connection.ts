@@ -1,28 +1,52 @@
-// Adapter: one HTTP/1.1 connection to an instance, for one request at a time. It frames the body of
-// the request and reads the response; response-reader.ts parses it, exchange.ts decides what
-// happens next.
+// One HTTP/1.1 connection to an instance, for one request at a time. It frames the body of the
+// request, reads the response, and reports to the leg of the request what happens to it.
 
-import { connect, type Socket } from 'node:net';
-import { keepAliveMs } from '../routes/open-instance.ts';
-import { ResponseReader, type ResponseReceiver } from './response-reader.ts';
+import type { Socket } from 'node:net';
+import type { ClientBytes, Sink } from '../routes/client-bytes.ts';
+import type { Leg } from '../routes/leg.ts';
+import { openInstance, type Place } from '../routes/open-instance.ts';
+import { linesOf, MessageError, type RawHeaders } from './header-fields.ts';
+import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';
+import type { RequestHead } from './request-fields.ts';
+import { type ResponseHead, readResponseHead } from './response-head.ts';
 
-export interface ConnectionUser extends ResponseReceiver {
-  /** The connection is established. Not called for one that was used before. */
-  connected(): void;
-  /** The instance accepts more of the body. */
-  drained(): void;
+export interface ConnectionUser {
+  readonly body: ClientBytes;
+  /** Any number of informational heads, then the final one. */
+  head(head: ResponseHead, leg: Leg): void;
+  /** The chunk is valid only during this call. */
+  data(chunk: Buffer): void;
+  /** The response is complete. Returns whether the instance should get the rest of the request. */
+  end(trailers: RawHeaders): boolean;
   /** Everything that has arrived so far has been reported. */
-  settled(): void;
-  /** The connection has failed before the response was complete. */
-  lost(cause: string): void;
+  settled(connection: UpstreamConnection): void;
+  /** The connection has nothing more to do for this user. */
+  done(connection: UpstreamConnection): void;
+  /** After a 101 response. */
+  upgraded(connection: UpstreamConnection, leg: Leg): void;
+  /** The instance has closed the connection after `halfClose`. */
+  clientLeft(): void;
 }
 
-export interface Place {
-  readonly host: string;
-  readonly port: number;
+export interface Delivery {
+  readonly leg: Leg;
+  readonly user: ConnectionUser;
+  readonly head: RequestHead;
+  /** The head as the instance gets it. */
+  readonly text: string;
 }
 
-const lastChunk = '0\r\n\r\n';
+export interface ConnectionOptions {
+  /** What the instance gets first. */
+  readonly preamble: Buffer | undefined;
+  /** The socket may be taken over after a 101 response. */
+  readonly becomesStream: boolean;
+  /** The instance has closed the connection while it was idle, or just when it was used again. */
+  readonly onStale: () => void;
+}
+
+const interimMax = 1_000;
+const retireMs = 30_000;
 
 /**
  * All connections read into the same buffer: a read and its callback are one step of the event
@@ -30,85 +54,103 @@ const lastChunk = '0\r\n\r\n';
  */
 const readBuffer = Buffer.allocUnsafeSlow(64 * 1024);
 
-export class UpstreamConnection {
-  /** Identifies the connections that can replace each other. */
+export class UpstreamConnection implements MessageReceiver, Sink {
+  /** Equal for connections that can replace each other. */
   readonly key: string;
-  /** It has answered a request before, so the instance may have closed it in the meantime. */
-  isReused = false;
-  /** Sweeps since it was last used. */
-  idleSweeps = 0;
+  readonly options: ConnectionOptions;
+  /** The instance may take every request on it for one of the user who has logged in. */
+  hasLogin = false;
+  wasStale = false;
+  /** When it last began to wait for a request; undefined if it never has. */
+  idleSinceMs: number | undefined;
   readonly #socket: Socket;
-  readonly #reader = new ResponseReader();
-  #user: ConnectionUser | undefined;
-  /** Called when a connection without a user closes. */
-  #onGone: (() => void) | undefined;
-  #isChunked = false;
-  /** The whole request has been written. */
-  #isSent = true;
+  readonly #reader = new MessageReader('response', this);
+  #delivery: Delivery | undefined;
+  #response: ResponseHead | undefined;
+  #interims = 0;
+  #isSent = false;
+  #isAnswered = false;
+  #hasExcess = false;
 
-  /** `becomesStream`: after a 101 response, `release` returns the socket. */
-  constructor(place: Place, key: string, user: ConnectionUser, becomesStream: boolean) {
-    this.key = key;
-    this.#user = user;
-    // The object stays the same for all requests, so there is one listener for each event.
-    const receive = (bytes: number, buffer: Uint8Array): boolean => {
-      this.#read((buffer as Buffer).subarray(0, bytes));
+  constructor(place: Place, options: ConnectionOptions) {
+    const { preamble, becomesStream } = options;
+    this.key = keyOf(place);
+    this.options = options;
+    const callback = (bytes: number): boolean => {
+      this.#read(readBuffer.subarray(0, bytes));
       return true;
     };
-    const socket = connect({
-      ...(becomesStream ? {} : { onread: { buffer: readBuffer, callback: receive } }),
-      host: place.host,
-      port: place.port,
-      allowHalfOpen: true,
-      noDelay: true,
-      keepAlive: true,
-      keepAliveInitialDelay: keepAliveMs,
-    });
-    socket.on('connect', () => this.#user?.connected());
-    if (becomesStream) socket.on('data', (chunk: Buffer) => this.#read(chunk));
-    socket.on('drain', () => this.#user?.drained());
-    socket.on('end', () => this.#ended());
-    socket.on('error', (error) => this.#lost(error.message));
-    socket.on('close', () => this.#lost('the instance closed the connection'));
+    const socket = openInstance(place, becomesStream ? undefined : { buffer: readBuffer, callback });
+    if (preamble !== undefined) socket.write(preamble);
+    if (becomesStream) socket.on('data', this.#read);
+    socket.on('connect', () => this.#begin());
+    socket.on('drain', this.#drained).on('end', this.#ended).on('error', this.#failed);
     this.#socket = socket;
   }
 
-  /** Whether it can carry another request. Valid when a response has ended. */
+  /** Whether it can carry another request. */
   get isUsable(): boolean {
-    return this.#isSent && !this.#reader.hasExcess && this.#socket.writable && !this.#socket.readableEnded;
+    const isClean = this.#isSent && !this.#hasExcess && this.#response?.isPersistent === true;
+    return isClean && this.#socket.writable && this.#socket.readable && this.#socket.writableLength === 0;
   }
 
-  /** Waits for the next user. `onGone`: the connection has closed and must not be used. */
-  rest(onGone: () => void): void {
-    this.#user = undefined;
-    this.#onGone = onGone;
-    this.isReused = true;
-    this.idleSweeps = 0;
+  send(delivery: Delivery): void {
+    this.#delivery = delivery;
+    this.#response = undefined;
+    this.#interims = 0;
+    this.#isSent = false;
+    this.#isAnswered = false;
+    this.#reader.reset();
+    if (this.idleSinceMs !== undefined) this.#begin();
+  }
+
+  /** Closes it if it still works for this leg. */
+  cancel(leg: Leg): void {
+    if (this.#delivery?.leg === leg) this.destroy();
+  }
+
+  destroy(): void {
+    this.#release();
+    this.#socket.destroy();
+  }
+
+  /** Closes it once a request that was accepted early has been written completely. */
+  retire(): void {
+    if (this.#isSent && this.#socket.writable && this.#socket.writableLength > 0) {
+      this.#socket.setTimeout(retireMs, () => this.destroy()).destroySoon();
+    } else this.destroy();
+  }
+
+  /** Ends our side, if it still works for this user. */
+  halfClose(user: ConnectionUser): void {
+    if (this.#delivery?.user === user && this.#isSent) this.#socket.end();
+  }
+
+  pause(): void {
+    this.#socket.pause();
+  }
+
+  resume(): void {
+    if (this.#delivery !== undefined) this.#delivery.leg.silentMs = 0;
     this.#socket.resume();
   }
 
-  /** Ends the rest. */
-  wake(user: ConnectionUser): void {
-    this.#user = user;
-    this.#onGone = undefined;
+  /** After a 101 response: the socket, paused. `cancel` still closes it. */
+  takeOver(): Socket {
+    this.#delivery!.user.body.detach(this);
+    return this.#socket
+      .off('data', this.#read)
+      .off('drain', this.#drained)
+      .off('end', this.#ended)
+      .off('error', this.#failed);
   }
 
-  /** Sends the head of a request. Its body follows with `write` and `end`, if there is one. */
-  send(
-    head: string,
-    { method, body }: { readonly method: string; readonly body: 'none' | 'counted' | 'chunked' },
-  ): void {
-    this.#isSent = body === 'none';
-    this.#isChunked = body === 'chunked';
-    this.#reader.expect(method, this.#user!);
-    this.#socket.write(head, 'latin1');
-  }
+  // Called by the body of the request.
 
-  /** Returns false if the caller should wait for `drained`. */
   write(chunk: Buffer): boolean {
-    if (!this.#isChunked) return this.#socket.write(chunk);
-    // An empty chunk would end the body.
-    if (chunk.length === 0) return true;
+    const { leg, head } = this.#delivery!;
+    leg.sent(chunk.length);
+    if (head.framing !== 'chunked') return this.#socket.write(chunk);
     this.#socket.cork();
     this.#socket.write(`${chunk.length.toString(16)}\r\n`, 'latin1');
     this.#socket.write(chunk);
@@ -117,61 +159,121 @@ export class UpstreamConnection {
     return hasRoom;
   }
 
-  end(trailers: string): void {
-    if (this.#isSent) return;
+  end(trailers: RawHeaders): void {
+    const { leg, head } = this.#delivery!;
     this.#isSent = true;
-    if (this.#isChunked) this.#socket.write(trailers === '' ? lastChunk : `0\r\n${trailers}\r\n`, 'latin1');
+    if (this.#response === undefined) leg.sent(0);
+    if (head.framing === 'chunked') this.#socket.write(`0\r\n${linesOf(trailers)}\r\n`, 'latin1');
+    if (this.#isAnswered) this.#done();
   }
 
-  pause(): void {
-    this.#socket.pause();
+  // Called by the reader.
+
+  head(startLine: RegExpExecArray, fields: RawHeaders): Framing | 'interim' {
+    const { leg, user, head: request } = this.#delivery!;
+    const head = readResponseHead(startLine, fields, request.method);
+    const isInterim = head.status < 200 && head.status !== 101;
+    if (isInterim && ++this.#interims > interimMax) throw new MessageError('too many informational responses');
+    // The rest of a body in chunks could not pass unchanged.
+    if (head.status === 101 && (request.upgrade === '' || (request.framing === 'chunked' && !this.#isSent))) {
+      throw new MessageError('the instance changed the protocol without being asked');
+    }
+    if (!isInterim) this.#response = head;
+    user.head(head, leg);
+    return isInterim ? 'interim' : head.framing;
   }
 
-  resume(): void {
-    this.#socket.resume();
+  data(chunk: Buffer): void {
+    const { leg, user } = this.#delivery!;
+    leg.received(chunk.length);
+    user.data(chunk);
   }
 
-  /** After a 101 response: the socket, with unread bytes of the new protocol. */
-  release(): Socket {
-    const socket = this.#socket;
-    this.#user = undefined;
-    socket.pause();
-    socket.removeAllListeners();
-    // Until the next owner adds its listeners.
-    socket.on('error', () => {});
-    if (this.#reader.afterUpgrade.length > 0) socket.unshift(this.#reader.afterUpgrade);
-    return socket;
-  }
-
-  /** Closes it. Its user gets no more events. */
-  destroy(): void {
-    this.#user = undefined;
-    this.#socket.destroy();
-  }
-
-  #read(chunk: Buffer): void {
-    try {
-      this.#reader.receive(chunk);
-    } catch (error) {
-      // A ResponseError, because the receivers do not throw.
-      this.#lost((error as Error).message);
+  #begin(): void {
+    const { leg, user, text } = this.#delivery!;
+    leg.connected();
+    if (!user.body.isKept) {
+      leg.lost('declined', 'the body has become too long for a hedge');
       return;
     }
-    if (this.#user !== undefined) this.#user.settled();
-    else if (this.#reader.hasExcess) this.#lost('data without a request');
+    leg.sent(0);
+    this.#socket.cork();
+    this.#socket.write(text, 'latin1');
+    user.body.attach(this);
+    this.#socket.uncork();
   }
 
-  #ended(): void {
-    if (!this.#reader.closed()) this.#lost('the instance closed the connection');
+  readonly #read = (chunk: Buffer): void => {
+    if (this.#delivery === undefined || this.#isAnswered) {
+      this.#lost('data without a request');
+      return;
+    }
+    const { leg, user } = this.#delivery;
+    leg.received(0);
+    let used: number;
+    try {
+      used = this.#reader.read(chunk);
+    } catch (error) {
+      if (!(error instanceof MessageError)) throw error;
+      this.#lost(error.message);
+      return;
+    }
+    this.#hasExcess = used < chunk.length;
+    if (this.#response?.status === 101) {
+      this.#socket.pause();
+      if (this.#hasExcess) this.#socket.unshift(chunk.subarray(used));
+      user.upgraded(this, leg);
+    } else if (this.#reader.isComplete) this.#answered();
+    else user.settled(this);
+  };
+
+  #answered(): void {
+    const { user } = this.#delivery!;
+    this.#isAnswered = true;
+    const wantsRest = user.end(this.#reader.trailers);
+    if (wantsRest && !this.#isSent && this.#socket.readable) user.settled(this);
+    else this.#done();
   }
+
+  #done(): void {
+    const { user } = this.#delivery!;
+    this.#release();
+    this.#socket.resume();
+    user.done(this);
+  }
+
+  #release(): void {
+    this.#delivery?.user.body.detach(this);
+    this.#delivery = undefined;
+  }
+
+  readonly #drained = (): void => {
+    if (this.#delivery === undefined) return;
+    this.#delivery.leg.silentMs = 0;
+    this.#delivery.user.body.drained();
+  };
+
+  readonly #ended = (): void => {
+    if (this.#delivery !== undefined && this.#reader.isUntilClose && !this.#isAnswered) this.#answered();
+    else this.#lost('the instance closed the connection');
+  };
+
+  readonly #failed = ({ message }: Error): void => this.#lost(message);
 
   #lost(cause: string): void {
-    const user = this.#user;
-    const onGone = this.#onGone;
-    this.#user = undefined;
-    this.#onGone = undefined;
+    const delivery = this.#delivery;
+    const isHalfClosed = this.#socket.writableEnded;
     this.#socket.destroy();
-    user?.lost(cause);
-    onGone?.();
+    if (delivery !== undefined && this.#isAnswered) this.#done();
+    else if (delivery !== undefined && isHalfClosed) delivery.user.clientLeft();
+    else {
+      this.wasStale = this.idleSinceMs !== undefined && delivery?.leg.isHeard !== true;
+      if (this.wasStale) this.options.onStale();
+      delivery?.leg.lost(this.wasStale ? 'stale' : 'broken', cause);
+    }
   }
+}
+
+export function keyOf({ host, port }: Place): string {
+  return `${host} ${port}`;
 }

@@ -1,94 +1,136 @@
 // Connections to instances that wait for their next request. The most recently used one is taken
 // first, so that the others can close when there is less to do.
+//
+// An instance may close an idle connection just when a request arrives, and nobody can say then
+// whether it was processed. So the pool learns how long each instance keeps idle connections, and
+// gives a request that cannot be repeated only one that is well within that time.
+//
+// A connection that has a login, or names a client in a PROXY protocol header, stays with that
+// client's connection and ends with it.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { type ConnectionUser, type Place, UpstreamConnection } from './upstream-connection.ts';
+import type { Place } from '../routes/open-instance.ts';
+import type { Peer } from './client-request.ts';
+import { keyOf, UpstreamConnection } from './upstream-connection.ts';
 
-/** How many connections may wait, for one instance and for all. */
-const idleMax = 256;
-const idleTotalMax = 2_048;
+/** How many connections may wait: for one instance, for all, and for one client alone. */
+const idleMax = 1_024;
+const idleTotalMax = 4_096;
+const ownMax = 16;
 const sweepMs = 5_000;
-/** About 30 seconds. Servers close idle connections after 5 seconds (Node) to 75 (nginx). */
-const idleSweepsMax = 6;
+/** Servers close idle connections after 2 seconds (gunicorn), 5 (Node) or 75 (nginx). */
+const idleMsMax = 30_000;
+const keptMsAtStart = 1_000;
+
+export interface Need {
+  readonly peer: Peer;
+  /** The request can be sent again if the connection turns out to be closed. */
+  readonly mayRepeat: boolean;
+  /** The request asks for another protocol. */
+  readonly becomesStream: boolean;
+}
+
+interface Shelf {
+  /** The oldest first. */
+  readonly idle: UpstreamConnection[];
+  /** How long the instance is known to keep an idle connection. */
+  keptMs: number;
+  usedAtMs: number;
+}
 
 export class UpstreamPool {
-  readonly #idle = new Map<string, UpstreamConnection[]>();
+  readonly #shelves = new Map<string, Shelf>();
+  readonly #clock: Clock;
+  readonly #preambleFor: (peer: Peer) => Buffer | undefined;
   readonly #sweeper: Timer;
-  readonly #isShared: boolean;
   #size = 0;
   #isClosed = false;
 
-  /** `isShared`: requests of different clients may follow each other on a connection. */
-  constructor(clock: Clock, { isShared }: { readonly isShared: boolean }) {
-    this.#isShared = isShared;
-    this.#sweeper = clock.every(sweepMs, () => this.#sweep());
+  constructor(clock: Clock, preambleFor: (peer: Peer) => Buffer | undefined) {
+    this.#clock = clock;
+    this.#preambleFor = preambleFor;
+    this.#sweeper = clock.every(sweepMs, () => this.#sweep(idleMsMax));
   }
 
   /** A connection that has been used before, or undefined. */
-  take(place: Place, user: ConnectionUser): UpstreamConnection | undefined {
-    const connection = this.#idle.get(keyOf(place))?.pop();
-    if (connection === undefined) return undefined;
+  take(place: Place, { peer, mayRepeat, becomesStream }: Need): UpstreamConnection | undefined {
+    const key = keyOf(place);
+    const nowMs = this.#clock.monotonicMs();
+    const own = peer.connections?.get(key);
+    const shelf = this.#shelves.get(key);
+    const idleMsOf = ({ idleSinceMs }: UpstreamConnection): number => nowMs - idleSinceMs!;
+    if (shelf?.idle[0] !== undefined) shelf.keptMs = Math.max(shelf.keptMs, idleMsOf(shelf.idle[0]));
+    const safeMs = mayRepeat ? Number.POSITIVE_INFINITY : 0.8 * (shelf?.keptMs ?? keptMsAtStart) - 50;
+    const fits = (connection: UpstreamConnection): boolean => connection.options.becomesStream || !becomesStream;
+    if (own?.isUsable === true && fits(own) && (own.hasLogin || idleMsOf(own) < safeMs)) {
+      peer.connections!.delete(key);
+      return own;
+    }
+    const newest = shelf?.idle.at(-1);
+    if (newest === undefined || !fits(newest) || idleMsOf(newest) >= safeMs) return undefined;
     this.#size--;
-    connection.wake(user);
+    return shelf!.idle.pop();
+  }
+
+  open(place: Place, { peer, becomesStream }: Need): UpstreamConnection {
+    const preamble = this.#preambleFor(peer);
+    const onStale = (): void => this.#stale(connection);
+    const connection = new UpstreamConnection(place, { preamble, becomesStream, onStale });
     return connection;
   }
 
-  open(place: Place, user: ConnectionUser): UpstreamConnection {
-    return new UpstreamConnection(place, keyOf(place), user, false);
-  }
-
-  /** A connection whose socket its user takes when the instance changes the protocol. */
-  openForUpgrade(place: Place, user: ConnectionUser): UpstreamConnection {
-    return new UpstreamConnection(place, keyOf(place), user, true);
-  }
-
-  /** Keeps a connection whose response has ended, or closes it. */
-  put(connection: UpstreamConnection): void {
-    const idle = this.#idle.get(connection.key) ?? [];
-    if (
-      !this.#isShared ||
-      this.#isClosed ||
-      !connection.isUsable ||
-      idle.length >= idleMax ||
-      this.#size >= idleTotalMax
-    ) {
-      connection.destroy();
-      return;
+  /** Keeps a connection whose exchange has ended, or closes it. */
+  put(connection: UpstreamConnection, peer: Peer): void {
+    const nowMs = this.#clock.monotonicMs();
+    connection.idleSinceMs = nowMs;
+    if (this.#isClosed || !connection.isUsable) connection.retire();
+    else if (connection.hasLogin || connection.options.preamble !== undefined) keepFor(peer, connection);
+    else {
+      const shelf = this.#shelves.get(connection.key) ?? { idle: [], keptMs: keptMsAtStart, usedAtMs: nowMs };
+      shelf.usedAtMs = nowMs;
+      if (shelf.idle.length === 0) this.#shelves.set(connection.key, shelf);
+      shelf.idle.push(connection);
+      if (++this.#size > idleTotalMax || shelf.idle.length > idleMax) this.#closeOldest(shelf);
     }
-    if (idle.length === 0) this.#idle.set(connection.key, idle);
-    idle.push(connection);
-    this.#size++;
-    connection.rest(() => this.#remove(connection));
   }
 
   close(): void {
     this.#isClosed = true;
     this.#sweeper.cancel();
-    for (const idle of this.#idle.values()) for (const connection of idle) connection.destroy();
-    this.#idle.clear();
-    this.#size = 0;
+    this.#sweep(0);
   }
 
-  #remove(connection: UpstreamConnection): void {
-    const idle = this.#idle.get(connection.key);
-    const at = idle?.lastIndexOf(connection) ?? -1;
-    if (at < 0) return;
-    idle!.splice(at, 1);
+  #stale(connection: UpstreamConnection): void {
+    const shelf = this.#shelves.get(connection.key);
+    if (shelf === undefined) return;
+    shelf.keptMs = Math.min(idleMsMax, this.#clock.monotonicMs() - connection.idleSinceMs!);
+    const at = shelf.idle.indexOf(connection);
+    if (at >= 0) this.#size -= shelf.idle.splice(at, 1).length;
+  }
+
+  #closeOldest({ idle }: Shelf): void {
+    idle.shift()!.destroy();
     this.#size--;
   }
 
-  #sweep(): void {
-    for (const [key, idle] of this.#idle) {
-      for (const connection of [...idle]) {
-        if (++connection.idleSweeps < idleSweepsMax) continue;
-        this.#remove(connection);
-        connection.destroy();
-      }
-      if (idle.length === 0) this.#idle.delete(key);
+  #sweep(ageMs: number): void {
+    const beforeMs = this.#clock.monotonicMs() - ageMs;
+    for (const [key, shelf] of this.#shelves) {
+      while (shelf.idle.length > 0 && shelf.idle[0]!.idleSinceMs! <= beforeMs) this.#closeOldest(shelf);
+      if (shelf.usedAtMs <= beforeMs) this.#shelves.delete(key);
     }
   }
 }
 
-function keyOf({ host, port }: Place): string {
-  return `${host} ${port}`;
+function keepFor(peer: Peer, connection: UpstreamConnection): void {
+  const closeAll = (): void => {
+    for (const each of peer.connections!.values()) each.destroy();
+    peer.connections!.clear();
+  };
+  if (peer.connections === undefined) peer.socket.once('close', closeAll);
+  peer.connections ??= new Map();
+  if (peer.connections.size >= ownMax) closeAll();
+  peer.connections.get(connection.key)?.destroy();
+  peer.connections.set(connection.key, connection);
+  if (peer.socket.destroyed) closeAll();
 }

@@ -1,26 +1,15 @@
-// Chooses an instance for each connection or request to a service: passing, best priority, fewest
-// connections for its weight. TCP routes and the HTTP port share one balancer, so both see the same
-// load and the same failures. Pure: it opens no connections; its callers report what happened.
-//
-//   const tried: Tried = new Set();
-//   for (let attempt = balancer.pick(to, tried); attempt !== undefined; attempt = balancer.pick(to, tried)) {
-//     // Connect to attempt.host:attempt.port.
-//     // Success: attempt.opened(); at the end, attempt.closed(). Failure: attempt.failed('connection refused').
-//   }
+// Finds the instances of a destination in the catalog, and chooses one for each attempt. TCP routes
+// and the HTTP port share one balancer, so both see the same failures. Pure: rotation.ts decides
+// whose turn it is, and the callers report to each `Attempt` what happened.
 
-import type { Logger } from '../../common/log.ts';
 import type { Catalog } from '../../common/registry/catalog.ts';
 import { dnsLabel, instanceLabel, serviceOctetsMax } from '../../common/registry/dns-label.ts';
-import type { Instance } from '../../common/registry/instance.ts';
+import type { Instance, InstanceStatus } from '../../common/registry/instance.ts';
 import type { Selection } from '../../common/registry/selection.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
 import type { InstanceLoad } from './instance-load.ts';
-import { ServiceLoad, shareOf } from './service-load.ts';
-
-/** The instances that a connection has tried. A connection passes the same set to every `pick`. */
-export type Tried = Set<InstanceLoad>;
+import type { Rotation, Wish } from './rotation.ts';
+import { ServiceLoad } from './service-load.ts';
 
 export interface Destination {
   /** The name of a service, in any spelling that leads to its DNS label. */
@@ -46,17 +35,12 @@ export type Absence =
   /** All passing instances have been tried. */
   | 'unreachable';
 
-export interface BalancerOptions {
+export interface BalancerOptions extends AttemptEnvironment {
   readonly catalog: Catalog;
   /** Whether the catalog is too old to be used. */
   readonly isExpired: () => boolean;
   /** The IP addresses of a host name; undefined while they are not known. */
   readonly resolve: (host: string) => readonly string[] | undefined;
-  /** See `AttemptEnvironment`. */
-  readonly thawed?: AttemptEnvironment['thawed'] | undefined;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 /** Services without connections are forgotten once this many more have been used. */
@@ -72,37 +56,26 @@ export class Balancer {
   }
 
   /**
-   * The next instance to try, which counts as connected from now on; undefined if there is none
-   * that is not in `tried`. Adds it to `tried`. `mayRepeat`: if the instance accepts the connection
-   * but does not answer, another one can get the same work.
+   * The next instance to try, which counts as connected from now on. With `isRepetition`, the
+   * service has already received this request, and its retry budget must allow another one.
    */
-  pick(destination: Destination, tried: Tried, mayRepeat = true): Attempt | undefined {
-    return this.#pick(destination, tried, { mayRepeat, isExtra: false });
-  }
-
-  /**
-   * An instance for a request that another one has not answered for a while. Undefined if there is
-   * none without a recent failure, or if there were too many such requests.
-   */
-  pickExtra(destination: Destination, tried: Tried): Attempt | undefined {
-    return this.#pick(destination, tried, { mayRepeat: true, isExtra: true });
-  }
-
-  #pick(destination: Destination, tried: Tried, { mayRepeat, isExtra }: Work): Attempt | undefined {
+  pick(destination: Destination, wish: Wish, isRepetition = false): Attempt | undefined {
     const found = this.#options.isExpired() ? undefined : this.#find(destination);
     if (found === undefined) return undefined;
-    const { label, tag, selection, whole } = found;
-    const service = this.#services.get(label) ?? this.#follow(label);
+    const { service, rotation } = this.#instancesOf(found);
     const nowMs = this.#options.clock.monotonicMs();
-    if (isExtra && service.extra.isEmpty) return undefined;
-    const isAvoided = (load: InstanceLoad): boolean => load.isAvoided(nowMs, mayRepeat);
-    const load = choose(service.candidates(tag, selection, whole), tried, isAvoided);
-    if (load === undefined || (isExtra && isAvoided(load))) return undefined;
-    if (isExtra) service.extra.spend();
-    else service.extra.earn();
-    tried.add(load);
-    service.begin(load, nowMs);
-    return new Attempt(this.#options, service, load, this.#hostOf(load), nowMs);
+    if (isRepetition && service.budget.isEmpty) return undefined;
+    const load = rotation.next(wish, nowMs);
+    if (load === undefined) return undefined;
+    if (isRepetition) service.budget.spend();
+    else if (wish.tried.length === 0) service.budget.earn(nowMs, service.open);
+    return new Attempt(this.#options, { service, load, rotation, host: this.#hostOf(load), nowMs });
+  }
+
+  /** Whether the destination still leads to the instance of this attempt. */
+  matches(destination: Destination, { load }: Attempt): boolean {
+    const found = this.#find(destination);
+    return found !== undefined && this.#instancesOf(found).rotation.has(load);
   }
 
   /** Why `pick` has returned undefined for this destination. */
@@ -121,9 +94,9 @@ export class Balancer {
   loads(destination: Destination): readonly InstanceLoad[] {
     const found = this.#find(destination);
     if (found === undefined) return [];
-    const { label, tag, selection, whole } = found;
-    const service = this.#services.get(label) ?? this.#follow(label);
-    const loads = new Set(service.candidates(tag, selection, whole));
+    const { tag } = found;
+    const { service, rotation } = this.#instancesOf(found);
+    const loads = new Set(rotation.loads());
     for (const load of service.loads()) {
       const isSelected = tag === '' || load.instance.tags.some((each) => dnsLabel(each) === tag);
       if (load.open > 0 && isSelected) loads.add(load);
@@ -131,16 +104,13 @@ export class Balancer {
     return [...loads];
   }
 
-  /**
-   * Whether an instance that was picked before has failed its checks since. One that is draining or
-   * no longer registered has not: it still answers what it has.
-   */
-  hasFailed(instance: Instance): boolean {
+  /** The status that an instance has now; undefined if it is no longer registered. */
+  statusOf(instance: Instance): InstanceStatus | undefined {
     const entry = this.#options.catalog.service(dnsLabel(instance.service, serviceOctetsMax));
     for (const { instance: now } of entry?.byId(instanceLabel(instance)).members() ?? []) {
-      if (now.slot === instance.slot) return now.status === 'critical';
+      if (now.slot === instance.slot) return now.status;
     }
-    return false;
+    return undefined;
   }
 
   /** The services that have been used, with their instances and failures. */
@@ -159,6 +129,11 @@ export class Balancer {
     // Every tag has a name that is a single label.
     const tagLabel = dnsLabel(tag);
     return { label, tag: tagLabel, selection: entry.byTag(tagLabel), whole };
+  }
+
+  #instancesOf({ label, tag, selection, whole }: Found): { service: ServiceLoad; rotation: Rotation } {
+    const service = this.#services.get(label) ?? this.#follow(label);
+    return { service, rotation: service.rotation(tag, selection, whole) };
   }
 
   #follow(label: string): ServiceLoad {
@@ -182,48 +157,10 @@ export class Balancer {
   }
 }
 
-interface Work {
-  readonly mayRepeat: boolean;
-  readonly isExtra: boolean;
-}
-
 interface Found {
   readonly label: string;
   /** The label of the tag; empty for the whole service; `/ID` for one instance. */
   readonly tag: string;
   readonly selection: Selection;
   readonly whole: Selection;
-}
-
-/**
- * Instances that failed recently are avoided, unless there are no others. Then silent ones are used
- * as if nothing had happened, because the whole service may be slow. If all are unreachable, the
- * one that failed longest ago is tried, because a failure here does not prove that it is still
- * down.
- */
-function choose(
-  loads: readonly InstanceLoad[],
-  tried: ReadonlySet<InstanceLoad>,
-  isAvoided: (load: InstanceLoad) => boolean,
-): InstanceLoad | undefined {
-  let best: InstanceLoad | undefined;
-  let silent: InstanceLoad | undefined;
-  let lastResort: InstanceLoad | undefined;
-  for (const load of loads) {
-    if (tried.has(load)) continue;
-    if (!isAvoided(load)) {
-      if (best === undefined || isBetter(load, best)) best = load;
-    } else if (load.isSilent) {
-      if (silent === undefined || isBetter(load, silent)) silent = load;
-    } else if (lastResort === undefined || load.failedAtMs < lastResort.failedAtMs) lastResort = load;
-  }
-  return best ?? silent ?? lastResort;
-}
-
-function isBetter(load: InstanceLoad, than: InstanceLoad): boolean {
-  const byPriority = load.instance.priority - than.instance.priority;
-  if (byPriority !== 0) return byPriority < 0;
-  const byLoad = load.open / shareOf(load.instance) - than.open / shareOf(than.instance);
-  if (byLoad !== 0) return byLoad < 0;
-  return load.turn < than.turn;
 }

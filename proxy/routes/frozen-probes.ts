@@ -6,8 +6,7 @@
 
 import { connect, type Socket } from 'node:net';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Attempt } from './attempt.ts';
-import { keepAliveMs } from './open-instance.ts';
+import { keepAliveMs, type Place } from './open-instance.ts';
 
 /** After this time, a client tries the instance again, in case it treats probes in its own way. */
 const probeMsMax = 10 * 60_000;
@@ -16,8 +15,6 @@ const connectMs = 5_000;
 const retryMs = 1_000;
 /** The host is away. A refused connection has another meaning: the process has ended. */
 const absences: readonly string[] = ['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ETIMEDOUT'];
-
-type Place = Pick<Attempt, 'host' | 'port'>;
 
 export class FrozenProbes {
   readonly #clock: Clock;

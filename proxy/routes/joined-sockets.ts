@@ -2,47 +2,50 @@
 // as fast as its reader takes them; one side may end and still receive; a reset is passed on.
 
 import type { Socket } from 'node:net';
+import type { Leg } from './leg.ts';
 
 export interface JoinedSockets {
   readonly client: Socket;
   readonly instance: Socket;
-  /** Called with the number of bytes on their way to the instance, and to the client. */
-  readonly sent: (bytes: number) => void;
-  readonly received: (bytes: number) => void;
-}
-
-export interface JoinError {
-  readonly side: 'client' | 'instance';
-  readonly error: Error;
+  readonly leg: Leg;
 }
 
 /** Resolves once both sockets have closed, with the first error, if any. */
-export function joinSockets({ client, instance, sent, received }: JoinedSockets): Promise<JoinError | undefined> {
+export function joinSockets({ client, instance, leg }: JoinedSockets): Promise<string | undefined> {
+  leg.attempt?.countAsRequest(false);
   return new Promise((resolve) => {
-    let first: JoinError | undefined;
+    let problem: string | undefined;
     let open = 2;
-    const follow = (side: JoinError['side'], from: Socket, to: Socket, count: (bytes: number) => void): void => {
+    const follow = (side: string, from: Socket, to: Socket, count: (bytes: number) => void): void => {
       from.on('data', (chunk: Buffer) => {
         count(chunk.length);
         if (!to.write(chunk)) from.pause();
       });
       to.on('drain', () => from.resume());
       from.on('error', (error) => {
-        first ??= { side, error };
-        // A connection with TLS cannot be reset.
-        if ('encrypted' in to) to.destroy();
-        else to.resetAndDestroy();
+        problem ??= `${side}: ${error.message}`;
       });
-      from.on('close', () => {
-        // Closed by an error, or by us: after a normal end, the other side closes by itself.
-        if (!from.readableEnded || !from.writableFinished) to.destroy();
-        if (--open === 0) resolve(first);
-      });
+      const closed = (hadError: boolean): void => {
+        if (hadError) resetSocket(to);
+        // Closed by us: after a normal end, the other side closes by itself.
+        else if (!from.readableEnded || !from.writableFinished) to.destroy();
+        if (--open === 0) resolve(problem);
+      };
+      if (from.destroyed) closed(false);
+      else from.on('close', closed);
       if (from.readableEnded) to.end();
       else from.on('end', () => to.end());
       from.resume();
     };
-    follow('client', client, instance, sent);
-    follow('instance', instance, client, received);
+    follow('client', client, instance, (bytes) => leg.sent(bytes));
+    follow('instance', instance, client, (bytes) => leg.received(bytes));
   });
+}
+
+/** Only plain TCP can be reset, and only before it has begun to end. */
+export function resetSocket(socket: Socket): void {
+  if (socket.destroyed) return;
+  if (socket.writableEnded) socket.destroySoon();
+  else if ('encrypted' in socket || socket.localPort === undefined) socket.destroy();
+  else socket.resetAndDestroy();
 }

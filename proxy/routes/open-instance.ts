@@ -1,41 +1,38 @@
 // Adapter: opens the connection to an instance.
 
-import { connect, type Socket } from 'node:net';
-import { formatDuration } from '../../common/config/units.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Attempt } from './attempt.ts';
+import { type OnReadOpts, Socket } from 'node:net';
 
 /** After this silence, the system checks that the other side of a connection still exists. */
 export const keepAliveMs = 30_000;
 
-/** Resolves with a paused socket, or with the reason why there is none. */
-export function openInstance(
-  { host, port }: Pick<Attempt, 'host' | 'port'>,
-  timeoutMs: number,
-  clock: Clock,
-): Promise<Socket | string> {
-  return new Promise((resolve) => {
-    const socket = connect({
-      host,
-      port,
-      allowHalfOpen: true,
-      noDelay: true,
-      keepAlive: true,
-      keepAliveInitialDelay: keepAliveMs,
-    });
-    socket.pause();
-    const timer = clock.after(timeoutMs, () => {
-      socket.destroy();
-      resolve(`no connection within ${formatDuration(timeoutMs)}`);
-    });
-    // Stays, because an error may also occur between two owners of the socket.
-    socket.on('error', (error) => {
-      timer.cancel();
-      resolve(error.message);
-    });
-    socket.once('connect', () => {
-      timer.cancel();
-      resolve(socket);
-    });
-  });
+export interface Place {
+  readonly host: string;
+  readonly port: number;
+}
+
+type Written = (error?: Error | null) => void;
+
+/**
+ * Reports a failed write only when everything has been read. A server that refuses an upload
+ * answers and closes, and Node would drop the unread answer together with the socket.
+ */
+class InstanceSocket extends Socket {
+  override _write(chunk: unknown, encoding: BufferEncoding, done: Written): void {
+    super._write(chunk, encoding, (error) => this.#written(error, done));
+  }
+
+  override _writev(chunks: { chunk: unknown; encoding: BufferEncoding }[], done: Written): void {
+    super._writev!(chunks, (error) => this.#written(error, done));
+  }
+
+  #written(error: Error | null | undefined, done: Written): void {
+    if (error && this.readable) this.once('end', () => done(error));
+    else done(error);
+  }
+}
+
+/** The socket is half-open. With `onread`, it emits no `data`. */
+export function openInstance({ host, port }: Place, onread?: OnReadOpts): Socket {
+  const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs, onread };
+  return new InstanceSocket(options).connect({ host, port });
 }

@@ -25,6 +25,8 @@ export interface Route extends Destination {
   readonly frozenTimeoutMs: number;
   /** Closes connections without traffic. 0: never. */
   readonly idleTimeoutMs: number;
+  /** Resets connections to an instance that the route has not led to for this time. 0: never. */
+  readonly unmatchedTimeoutMs: number;
   readonly connectionsMax: number;
 }
 
@@ -54,6 +56,7 @@ const setters: Readonly<Record<string, Setter>> = {
   'answer-timeout': duration('answerTimeoutMs', 1),
   'frozen-timeout': duration('frozenTimeoutMs', 0),
   'idle-timeout': duration('idleTimeoutMs', 0),
+  'unmatched-timeout': duration('unmatchedTimeoutMs', 1),
   'max-connections': (settings, value) => {
     settings.connectionsMax = Number(value);
     return /^[1-9]\d{0,6}$/.test(value) ? undefined : 'a whole number from 1 to 9999999';
@@ -78,6 +81,7 @@ export function parseRoute(text: string): ParsedRoute {
     answerTimeoutMs: 0,
     frozenTimeoutMs: frozenTimeoutMsDefault,
     idleTimeoutMs: 0,
+    unmatchedTimeoutMs: 0,
     connectionsMax: connectionsMaxDefault,
   };
   for (const [name, value] of new URLSearchParams(query)) {
@@ -100,10 +104,7 @@ export function repeatedAddress(routes: readonly Route[]): string | undefined {
   return undefined;
 }
 
-function duration(
-  property: 'connectTimeoutMs' | 'answerTimeoutMs' | 'frozenTimeoutMs' | 'idleTimeoutMs',
-  minMs: number,
-): Setter {
+function duration(property: Extract<keyof Route, `${string}TimeoutMs`>, minMs: number): Setter {
   return (settings, value) => {
     const ms = parseDuration(value);
     if (ms === undefined || ms < minMs || ms > timeoutMsMax) return 'a duration such as 500ms, 10s or 5m';

@@ -5,23 +5,19 @@
 import type { Instance } from '../../common/registry/instance.ts';
 import type { Selection } from '../../common/registry/selection.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { ExtraBudget } from './extra-budget.ts';
 import { InstanceLoad } from './instance-load.ts';
 import { RecentFailures } from './recent-failures.ts';
+import { RetryBudget } from './retry-budget.ts';
+import { Rotation } from './rotation.ts';
 
-/** RFC 2782: weight 0 means a very small chance compared with others. */
-export function shareOf({ weight }: Instance): number {
-  return weight === 0 ? 0.01 : weight;
-}
-
-interface Candidates {
+interface Selected {
   readonly selection: Selection;
   readonly version: number;
-  readonly loads: readonly InstanceLoad[];
+  readonly rotation: Rotation;
 }
 
 /** Routes by tag are few; a client of the HTTP port may try any number of tags. */
-const tagsMax = 64;
+const tagsMax = 256;
 /** Instances that have gone are looked for once this many more have been seen. */
 const sweepSlack = 16;
 
@@ -29,7 +25,8 @@ export class ServiceLoad {
   /** The label of the service. */
   readonly service: string;
   readonly failures = new RecentFailures();
-  readonly extra = new ExtraBudget();
+  readonly budget = new RetryBudget();
+  open = 0;
   /** Totals, which include instances that have gone. */
   total = 0;
   failed = 0;
@@ -37,20 +34,12 @@ export class ServiceLoad {
   bytesReceived = 0;
   readonly #random: Random;
   readonly #loads = new Map<string, InstanceLoad>();
-  readonly #candidates = new Map<string, Candidates>();
+  readonly #selected = new Map<string, Selected>();
   #sweepAt = sweepSlack;
-  /** The turn of the instance that was chosen last. New instances start here. */
-  #turn = 0;
 
   constructor(service: string, random: Random) {
     this.service = service;
     this.#random = random;
-  }
-
-  get open(): number {
-    let open = 0;
-    for (const load of this.#loads.values()) open += load.open;
-    return open;
   }
 
   loads(): Iterable<InstanceLoad> {
@@ -58,23 +47,17 @@ export class ServiceLoad {
   }
 
   /** `whole` has every instance of the service, `selection` those that the client asked for. */
-  candidates(tag: string, selection: Selection, whole: Selection): readonly InstanceLoad[] {
-    const known = this.#candidates.get(tag);
-    if (known?.selection === selection && known.version === selection.version) return known.loads;
+  rotation(tag: string, selection: Selection, whole: Selection): Rotation {
+    const known = this.#selected.get(tag);
+    if (known?.selection === selection && known.version === selection.version) return known.rotation;
     const loads: InstanceLoad[] = [];
     for (const { instance } of selection.serving) if (instance.port !== 0) loads.push(this.#follow(instance));
-    if (this.#candidates.size >= tagsMax) this.#candidates.clear();
-    this.#candidates.set(tag, { selection, version: selection.version, loads });
+    const rotation = new Rotation(loads, known?.rotation, this.#random);
+    if (known === undefined && loads.length === 0) return rotation;
+    if (known === undefined && this.#selected.size >= tagsMax) this.#selected.clear();
+    this.#selected.set(tag, { selection, version: selection.version, rotation });
     if (this.#loads.size > this.#sweepAt) this.#sweep(whole);
-    return loads;
-  }
-
-  /** Counts a new connection to the instance, and moves it back among its equals. */
-  begin(load: InstanceLoad, nowMs: number): void {
-    this.#turn = Math.max(this.#turn, load.turn);
-    load.turn = this.#turn + 1 / shareOf(load.instance);
-    load.open++;
-    load.began(nowMs);
+    return rotation;
   }
 
   #follow(instance: Instance): InstanceLoad {
@@ -84,8 +67,7 @@ export class ServiceLoad {
       known.instance = instance;
       return known;
     }
-    // A random start, so that a thousand proxies do not all begin with the same instance.
-    const load = new InstanceLoad(instance, this.#turn + this.#random.next() / shareOf(instance));
+    const load = new InstanceLoad(instance);
     this.#loads.set(key, load);
     return load;
   }

@@ -49,7 +49,7 @@ function instancesReport(loads: readonly InstanceLoad[], nowMs: number): object 
     connections: { open: load.open, total: load.total, failed: load.failed },
     bytesSent: load.bytesSent,
     bytesReceived: load.bytesReceived,
-    isFrozen: load.isSilent && load.frozenAtMs !== undefined,
+    isFrozen: load.frozenForMs(nowMs) > 0,
     avoidedForMs: Math.round(load.pauseLeftMs(nowMs)),
   }));
   return { instances, instancesNotListed: loads.length - instances.length };

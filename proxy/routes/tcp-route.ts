@@ -5,21 +5,17 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
 import { bind, unbind } from '../../common/listener/bind.ts';
 import type { LogFields, Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
-import type { AccessLog } from '../access-log.ts';
-import type { Absence, Balancer } from './balancer.ts';
-import { firstAnswer } from './first-answer.ts';
-import { type Found, InstanceSearch } from './instance-search.ts';
-import { joinAttempt } from './joined-attempt.ts';
+import type { AttemptsContext, Failure } from './attempts.ts';
+import type { Absence } from './balancer.ts';
+import { resetSocket } from './joined-sockets.ts';
 import { keepAliveMs } from './open-instance.ts';
+import { proxyHeaderFor } from './proxy-protocol.ts';
 import type { Route } from './route.ts';
+import { Tunnel } from './tunnel.ts';
 
-export interface RouteContext {
-  readonly balancer: Balancer;
-  readonly clock: Clock;
+export interface RouteContext extends AttemptsContext {
   readonly log: Logger;
-  readonly accessLog: AccessLog | undefined;
   /** Whether the process may open more sockets. */
   readonly hasDescriptors: () => boolean;
 }
@@ -50,7 +46,7 @@ export class TcpRoute {
       keepAlive: true,
       keepAliveInitialDelay: keepAliveMs,
     });
-    this.#server.on('connection', (client) => void this.#serve(client));
+    this.#server.on('connection', (client) => this.#serve(client));
   }
 
   /** Rejects with Node's error if it cannot listen. */
@@ -76,12 +72,12 @@ export class TcpRoute {
     for (const client of this.#clients) client.destroy();
   }
 
-  async #serve(client: Socket): Promise<void> {
+  #serve(client: Socket): void {
     client.on('error', () => {});
     const { route } = this;
     if (!this.#hasRoom()) {
       this.refused++;
-      client.resetAndDestroy();
+      resetSocket(client);
       return;
     }
     this.total++;
@@ -89,32 +85,22 @@ export class TcpRoute {
     client.once('close', () => this.#clients.delete(client));
     // The addresses of a closed socket are unknown.
     const peer = formatHostPort({ host: client.remoteAddress ?? '', port: client.remotePort ?? 0 });
-    const { balancer, clock, accessLog } = this.#context;
-    const beganMs = clock.monotonicMs();
-    const search = new InstanceSearch({ client, route, balancer, clock });
-    const first = await search.run();
-    const timeoutMs = route.answerTimeoutMs;
-    const found =
-      first === undefined || timeoutMs === 0 ? first : await firstAnswer({ client, first, search, timeoutMs, clock });
-    const openedMs = clock.monotonicMs() - beganMs;
-    const problem = found === undefined ? this.#refuse(client, route) : await this.#join(client, route, found);
-    const attempt = found?.attempt ?? search.latest;
-    accessLog?.write({
-      time: new Date(clock.wallMs()).toISOString(),
-      kind: 'tcp',
-      listen: formatHostPort(this.address),
-      client: peer,
-      service: route.service,
-      tag: route.tag,
-      instance: attempt?.instance.id,
-      upstream: attempt === undefined ? undefined : formatHostPort(attempt),
-      attempts: search.attempts,
-      openedMs: roundMs(openedMs),
-      durationMs: roundMs(clock.monotonicMs() - beganMs),
-      bytesReceived: client.bytesRead,
-      bytesSent: client.bytesWritten,
-      problem,
-    });
+    new Tunnel(this.#context, {
+      client,
+      target: route,
+      limits: {
+        connectMs: route.connectTimeoutMs,
+        hedgeMs: route.answerTimeoutMs,
+        responseMs: 0,
+        idleMs: route.idleTimeoutMs,
+        frozenMs: route.frozenTimeoutMs,
+        unmatchedMs: route.unmatchedTimeoutMs,
+      },
+      preamble: route.proxyProtocol === 'v2' ? proxyHeaderFor(client) : undefined,
+      accept: () => this.#accepted(),
+      refuse: (failure) => this.#refuse(client, failure),
+      record: () => ({ kind: 'tcp', listen: formatHostPort(this.address), client: peer }),
+    }).start();
   }
 
   #hasRoom(): boolean {
@@ -129,45 +115,20 @@ export class TcpRoute {
     return false;
   }
 
-  /** Resolves when the connection has ended, with the reason if it was not a normal one. */
-  async #join(
-    client: Socket,
-    { idleTimeoutMs, frozenTimeoutMs: frozenMsMax }: Route,
-    { attempt, instance }: Found,
-  ): Promise<string | undefined> {
-    if (this.#absence !== undefined) {
-      this.#context.log.info('a route has an instance again', this.#fields());
-      this.#absence = undefined;
-    }
-    let isIdle = false;
-    if (idleTimeoutMs > 0) {
-      // Every byte passes the client's socket, so the other one needs no timer.
-      client.setTimeout(idleTimeoutMs, () => {
-        isIdle = true;
-        client.destroy();
-      });
-    }
-    const { problem } = await joinAttempt({ client, instance, attempt, frozenMsMax, clock: this.#context.clock });
-    return isIdle ? 'idle' : problem;
+  #accepted(): void {
+    if (this.#absence !== undefined) this.#context.log.info('a route has an instance again', this.#fields());
+    this.#absence = undefined;
   }
 
-  #refuse(client: Socket, route: Route): string {
-    if (client.destroyed) return 'client: left';
-    client.resetAndDestroy();
+  #refuse(client: Socket, { absence }: Failure): void {
+    resetSocket(client);
     this.refused++;
-    const absence = this.#context.balancer.absence(route);
-    if (absence !== this.#absence) {
-      this.#context.log.warn('a route has no instance: closing its connections', { ...this.#fields(), cause: absence });
-    }
+    if (absence === undefined || absence === this.#absence) return;
+    this.#context.log.warn('a route has no instance: closing its connections', { ...this.#fields(), cause: absence });
     this.#absence = absence;
-    return `no instance: ${absence}`;
   }
 
   #fields(): LogFields {
     return { route: formatHostPort(this.address), service: this.route.service, tag: this.route.tag };
   }
-}
-
-function roundMs(ms: number): number {
-  return Math.round(ms * 1000) / 1000;
 }

@@ -41,7 +41,7 @@ function protocolOn(t: Scope, proxyPort: number): Protocol {
 
 test('WebSockets on the HTTP port survive changes of the instances', async (t) => {
   const service = await startRegisteredService(t);
-  await checkChanges(t, service, protocolOn(t, service.httpPort));
+  await checkChanges(t, service, { ...protocolOn(t, service.httpPort), isRepeated: false });
 });
 
 test('WebSockets through a route survive changes of the instances', async (t) => {

@@ -5,7 +5,6 @@
 
 import { TransientMap } from '../../runtime/transient-map.ts';
 import { ByteBudget } from '../byte-budget.ts';
-import { unreadSweepsMax } from '../unread-output.ts';
 import { ClosedStreams } from './closed-streams.ts';
 import { ConnectionError, ErrorCode, errorCodeName } from './error-code.ts';
 import {
@@ -238,10 +237,10 @@ export class Http2Connection implements StreamHost {
   /**
    * Ends streams whose peer reads nothing. Called in each sweep in which the socket accepts data.
    */
-  endUnread(): void {
+  endUnread(sweepsMax: number): void {
     for (const stream of this.streams.values()) {
       const { queue } = stream;
-      if (queue === undefined || queue.bytes === 0 || ++queue.sweeps < unreadSweepsMax) continue;
+      if (queue === undefined || queue.bytes === 0 || ++queue.sweeps < sweepsMax) continue;
       if (stream.receiver.unread === undefined) this.abandon(stream, ErrorCode.CANCEL, 'the peer does not read');
       else stream.receiver.unread();
     }

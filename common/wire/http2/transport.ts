@@ -4,7 +4,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../runtime/clock.ts';
-import { UnreadOutput } from '../unread-output.ts';
+import { UnreadOutput, unreadSweeps } from '../unread-output.ts';
 import type { Http2Connection } from './connection.ts';
 import { ErrorCode } from './error-code.ts';
 
@@ -20,6 +20,8 @@ export interface TransportTimes {
    * too_many_pings).
    */
   readonly keepAliveWithoutStreams: boolean;
+  /** How long the peer may leave data unread; a minute by default. */
+  readonly unreadMs?: number;
 }
 
 /** The error if the peer closes the connection without a GOAWAY. */
@@ -93,10 +95,11 @@ export class Http2Transport {
    * Closes the connection, or some of its streams, if the peer does not read. Called in each sweep.
    */
   endUnread(): void {
-    if (this.#output.isStalled()) {
+    const sweepsMax = unreadSweeps(this.#times.unreadMs);
+    if (this.#output.isStalled(sweepsMax)) {
       this.#connection.transportLost('the peer does not read');
       this.#socket.destroy();
-    } else if (!this.#connection.sender.socketBlocked) this.#connection.endUnread();
+    } else if (!this.#connection.sender.socketBlocked) this.#connection.endUnread(sweepsMax);
   }
 
   /** The connection has ended: writes its last bytes, then closes the socket. */

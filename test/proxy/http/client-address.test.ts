@@ -3,6 +3,7 @@
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
+import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { request } from 'node:https';
 import { connect, type Socket } from 'node:net';
 import test from 'ava';
@@ -11,7 +12,7 @@ import { certificates } from '../../harness/certificates.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { withOpenssl } from '../../harness/tools.ts';
 import { echoClient, say, startEcho } from './echo-service.ts';
-import { httpInstance, listening, rawInstance, startPort, web } from './port.ts';
+import { ask, httpInstance, listening, rawInstance, startPort, web } from './port.ts';
 
 const signature = '\r\n\r\n\0\r\nQUIT\n';
 
@@ -19,7 +20,7 @@ test('every connection to an instance begins with a PROXY protocol header, if it
   const { port, serve } = await startPort(t, { httpProxyProtocol: 'v2' });
   const heads: Buffer[] = [];
   const instance = await rawInstance(t, (socket) =>
-    socket.once('data', (chunk) => {
+    socket.on('data', (chunk) => {
       heads.push(chunk);
       socket.write('HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok');
     }),
@@ -36,9 +37,11 @@ test('every connection to an instance begins with a PROXY protocol header, if it
   t.teardown(() => void tunnel.destroy());
   tunnel.write(`CONNECT ${web}:80 HTTP/1.1\r\nHost: ${web}\r\n\r\n`);
   await eventually('the header of the tunnel', () => heads.length === 3);
-  for (const head of heads) t.is(head.toString('latin1', 0, 12), signature);
-  for (const head of heads.slice(0, 2)) t.is(head.readUInt16BE(24), localPort!);
-  t.regex(heads[1]!.toString('latin1', 28), /^GET \/second HTTP\/1\.1\r\n/);
+  for (const head of [heads[0]!, heads[2]!]) t.is(head.toString('latin1', 0, 12), signature);
+  t.is(heads[0]!.readUInt16BE(24), localPort!);
+  t.regex(heads[1]!.toString('latin1'), /^GET \/second /, 'the client keeps its connection');
+  await ask(port);
+  t.is(heads[3]!.toString('latin1', 0, 12), signature, 'no other client gets it');
 });
 
 test('connections that gRPC calls share have a header without an address', async (t) => {
@@ -58,6 +61,20 @@ test('connections that gRPC calls share have a header without an address', async
   serve(instance);
   t.is(await say(echoClient(t, `127.0.0.1:${port}`, web), 'x'), 'a: x');
   t.is(header, `${signature}\x20\0\0\0`);
+});
+
+test('a gRPC client cannot forge X-Forwarded fields', async (t) => {
+  const { url, serve } = await startPort(t, { httpForwarded: true });
+  const server = createHttp2Server();
+  serve(await listening(t, server));
+  const session = connectHttp2(url).on('error', () => {});
+  t.teardown(() => session.destroy());
+  const forged = { 'x-forwarded-for': '10.1.1.1', 'x-forwarded-host': 'evil.example', 'x-forwarded-proto': 'https' };
+  const call = { ':method': 'POST', ':authority': web, 'content-type': 'application/grpc' };
+  session.request({ ...call, ...forged }).on('error', () => {});
+  const [stream, headers] = await once(server, 'stream');
+  stream.on('error', () => {});
+  t.like(headers, { 'x-forwarded-for': '10.1.1.1, 127.0.0.1', 'x-forwarded-host': web, 'x-forwarded-proto': 'http' });
 });
 
 withOpenssl('with TLS, the port serves HTTPS and WebSockets, and says so to instances', async (t) => {

@@ -1,29 +1,10 @@
 import { once } from 'node:events';
-import { Agent, type ClientRequest, type IncomingMessage, type RequestOptions, request } from 'node:http';
+import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:net';
 import test from 'ava';
 import { eventually } from '../../harness/eventually.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
-import { exchangeBytes, httpInstance, rawInstance, startPort, web } from './port.ts';
-
-interface Answer {
-  readonly status: number;
-  readonly headers: IncomingMessage['headers'];
-  readonly trailers: IncomingMessage['trailers'];
-  readonly body: string;
-}
-
-/** A request for `web`, on a connection of its own unless there is an agent. */
-async function ask(port: number, options: RequestOptions & { readonly body?: string | Buffer } = {}): Promise<Answer> {
-  const headers = { host: web, ...(options.headers as Record<string, string>) };
-  const sent = request({ agent: false, ...options, host: '127.0.0.1', port, headers });
-  sent.end(options.body);
-  const [response] = (await once(sent, 'response')) as [IncomingMessage];
-  const chunks: Buffer[] = [];
-  for await (const chunk of response) chunks.push(chunk as Buffer);
-  const { statusCode, trailers } = response;
-  return { status: statusCode!, headers: response.headers, trailers, body: Buffer.concat(chunks).toString() };
-}
+import { ask, exchangeBytes, httpInstance, rawInstance, startPort, web } from './port.ts';
 
 test('a request reaches an instance without the fields of the connection', async (t) => {
   const { port, serve } = await startPort(t, { httpForwarded: true });
@@ -111,28 +92,6 @@ test('HEAD, 204 and 304 have no body, and the connection goes on', async (t) => 
   t.is((await ask(port, { agent, path: '/200' })).body, 'hello');
 });
 
-test('a connection that an instance has closed never fails a request', async (t) => {
-  const { port, serve } = await startPort(t);
-  const requests: string[] = [];
-  // Answers one request on each connection, and closes it when the next one arrives.
-  const instance = await rawInstance(t, (socket) => {
-    let count = 0;
-    socket.on('data', (chunk) => {
-      if (++count > 1) socket.destroy();
-      else {
-        requests.push(chunk.toString().split(' ', 1)[0]!);
-        socket.write('HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok');
-      }
-    });
-  });
-  serve(instance);
-  for (const method of ['GET', 'GET', 'POST', 'PUT', 'POST', 'GET']) {
-    const { status, body } = await ask(port, { method, body: method.startsWith('P') ? 'body' : '' });
-    t.deepEqual([status, body], [200, 'ok'], method);
-  }
-  t.deepEqual(requests, ['GET', 'GET', 'POST', 'PUT', 'POST', 'GET']);
-});
-
 test('only requests that are safe to repeat go to another instance after they were sent', async (t) => {
   const { port, serve } = await startPort(t);
   const received: string[] = [];
@@ -174,42 +133,51 @@ test('every request finds the one instance that can be reached', async (t) => {
   t.like(await ask(port), { status: 503, body: 'rollcall: no instance of web is passing its checks\n' });
 });
 
-test('an instance that does not answer costs time, but not the request', async (t) => {
-  const { port, serve } = await startPort(t, { httpResponseTimeout: 2_000 });
-  const silent = await rawInstance(t, (socket) => socket.resume());
-  const good = await httpInstance(t, (_request, response) => response.end('good'));
-  serve({ port: silent, priority: 1 }, { port: good, priority: 2 });
-  t.like(await ask(port), { status: 200, body: 'good' });
-  serve(silent);
-  t.like(await ask(port, { method: 'POST' }), { status: 504 });
+test('after a timeout, only a safe request goes to another instance', async (t) => {
+  const { port, serve } = await startPort(t, { httpResponseTimeout: 100 });
+  const received: string[] = [];
+  const other = await httpInstance(t, ({ method }) => received.push(method!));
+  for (const method of ['PUT', 'DELETE', 'POST', 'GET']) {
+    serve({ port: await rawInstance(t, (socket) => socket.resume()), priority: 1 }, { port: other, priority: 2 });
+    t.is((await ask(port, { method })).status, 504);
+  }
+  await eventually('the GET', () => received.length > 0);
+  t.deepEqual(received, ['GET']);
 });
 
-test('a request that may be repeated also goes to another instance, and the first answer wins', async (t) => {
-  const { port, serve, balancer } = await startPort(t, { httpHedgeAfter: 250 });
-  const received: string[] = [];
-  const frozen = await httpInstance(t, (request) => received.push(request.method!));
-  const good = await httpInstance(t, (request, response) => {
-    let text = '';
-    request.setEncoding('utf8').on('data', (chunk) => {
-      text += chunk;
+test('a request that breaks its instance reaches two at most, also on connections that were used before', async (t) => {
+  const { port, serve } = await startPort(t);
+  let deliveries = 0;
+  const instance = (): Promise<number> =>
+    httpInstance(t, ({ url, socket }, response) => {
+      deliveries += Number(url === '/crash');
+      if (url === '/crash') socket.destroy();
+      else response.end();
     });
-    request.on('end', () => response.end(`good ${text}`));
-  });
-  serve(
-    { port: frozen, priority: 1 },
-    { port: frozen, priority: 2, address: 'localhost' },
-    { port: good, priority: 3 },
-  );
-  t.like(await ask(port, { method: 'PUT', body: 'kept' }), { status: 200, body: 'good kept' });
-  t.deepEqual(received, ['PUT', 'PUT']);
-  t.like(
-    await ask(port, { method: 'POST', body: 'once' }),
-    { status: 200, body: 'good once' },
-    'the others are avoided',
-  );
-  const [service] = balancer.services();
-  await eventually('no request is left', () => service!.open === 0);
-  t.regex(service!.failures.list()[0]!.cause, /^no answer to anybody for /);
+  serve(...(await Promise.all([1, 2, 3, 4, 5].map(instance))));
+  for (const expected of [2, 4]) {
+    t.is((await ask(port, { path: '/crash' })).status, 502);
+    t.is(deliveries, expected);
+    for (let count = 0; count < 10; count++) t.is((await ask(port)).status, 200);
+  }
+});
+
+test('an instance that answers with errors is avoided', async (t) => {
+  const { port, serve } = await startPort(t, {}, new SimulatedClock());
+  const answering = (status: number) => httpInstance(t, (_request, response) => response.writeHead(status).end());
+  serve(await answering(500), await answering(404));
+  let errors = 0;
+  for (let count = 0; count < 40; count++) errors += Number((await ask(port)).status === 500);
+  t.is(errors, 5);
+});
+
+test('a request for OPTIONS counts its proxies', async (t) => {
+  const { port, serve } = await startPort(t);
+  serve(await httpInstance(t, ({ headers }, response) => response.end(headers['max-forwards'])));
+  t.is((await ask(port, { method: 'OPTIONS', headers: { 'max-forwards': '1' } })).body, '0');
+  t.is((await ask(port, { headers: { 'max-forwards': '0' } })).body, '0');
+  const { status, headers } = await ask(port, { method: 'OPTIONS', headers: { 'max-forwards': '0' } });
+  t.deepEqual([status, headers['proxy-status']], [200, 'rollcall; error=proxy_internal_response']);
 });
 
 test('a slow instance still answers, although another one has the request, too', async (t) => {
@@ -229,16 +197,6 @@ test('a slow instance still answers, although another one has the request, too',
   t.like(await ask(port), { status: 200, body: 'slow' });
   await eventually('the other request is cancelled', () => isCancelled);
   t.is([...balancer.services()][0]!.open, 0);
-});
-
-test('a request leaves an instance that fails its checks before it answers', async (t) => {
-  const { port, serve } = await startPort(t);
-  const silent = await rawInstance(t, (socket) =>
-    socket.on('data', () => serve({ port: silent, status: 'critical' }, good)),
-  );
-  const good = await httpInstance(t, (_request, response) => response.end('good'));
-  serve({ port: silent, priority: 0 }, good);
-  t.like(await ask(port), { status: 200, body: 'good' });
 });
 
 test('both sides learn that the other has gone', async (t) => {

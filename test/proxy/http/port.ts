@@ -1,12 +1,20 @@
 // The HTTP port of a proxy in this process, on a catalog that the test sets, in front of servers
 // that the test writes.
 
-import { createServer as createHttpServer, type RequestListener } from 'node:http';
+import { once } from 'node:events';
+import {
+  createServer as createHttpServer,
+  type IncomingMessage,
+  type RequestListener,
+  type RequestOptions,
+  request,
+} from 'node:http';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { MetricsRegistry } from '../../../common/operations/metrics.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
+import type { AccessRecord } from '../../../proxy/access-log.ts';
 import { type HttpPortValues, openHttpPort } from '../../../proxy/http/http-port.ts';
 import { Balancer } from '../../../proxy/routes/balancer.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
@@ -20,6 +28,8 @@ export interface Port {
   readonly url: string;
   readonly registry: Registry;
   readonly balancer: Balancer;
+  /** The access log. */
+  readonly lines: readonly AccessRecord[];
   /** Replaces the instances of `web`. */
   serve(...instances: readonly (number | Registered)[]): void;
 }
@@ -52,11 +62,13 @@ export async function startPort(
     keyFile: '',
     trustedCaFile: '',
     clientCertAuth: false,
-    httpHedgeAfter: 1_000,
+    httpHedgeAfter: 0,
     httpResponseTimeout: 60_000,
     httpIdleTimeout: 0,
   };
-  const parts = { values: { ...defaults, ...values }, balancer, accessLog: undefined, metrics: new MetricsRegistry() };
+  const lines: AccessRecord[] = [];
+  const accessLog = { write: (line: AccessRecord) => void lines.push(line) };
+  const parts = { values: { ...defaults, ...values }, balancer, accessLog, metrics: new MetricsRegistry() };
   const opened = await openHttpPort(parts, { clock, random, log });
   t.teardown(() => opened.close(0));
   return {
@@ -64,6 +76,7 @@ export async function startPort(
     url: opened.url,
     registry,
     balancer,
+    lines,
     serve(...instances) {
       const entries = instances.map((instance, index) => {
         const fields = typeof instance === 'number' ? { port: instance } : instance;
@@ -98,6 +111,28 @@ export function httpInstance(t: Scope, listener: RequestListener): Promise<numbe
 /** An instance that handles the bytes itself. */
 export function rawInstance(t: Scope, handle: (socket: Socket) => void): Promise<number> {
   return listening(t, createServer(handle));
+}
+
+interface Answer {
+  readonly status: number;
+  readonly headers: IncomingMessage['headers'];
+  readonly trailers: IncomingMessage['trailers'];
+  readonly body: string;
+}
+
+/** A request for `web`, on a connection of its own unless there is an agent. */
+export async function ask(
+  port: number,
+  options: RequestOptions & { readonly body?: string | Buffer } = {},
+): Promise<Answer> {
+  const headers = { host: web, ...(options.headers as Record<string, string>) };
+  const sent = request({ agent: false, ...options, host: '127.0.0.1', port, headers });
+  sent.end(options.body);
+  const [response] = (await once(sent, 'response')) as [IncomingMessage];
+  const chunks: Buffer[] = [];
+  for await (const chunk of response) chunks.push(chunk as Buffer);
+  const { statusCode, trailers } = response;
+  return { status: statusCode!, headers: response.headers, trailers, body: Buffer.concat(chunks).toString() };
 }
 
 /** Sends these bytes, and resolves with everything that comes back before the connection closes. */

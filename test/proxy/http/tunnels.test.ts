@@ -90,3 +90,33 @@ test('CONNECT leads to the port of an instance, whatever port it names', async (
   const answer = await exchangeBytes(port, `CONNECT ${web}:443 HTTP/1.1\r\nHost: ${web}\r\n\r\n`);
   t.regex(answer, /^HTTP\/1\.1 502 /);
 });
+
+test('an upgrade to any protocol but HTTP/2 passes, and a refused one leaves the connection usable', async (t) => {
+  const { port, serve } = await startPort(t);
+  const instance = await rawInstance(t, (socket) =>
+    socket.once('data', (chunk) => {
+      const protocol = /\r\nUpgrade: (.*)/.exec(String(chunk))?.[1];
+      if (protocol !== 'tcp') socket.end(`HTTP/1.1 426 No\r\nConnection: close\r\n\r\n${protocol}`);
+      else socket.pipe(socket).write('HTTP/1.1 101 Yes\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\nwelcome ');
+    }),
+  );
+  serve(instance);
+  const asking = (protocol: string) =>
+    `POST / HTTP/1.1\r\nHost: ${web}\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`;
+  const client = connect(port, '127.0.0.1').end(`${asking('h2c')}${asking('h2c, irc')}${asking('tcp')}early`);
+  const text = Buffer.concat(await client.toArray()).toString();
+  t.regex(text, /^HTTP\/1\.1 426 .*undefined.* 426 .*\nirc.* 101 Yes\r\nUpgrade: tcp\r\n.*welcome early$/s);
+});
+
+test('the access log has a line for every kind of request that fails', async (t) => {
+  const { port, serve, lines } = await startPort(t);
+  serve(1);
+  await exchangeBytes(port, `CONNECT ${web}:443 HTTP/1.0\r\n\r\n`);
+  await once(new WebSocket(`ws://127.0.0.1:${port}/`, { headers: { host: web } }), 'error');
+  await exchangeBytes(port, 'hello\r\n');
+  for (const host of [web, 'example.com']) await t.throwsAsync(say(echoClient(t, `127.0.0.1:${port}`, host), 'x'));
+  t.deepEqual(
+    lines.map(({ kind, method, status, problem }) => [kind, method, status, typeof problem].join(' ')),
+    ['http CONNECT 502 string', 'http GET 502 string', 'http  400 string', 'grpc  14 string', 'grpc  7 string'],
+  );
+});

@@ -1,15 +1,52 @@
 import test from 'ava';
 import fc from 'fast-check';
-import type { Tried } from '../../../proxy/routes/balancer.ts';
+import type { Attempt, Fault } from '../../../proxy/routes/attempt.ts';
 import { countOf, Registry } from './registry.ts';
 
-test('a connection goes to the instance with the fewest connections', (t) => {
+/** The ids of `count` requests, one after the other. `faultOf` decides how each ends. */
+function serve(registry: Registry, count: number, faultOf: (id: string) => Fault | undefined): string[] {
+  return Array.from({ length: count }, () => {
+    const attempt = registry.pick()!;
+    const fault = faultOf(attempt.instance.id);
+    if (fault === undefined) attempt.succeeded();
+    else attempt.failed(fault, fault);
+    attempt.closed();
+    return attempt.instance.id;
+  });
+}
+
+test('weights are shares, however many requests are open and however long each takes', (t) => {
+  const weights = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 2, maxLength: 6 });
+  fc.assert(
+    fc.property(weights, fc.integer({ min: 1, max: 64 }), fc.integer(), (weights, concurrency, seed) => {
+      const registry = new Registry(seed);
+      const instances = Object.fromEntries(weights.map((weight, id) => [`web/${id}`, { weight, tags: [`t${id}`] }]));
+      const open: Attempt[] = [];
+      const ids = Array.from({ length: 1_000 }, (_, index) => {
+        // Neither changes of the registry nor requests for a tag disturb the shares.
+        if (index % 50 === 0) registry.set(instances);
+        registry.pick({ service: 'web', tag: 't1' })!.closed();
+        const attempt = registry.pick()!;
+        // The first instance answers at once.
+        if (attempt.instance.id === '0') attempt.closed();
+        else if (open.push(attempt) >= concurrency) open.shift()!.closed();
+        return attempt.instance.id;
+      });
+      const sum = weights.reduce((a, b) => a + b);
+      const counts = countOf(ids);
+      return weights.every((weight, id) => Math.abs((counts[id] ?? 0) - (1_000 * weight) / sum) <= 2);
+    }),
+    { seed: 1, numRuns: 25 },
+  );
+  t.pass();
+});
+
+test('new weights apply at once', (t) => {
   const registry = new Registry();
-  registry.set({ 'web/a': {}, 'web/b': {}, 'web/c': {} });
-  const open = [1, 2, 3].map(() => registry.pick()!);
-  t.deepEqual(countOf(open.map(({ instance }) => instance.id)), { a: 1, b: 1, c: 1 });
-  open[1]!.closed();
-  t.is(registry.pick()?.instance.id, open[1]!.instance.id);
+  registry.set({ 'web/a': { weight: 65_535 }, 'web/b': { weight: 30_000 } });
+  registry.ids(5);
+  registry.set({ 'web/a': { weight: 1 }, 'web/b': { weight: 1 } });
+  t.true(Math.abs(countOf(registry.ids(20)).a! - 10) <= 1);
 });
 
 test('short connections are spread evenly, too, and a new instance gets its share at once, not more', (t) => {
@@ -34,7 +71,7 @@ test('a later priority is used only while the earlier ones are unreachable or go
   const registry = new Registry();
   registry.set({ 'web/a': { priority: 1 }, 'web/b': { priority: 2 } });
   t.deepEqual(registry.ids(5, { keep: true }), ['a', 'a', 'a', 'a', 'a']);
-  registry.pick()!.failed('connection refused');
+  registry.refused();
   t.deepEqual(registry.ids(2), ['b', 'b']);
   registry.clock.advance(1_000);
   t.deepEqual(registry.ids(2), ['a', 'a']);
@@ -61,13 +98,11 @@ test('a draining or failing instance keeps its connections and gets no new ones'
 test('one connection tries each instance once, and each pause after a failure is longer, up to a limit', (t) => {
   const registry = new Registry();
   registry.set({ 'web/a': {}, 'web/b': {} });
-  const tried: Tried = new Set();
-  const first = registry.pick({ service: 'web' }, tried)!;
-  first.failed('connection refused');
-  const second = registry.pick({ service: 'web' }, tried)!;
+  const first = registry.pick()!;
+  first.failed('unreachable', 'connection refused');
+  const second = registry.pick({ service: 'web' }, [first.load])!;
   t.not(second.instance.id, first.instance.id);
-  second.opened();
-  t.is(registry.pick({ service: 'web' }, tried), undefined);
+  t.is(registry.pick({ service: 'web' }, [first.load, second.load]), undefined);
   t.is(registry.balancer.absence({ service: 'web' }), 'unreachable');
 
   const [service] = registry.balancer.services();
@@ -78,10 +113,9 @@ test('one connection tries each instance once, and each pause after a failure is
     pauses.push(pauseMs);
     t.deepEqual(countOf(registry.ids(5)), { [second.instance.id]: 5 });
     registry.clock.advance(pauseMs);
-    const again = registry.pick()!;
-    t.is(again.instance.id, first.instance.id, 'the failed instance is tried again after its pause');
-    t.is(registry.pick()?.instance.id, second.instance.id, 'only one connection tries it');
-    again.failed('connection refused');
+    const trials = [1, 2, 3, 4, 5, 6].map(() => registry.pick()!).filter((attempt) => attempt.load === load);
+    t.is(trials.length, 1, 'one connection tries the instance again after its pause');
+    trials[0]!.failed('unreachable', 'connection refused');
   }
   t.true(pauses[0]! >= 500 && pauses[0]! <= 1_000);
   t.true(pauses.every((pause) => pause <= 30_000) && pauses.at(-1)! >= 15_000);
@@ -98,104 +132,64 @@ test('failures at the same time lengthen the pause only once', (t) => {
   registry.set({ 'web/a': {} });
   const attempts = Array.from({ length: 100 }, () => registry.pick()!);
   registry.clock.advance(10);
-  for (const attempt of attempts) attempt.failed('connection refused');
+  for (const attempt of attempts) attempt.failed('unreachable', 'connection refused');
   const [service] = registry.balancer.services();
   const [load] = service!.loads();
   t.is(load!.failed, 100);
   t.true(load!.pauseLeftMs(registry.clock.monotonicMs()) <= 1_000);
 });
 
-test('if every instance has failed, the one that failed longest ago is tried', (t) => {
-  const registry = new Registry();
-  registry.set({ 'web/a': {}, 'web/b': {} });
-  const failed: string[] = [];
-  for (let round = 0; round < 6; round++) {
-    const attempt = registry.pick()!;
-    attempt.failed('connection refused');
-    failed.push(attempt.instance.id);
-    registry.clock.advance(1);
-  }
-  t.deepEqual(failed.slice(2), failed.slice(0, 4));
-});
-
-test('an instance that answers nobody gets no new connections, except for one after each pause', (t) => {
-  const registry = new Registry();
-  registry.set({ 'web/a': {}, 'web/b': {} });
-  const [frozen, working] = [registry.pick()!, registry.pick()!];
-  for (const attempt of [frozen, working]) {
-    attempt.opened();
-    attempt.asked();
-  }
-  registry.clock.advance(1_000);
-  working.heard();
-  registry.clock.advance(1_000);
-  const both = { [working.instance.id]: 10 };
-  t.deepEqual(countOf(registry.ids(10)), both);
-  registry.clock.advance(1_000);
-  // The system accepts connections for a frozen process, so an open one proves nothing.
-  t.deepEqual(countOf(registry.ids(11)), { ...both, [frozen.instance.id]: 1 });
-  t.deepEqual(countOf(registry.ids(10)), both);
-  registry.clock.advance(10_000);
-  const once = () => {
-    const attempt = registry.balancer.pick({ service: 'web' }, new Set(), false)!;
-    attempt.closed();
-    return attempt.instance.id;
-  };
-  t.deepEqual(countOf([once(), once(), once()]), { [working.instance.id]: 3 }, 'what cannot be repeated waits longer');
-  frozen.heard();
-  t.deepEqual(countOf(registry.ids(10)), { [working.instance.id]: 5, [frozen.instance.id]: 5 });
-  t.deepEqual(
-    registry.log.lines.map(({ message }) => message),
-    ['an instance is silent: preferring the others', 'an instance can be reached again'],
-  );
-});
-
-test('a slow request is no failure of an instance that answers others', (t) => {
-  const registry = new Registry();
-  registry.set({ 'web/a': {} });
-  const [slow, quick] = [registry.pick()!, registry.pick()!];
-  slow.asked();
-  for (let second = 0; second < 10; second++) {
-    quick.heard();
-    registry.clock.advance(1_000);
-  }
-  t.deepEqual(registry.log.lines, []);
-  // It may still freeze.
-  registry.clock.advance(2_000);
-  t.is(registry.log.lines.length, 1);
-});
-
-test('if all instances are silent, new connections are spread as usual', (t) => {
+test('if every instance has failed, all are used as usual', (t) => {
   const registry = new Registry();
   registry.set({ 'web/a': {}, 'web/b': {}, 'web/c': {} });
-  const open = [1, 2, 3].map(() => registry.pick()!);
-  for (const attempt of open) attempt.asked();
-  registry.clock.advance(2_000);
-  t.deepEqual(countOf(registry.ids(30, { keep: true })), { a: 10, b: 10, c: 10 });
+  serve(registry, 3, () => 'unreachable');
+  const counts = countOf(serve(registry, 30, () => 'unreachable'));
+  for (const id of ['a', 'b', 'c']) t.true(Math.abs(counts[id]! - 10) <= 1, JSON.stringify(counts));
 });
 
-test('extra requests are at most a tenth of all, and never go to an instance that failed', (t) => {
+test('a run of errors or broken connections that the peers do not have is evidence', (t) => {
+  for (const [fault, run] of [
+    ['error', 5],
+    ['broken', 3],
+    ['timeout', 1],
+  ] as const) {
+    const registry = new Registry();
+    registry.set({ 'web/a': {}, 'web/b': {} });
+    t.is(countOf(serve(registry, 100, (id) => (id === 'a' ? fault : undefined))).a, run, fault);
+    registry.clock.advance(1_000);
+    t.is(countOf(serve(registry, 100, (id) => (id === 'a' ? fault : undefined))).a, 1, 'one request tries it');
+    registry.clock.advance(2_000);
+    t.true(countOf(registry.ids(100)).a! >= 49, 'a good answer ends it');
+  }
+});
+
+test('errors that all instances have, and single ones, move no traffic', (t) => {
   const registry = new Registry();
   registry.set({ 'web/a': {}, 'web/b': {} });
-  const web = { service: 'web' };
+  t.deepEqual(countOf(serve(registry, 100, () => 'error')), { a: 50, b: 50 });
+  t.deepEqual(countOf(registry.ids(100)), { a: 50, b: 50 });
+  registry.set({ 'web/a': { priority: 1 }, 'web/b': { priority: 2 } });
+  let count = 0;
+  t.deepEqual(countOf(serve(registry, 100, () => (count++ % 2 === 0 ? 'broken' : undefined))), { a: 100 });
+  t.deepEqual(registry.log.lines, []);
+});
+
+test('repetitions are a tenth of the requests, and one a second', (t) => {
+  const registry = new Registry();
+  registry.set({ 'web/a': {}, 'web/b': {} });
   const spend = (): number => {
-    let extra = 0;
-    for (let more = true; more; extra += Number(more)) {
-      const attempt = registry.balancer.pickExtra(web, new Set());
-      attempt?.closed();
-      more = attempt !== undefined;
+    for (let count = 0; ; count++) {
+      const attempt = registry.balancer.pick({ service: 'web' }, { tried: [] }, true);
+      if (attempt === undefined) return count;
+      attempt.closed();
     }
-    return extra;
   };
-  spend();
-  registry.ids(1_000);
-  const extra = spend();
-  t.true(extra >= 99 && extra <= 101, `${extra}`);
-  registry.ids(1_000);
-  const tried: Tried = new Set();
-  registry.pick(web, tried)!.closed();
-  registry.pick(web, new Set(tried))!.failed('connection refused');
-  t.is(registry.balancer.pickExtra(web, tried), undefined);
+  t.is(spend(), 20);
+  registry.ids(505);
+  t.is(spend(), 50);
+  registry.clock.advance(7_000);
+  registry.ids(1);
+  t.is(spend(), 7);
 });
 
 test('tags select instances, and an absence has its reason', (t) => {
@@ -268,7 +262,7 @@ test('whatever happens, an instance is found while one passes, and the counts ad
           if (which % 2 === 0) attempt.opened();
           open.add(attempt);
         } else if (some !== undefined) {
-          if (kind === 'fail') some.failed('reset');
+          if (kind === 'fail') some.failed('broken', 'reset');
           some.closed();
           open.delete(some);
         }
@@ -280,52 +274,10 @@ test('whatever happens, an instance is found while one passes, and the counts ad
   t.pass();
 });
 
-test('an instance that was picked has failed only if its checks say so', (t) => {
-  const registry = new Registry();
-  registry.set({ 'web/a': {} });
-  const { instance } = registry.pick()!;
-  for (const [status, expected] of Object.entries({ passing: false, draining: false, critical: true })) {
-    registry.set({ 'web/a': { status } });
-    t.is(registry.balancer.hasFailed(instance), expected, status);
-  }
-  registry.set({ 'web/b': {} });
-  t.false(registry.balancer.hasFailed(instance));
-  registry.set({});
-  t.false(registry.balancer.hasFailed(instance));
-});
-
 test('an instance without a port gets no connections', (t) => {
   const registry = new Registry();
   registry.set({ 'web/a': { port: 0 }, 'web/b': {}, 'db/a': { port: 0 } });
   t.deepEqual(new Set(registry.ids(6)), new Set(['b']));
   t.is(registry.pick({ service: 'db' }), undefined);
   t.is(registry.balancer.absence({ service: 'db' }), 'no port');
-});
-
-test('no client tries a frozen instance, however long it is frozen, while there are others', async (t) => {
-  let thaw = (): void => {};
-  const thawed = () =>
-    new Promise<void>((resolve) => {
-      thaw = resolve;
-    });
-  const registry = new Registry(1, undefined, thawed);
-  registry.set({ 'web/a': { priority: 1 }, 'web/b': { priority: 2 } });
-  const stuck = registry.pick()!;
-  t.is(stuck.instance.id, 'a');
-  stuck.opened();
-  stuck.asked();
-  await registry.clock.advance(2_000);
-  for (let minute = 0; minute < 10; minute++) {
-    await registry.clock.advance(60_000);
-    t.deepEqual(registry.ids(2), ['b', 'b']);
-  }
-  t.true(stuck.frozenMs >= 600_000);
-  registry.set({ 'web/a': { priority: 1 } });
-  t.deepEqual(registry.ids(1), ['a'], 'the only one is used');
-  registry.set({ 'web/a': { priority: 1 }, 'web/b': { priority: 2 } });
-  thaw();
-  await Promise.resolve();
-  stuck.heard();
-  t.is(stuck.frozenMs, 0);
-  t.deepEqual(registry.ids(2), ['a', 'a']);
 });

@@ -5,7 +5,8 @@ import { Catalog } from '../../../common/registry/catalog.ts';
 import { rollcallLayout } from '../../../common/registry/key-layout.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { Balancer, type BalancerOptions, type Destination, type Tried } from '../../../proxy/routes/balancer.ts';
+import { Balancer, type BalancerOptions, type Destination } from '../../../proxy/routes/balancer.ts';
+import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -53,8 +54,16 @@ export class Registry {
     this.catalog.load(this.#layout, keyValues, ++this.#revision);
   }
 
-  pick(destination: Destination = { service: 'web' }, tried: Tried = new Set()) {
-    return this.balancer.pick(destination, tried);
+  pick(destination: Destination = { service: 'web' }, tried: readonly InstanceLoad[] = []) {
+    return this.balancer.pick(destination, { tried });
+  }
+
+  /** Picks an instance that refuses the connection, and returns its id. */
+  refused(): string {
+    const attempt = this.pick()!;
+    attempt.failed('unreachable', 'connection refused');
+    attempt.closed();
+    return attempt.instance.id;
   }
 
   /** The ids that `count` connections get, each of which stays open if `keep` is set. */
@@ -62,6 +71,7 @@ export class Registry {
     return Array.from({ length: count }, () => {
       const attempt = this.pick();
       attempt?.opened();
+      attempt?.succeeded();
       if (!keep) attempt?.closed();
       return attempt?.instance.id ?? 'none';
     });

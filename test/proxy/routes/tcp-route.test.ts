@@ -44,20 +44,14 @@ test('an instance that accepts no connections costs one connect timeout', async 
 test('with an answer timeout, a frozen instance costs time, but no connection', async (t) => {
   const received: string[] = [];
   const silent = (name: string) => (socket: Socket) => void socket.on('data', (chunk) => received.push(name + chunk));
-  const ports = [
-    await startServer(t, silent('a')),
-    await startServer(t, silent('b')),
-    await startServer(t, echoAs('c')),
-  ];
+  const ports = [await startServer(t, silent('a')), await startServer(t, echoAs('c'))];
   const routed = await Routed.start(
     t,
     ports.map((port, priority) => ({ port, priority })),
     'answer-timeout=100ms',
   );
   t.deepEqual(await exchange(routed.port, 'hello'), { text: 'c:hello', error: undefined });
-  t.deepEqual(received, ['ahello', 'bhello']);
-  t.deepEqual(await exchange(routed.port, 'again'), { text: 'c:again', error: undefined });
-  t.is(received.length, 2, 'both are avoided');
+  t.deepEqual(received, ['ahello']);
   const [service] = routed.registry.balancer.services();
   await eventually('no connection is left', () => service!.open === 0);
 });
@@ -86,17 +80,18 @@ test('with an answer timeout, an instance that dies before its answer is replace
   const dying = await startServer(t, (socket) => void socket.once('data', () => socket.destroy()));
   const resetting = await startServer(t, (socket) => void socket.once('data', () => socket.resetAndDestroy()));
   const good = await startServer(t, echoAs('good'));
-  const settings = 'answer-timeout=1h';
-  const routed = await Routed.start(
-    t,
-    [dying, resetting, good].map((port, priority) => ({ port, priority })),
-    settings,
-  );
+  const ranked = (...ports: number[]) => ports.map((port, priority) => ({ port, priority }));
+  const routed = await Routed.start(t, ranked(dying, resetting, good), 'answer-timeout=1h');
+  const unlucky = await openClient(t, routed.port);
+  unlucky.resume().write('hello');
+  t.is((await once(unlucky, 'error'))[0].code, 'ECONNRESET', 'two instances at most');
+  routed.serve(ranked(dying, good));
   const client = await openClient(t, routed.port);
   client.write('hello');
-  await eventually('both failures', () => [...routed.registry.balancer.services()][0]?.failed === 2);
+  await eventually('the failure', () => [...routed.registry.balancer.services()][0]?.failed === 3);
   client.end();
   t.is(String((await once(client, 'data'))[0]), 'good:hello');
+  routed.serve([good]);
   const long = 'x'.repeat(300_000);
   t.deepEqual(await exchange(routed.port, long), { text: `good:${long}`, error: undefined });
   routed.serve([dying]);
@@ -188,6 +183,17 @@ test('a connection without traffic is closed after the idle timeout', async (t) 
   await once(client, 'end');
   await eventually('the end at the instance', () => closed.length === 1);
   t.pass();
+});
+
+test('with unmatched-timeout, a pool leaves the instance that has lost its tag', async (t) => {
+  const named = (name: string) => startServer(t, (socket) => void socket.write(name));
+  const [a, b] = [await named('a'), await named('b')];
+  const routed = await Routed.start(t, [{ port: a, tags: ['primary'] }, b], 'tag=primary&unmatched-timeout=1ms');
+  const client = await openClient(t, routed.port);
+  t.is(String((await once(client, 'data'))[0]), 'a');
+  routed.serve([a, { port: b, tags: ['primary'] }]);
+  t.is((await once(client, 'error'))[0].code, 'ECONNRESET');
+  t.is(String((await once(await openClient(t, routed.port), 'data'))[0]), 'b');
 });
 
 test('a removed route stops listening, a changed one keeps its port, and connections go on', async (t) => {

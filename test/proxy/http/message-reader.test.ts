@@ -1,7 +1,8 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { ResponseError, type ResponseHead } from '../../../proxy/http/response-head.ts';
-import { ResponseReader } from '../../../proxy/http/response-reader.ts';
+import { MessageError } from '../../../proxy/http/header-fields.ts';
+import { MessageReader } from '../../../proxy/http/message-reader.ts';
+import { type ResponseHead, readResponseHead } from '../../../proxy/http/response-head.ts';
 
 interface Read {
   heads: ResponseHead[];
@@ -14,33 +15,25 @@ interface Read {
 /** Reads `bytes` in pieces that end at these offsets. */
 function read(bytes: string, { method = 'GET', cuts = [] as readonly number[], closes = false } = {}): Read {
   const result: Read = { heads: [], body: '', trailers: [], isOver: false, hasExcess: false };
-  const reader = new ResponseReader();
-  reader.expect(method, {
-    informational: (head) => result.heads.push(head),
-    head(head, isOver) {
+  const reader = new MessageReader('response', {
+    head(startLine, fields) {
+      const head = readResponseHead(startLine, fields, method);
       result.heads.push(head);
-      result.isOver = isOver;
+      return head.status < 200 ? 'interim' : head.framing;
     },
-    data(chunk, isOver) {
+    data(chunk) {
       result.body += chunk.toString('latin1');
-      result.isOver = isOver;
-    },
-    end(trailers) {
-      result.trailers = trailers;
-      result.isOver = true;
     },
   });
   let start = 0;
   for (const end of [...new Set(cuts)].sort((a, b) => a - b).concat(bytes.length)) {
     const chunk = Buffer.from(bytes.slice(start, end), 'latin1');
-    if (end > start) reader.receive(chunk);
+    if (reader.read(chunk) < chunk.length) result.hasExcess = true;
     // The next read uses the same memory.
     chunk.fill('?');
     start = Math.max(start, end);
   }
-  if (closes) reader.closed();
-  result.hasExcess = reader.hasExcess;
-  return result;
+  return { ...result, trailers: reader.trailers, isOver: reader.isComplete || (closes && reader.isUntilClose) };
 }
 
 const chunked =
@@ -106,6 +99,6 @@ test('an invalid response is an error', (t) => {
     `${head}Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n`,
     `${head}X: ${'a'.repeat(70_000)}`,
   ]) {
-    t.throws(() => read(bytes), { instanceOf: ResponseError }, JSON.stringify(bytes.slice(0, 80)));
+    t.throws(() => read(bytes), { instanceOf: MessageError }, JSON.stringify(bytes.slice(0, 80)));
   }
 });

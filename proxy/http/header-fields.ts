@@ -1,0 +1,125 @@
+// Header fields of HTTP/1.1 as text, and which of them describe one connection and not the message:
+// a proxy removes these and writes its own (RFC 9110 section 7.6.1). All text is latin1, one
+// character for each byte, so values pass unchanged. Pure.
+
+/** Names and values in turn. */
+export type RawHeaders = readonly string[];
+
+/** Why a message cannot be forwarded. `status` is for a client that has sent it. */
+export class MessageError extends Error {
+  override readonly name = 'MessageError';
+  readonly status: number;
+
+  constructor(message: string, status = 400) {
+    super(message);
+    this.status = status;
+  }
+}
+
+const connectionFields = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'proxy-authenticate',
+  'proxy-authorization',
+  'te',
+  'transfer-encoding',
+  'upgrade',
+]);
+/** Trailers must not change how the message is read or where it goes (RFC 9110 section 6.5.1). */
+const notInTrailers = new Set(['content-length', 'host', 'expect', 'trailer', 'content-type', 'content-encoding']);
+
+const fieldName = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
+/** Clients and instances repeat a few names. The cache starts again when it is full. */
+const cachedNamesMax = 500;
+const cachedLengthMax = 40;
+const lowerNames = new Map<string, string>();
+
+/**
+ * The name of a field in lower case; undefined if it is not a valid name, such as HTTP/2's `:path`.
+ * Cached, because this is asked for every field of every message.
+ */
+export function lowerNameOf(name: string): string | undefined {
+  const known = lowerNames.get(name);
+  if (known !== undefined) return known;
+  if (!fieldName.test(name)) return undefined;
+  if (name.length > cachedLengthMax) return name.toLowerCase();
+  if (lowerNames.size >= cachedNamesMax) lowerNames.clear();
+  // A copy: part of a text keeps the whole text in memory.
+  const copy = Buffer.from(name, 'latin1').toString('latin1');
+  lowerNames.set(copy, copy.toLowerCase());
+  return copy.toLowerCase();
+}
+
+export function isConnectionField(lowerName: string): boolean {
+  return connectionFields.has(lowerName);
+}
+
+/**
+ * Splits lines into names and values. Only responses may have space before the colon or continue a
+ * value on the next line, which a proxy repairs (RFC 9112 sections 5.1 and 5.2).
+ */
+export function parseFields(lines: readonly string[], kind: 'request' | 'response'): string[] {
+  const fields: string[] = [];
+  for (const line of lines) {
+    if (kind === 'response' && fields.length > 0 && isBlank(line, 0)) {
+      fields.push(trimmed(`${fields.pop()} ${trimmed(line, 0)}`, 0));
+      continue;
+    }
+    const colon = line.indexOf(':');
+    let nameEnd = Math.max(colon, 0);
+    while (kind === 'response' && isBlank(line, nameEnd - 1)) nameEnd--;
+    const name = line.slice(0, nameEnd);
+    if (lowerNameOf(name) === undefined) {
+      throw new MessageError(`invalid header name: ${JSON.stringify(name.slice(0, 80))}`);
+    }
+    fields.push(name, trimmed(line, colon + 1));
+  }
+  return fields;
+}
+
+function isBlank(text: string, at: number): boolean {
+  const code = text.charCodeAt(at);
+  return code === 0x20 || code === 0x09;
+}
+
+/** `String.trim` would also remove the byte A0, which ends many characters of UTF-8. */
+function trimmed(text: string, from: number): string {
+  let start = from;
+  let end = text.length;
+  while (isBlank(text, start)) start++;
+  while (end > start && isBlank(text, end - 1)) end--;
+  return text.slice(start, end);
+}
+
+/** The value of a field that may be repeated. */
+export function joined(before: string, value: string): string {
+  return before === '' ? value : `${before}, ${value}`;
+}
+
+/** The items of a list such as `keep-alive, Upgrade`, in lower case. */
+export function itemsOf(value: string): readonly string[] {
+  return value === '' ? [] : value.split(',').map((item) => trimmed(item, 0).toLowerCase());
+}
+
+/** The fields whose name in lower case passes the test. */
+export function fieldsWhere(fields: RawHeaders, test: (lowerName: string) => boolean): RawHeaders {
+  return fields.filter((_, index) => test(fields[index - (index % 2)]!.toLowerCase()));
+}
+
+export function forwardedTrailers(trailers: RawHeaders): RawHeaders {
+  return fieldsWhere(trailers, (name) => !isConnectionField(name) && !notInTrailers.has(name));
+}
+
+export function linesOf(fields: RawHeaders): string {
+  let text = '';
+  for (let index = 0; index + 1 < fields.length; index += 2) text += `${fields[index]}: ${fields[index + 1]}\r\n`;
+  return text;
+}
+
+/** `before`: the value of an earlier Content-Length of the same message. */
+export function parseLength(value: string, before: number | undefined): number {
+  if (!/^[0-9]{1,15}$/.test(value)) throw new MessageError('invalid Content-Length');
+  if (before !== undefined && before !== Number(value)) throw new MessageError('different Content-Length headers');
+  return Number(value);
+}

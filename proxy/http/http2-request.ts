@@ -1,0 +1,149 @@
+// A request on an HTTP/2 stream that is no gRPC call. It goes to an instance as HTTP/1.1, which
+// every web server understands.
+
+import type { Socket } from 'node:net';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { ErrorCode } from '../../common/wire/http2/error-code.ts';
+import { type HeaderField, makeField } from '../../common/wire/http2/header-field.ts';
+import type { RequestHead as Http2Head } from '../../common/wire/http2/header-rules.ts';
+import { encodeStateless } from '../../common/wire/http2/hpack-encoder.ts';
+import type { Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
+import { ClientBytes } from '../routes/client-bytes.ts';
+import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
+import { forwardedTrailers, type RawHeaders } from './header-fields.ts';
+import { type RequestHead, readRequestHead } from './request-fields.ts';
+import type { ResponseHead } from './response-head.ts';
+
+const noBytes: Buffer = Buffer.alloc(0);
+/** How long the end of an early response waits for a request that is dropped or stands still. */
+const lingerMs = 2_000;
+/** A stream that waits for its instance keeps up to one window of its body in memory. */
+const heldBytesMax = 1024 * 1024;
+const connectionBytesMax = 128 * 1024 * 1024;
+
+export interface Http2Peer extends Peer {
+  /** What the incomplete bodies of the connection may keep in memory. */
+  heldBytes: number;
+}
+
+export interface Http2RequestParts {
+  readonly stream: Http2Stream;
+  readonly head: Http2Head;
+  readonly hasBody: boolean;
+  readonly peer: Http2Peer;
+  readonly clock: Clock;
+}
+
+export class Http2Request implements ClientRequest, StreamReceiver {
+  readonly head: RequestHead;
+  readonly body: ClientBytes;
+  readonly peer: Http2Peer;
+  listener: RequestListener | undefined;
+  readonly #stream: Http2Stream;
+  readonly #clock: Clock;
+  #heldBytes = 0;
+  /** Set when the response is complete. */
+  #trailers: RawHeaders | undefined;
+  #linger: Timer | undefined;
+
+  constructor({ stream, head: { method, path, authority, fields }, hasBody, peer, clock }: Http2RequestParts) {
+    // The engine has checked the fields, so this does not throw.
+    const head = readRequestHead({ method, url: path, version: '2' }, rawOf(fields));
+    // RFC 9113 section 8.3.1: a Host that differs from :authority makes the request invalid.
+    const hosts = [...new Set(authority === '' ? head.hosts : [authority, ...head.hosts])];
+    this.head = { ...head, hosts, framing: head.framing ?? (hasBody ? 'chunked' : undefined) };
+    this.body = new ClientBytes(stream);
+    this.peer = peer;
+    this.#stream = stream;
+    this.#clock = clock;
+    if (!hasBody) this.body.end();
+  }
+
+  sendHead({ status, headers }: ResponseHead): void {
+    this.#stream.sendHeaders(encodeStateless([makeField(':status', String(status)), ...fieldsOf(headers)]), false);
+  }
+
+  sendData(chunk: Buffer): void {
+    if (chunk.length > 0) this.#stream.sendData(Buffer.from(chunk), false);
+  }
+
+  /** Ending before the request resets the stream, and curl then drops the response unread. */
+  sendEnd(trailers: RawHeaders): void {
+    this.#trailers = trailers;
+    if (this.body.isComplete) {
+      this.#end();
+      return;
+    }
+    let { length } = this.body;
+    this.#linger = this.#clock.every(lingerMs, () => {
+      if (this.listener !== undefined && (this.body.length > length || !this.body.isAwaited)) length = this.body.length;
+      else {
+        this.#end();
+        this.aborted();
+      }
+    });
+  }
+
+  flush(): boolean {
+    return this.#trailers !== undefined || this.#stream.writable;
+  }
+
+  release(): void {
+    this.listener = undefined;
+    this.body.forget();
+    if (this.#trailers === undefined) this.#stream.reset(ErrorCode.INTERNAL_ERROR);
+    this.#hold(0);
+  }
+
+  takeOver(): Socket {
+    throw new Error('a stream of HTTP/2 has no socket');
+  }
+
+  // Called by the stream.
+
+  headers(): void {}
+
+  data(source: Buffer, start: number, end: number, endStream: boolean): void {
+    this.body.add(source.subarray(start, end));
+    if (endStream) this.trailers([]);
+    else if (this.#trailers === undefined) this.#hold(Math.min(this.body.length, heldBytesMax));
+    if (this.#heldBytes === 0 || this.peer.heldBytes <= connectionBytesMax) return;
+    this.#stream.reset(ErrorCode.ENHANCE_YOUR_CALM);
+    this.aborted();
+  }
+
+  trailers(fields: readonly HeaderField[]): void {
+    this.#hold(0);
+    this.body.end(forwardedTrailers(rawOf(fields)));
+    if (this.#trailers !== undefined) this.#end();
+  }
+
+  aborted(): void {
+    this.#hold(0);
+    this.listener?.clientLeft();
+    this.#linger?.cancel();
+  }
+
+  drained(): void {
+    this.listener?.clientDrained();
+  }
+
+  #hold(bytes: number): void {
+    this.peer.heldBytes += bytes - this.#heldBytes;
+    this.#heldBytes = bytes;
+  }
+
+  #end(): void {
+    this.#linger?.cancel();
+    if (this.#trailers!.length === 0) this.#stream.sendData(noBytes, true);
+    else this.#stream.sendTrailers(encodeStateless(fieldsOf(this.#trailers!)));
+  }
+}
+
+export function rawOf(fields: readonly HeaderField[]): RawHeaders {
+  return fields.flatMap(({ name, value }) => [name, value]);
+}
+
+export function fieldsOf(raw: RawHeaders): HeaderField[] {
+  return Array.from({ length: raw.length / 2 }, (_, at) => makeField(raw[2 * at]!.toLowerCase(), raw[2 * at + 1]!));
+}

@@ -1,0 +1,41 @@
+// The HTTP/2 half of the HTTP port. gRPC calls go to instances over HTTP/2; all other requests take
+// the same way as those of HTTP/1.1.
+
+import type { Socket } from 'node:net';
+import { SharedTurns } from '../../common/runtime/shared-turns.ts';
+import type { Http2Acceptor } from '../../common/serve/client-port.ts';
+import { RequestQueue, startsPerTurnMin } from '../../common/serve/request-queue.ts';
+import { createGrpcServer } from '../../common/wire/grpc/server.ts';
+import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
+import type { HttpContext } from './http-context.ts';
+import type { HttpProxy } from './http-proxy.ts';
+import { type Http2Peer, Http2Request } from './http2-request.ts';
+
+export function createHttp2Side({ clock, limits }: HttpContext, proxy: HttpProxy): Http2Acceptor {
+  const turns = new SharedTurns(clock, startsPerTurnMin);
+  return createGrpcServer({
+    methods: [],
+    implement: () => undefined,
+    clock,
+    // The proxy cannot know which keepalive an instance would accept.
+    http2: { pingIntervalMinMs: 0 },
+    times: { unreadMs: limits.idleMs || Number.POSITIVE_INFINITY },
+    fallback: (duplex) => {
+      // The port passes sockets of TCP or TLS.
+      const socket = duplex as Socket;
+      const peer: Http2Peer = { socket, address: socket.remoteAddress, heldBytes: 0 };
+      const queue = new RequestQueue({ clock, turns });
+      return (stream, head, endStream) => {
+        if (isGrpc(head)) return proxy.relay({ client: stream, head, peer }, endStream);
+        const request = new Http2Request({ stream, head, hasBody: !endStream, peer, clock });
+        queue.add({
+          get isGone() {
+            return stream.closed;
+          },
+          start: () => proxy.handle(request),
+        });
+        return request;
+      };
+    },
+  });
+}

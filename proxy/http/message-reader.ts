@@ -1,0 +1,156 @@
+// Splits the bytes of an HTTP/1.1 connection into the parts of a message (RFC 9112): head, body
+// without its framing, trailers. It reads requests of clients and responses of instances. Pure:
+// bytes in, calls out. After a MessageError, the connection is unusable.
+
+import { forwardedTrailers, MessageError, parseFields, type RawHeaders } from './header-fields.ts';
+
+/** A number of bytes; in chunks; or everything until the connection closes. */
+export type Framing = number | 'chunked' | 'close';
+
+export interface MessageReceiver {
+  /** Returns how the body ends, or `interim` if another head follows. */
+  head(startLine: RegExpExecArray, fields: RawHeaders): Framing | 'interim';
+  /** A part of the chunk that was passed to `read`. */
+  data(chunk: Buffer): void;
+}
+
+/** For a head, and for trailers. */
+const sectionBytesMax = 64 * 1024;
+
+const startLines = {
+  request: /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) +([!-~\x80-\xff]+) +HTTP\/([0-9])\.([0-9])$/,
+  response: /^HTTP\/1\.([0-9]) +([1-9][0-9][0-9])(?: (.*))?$/,
+};
+
+type State = 'head' | 'length' | 'chunk size' | 'chunk' | 'chunk end' | 'trailers' | 'close' | 'complete';
+
+const noTrailers: RawHeaders = [];
+
+export class MessageReader {
+  /** Valid when the message is complete. */
+  trailers = noTrailers;
+  readonly #kind: 'request' | 'response';
+  readonly #receiver: MessageReceiver;
+  #state: State = 'head';
+  #startLine: RegExpExecArray | undefined;
+  #lines: string[] = [];
+  /** The start of a line whose end has not arrived. */
+  #partial = '';
+  #sectionBytes = 0;
+  /** Bytes that the body or the current chunk still has. */
+  #left = 0;
+
+  constructor(kind: 'request' | 'response', receiver: MessageReceiver) {
+    this.#kind = kind;
+    this.#receiver = receiver;
+  }
+
+  get isComplete(): boolean {
+    return this.#state === 'complete';
+  }
+
+  /** The body ends with the connection. */
+  get isUntilClose(): boolean {
+    return this.#state === 'close';
+  }
+
+  /** A part of a head has arrived. */
+  get isInHead(): boolean {
+    return this.#startLine !== undefined || (this.#state === 'head' && this.#partial !== '');
+  }
+
+  /** The next bytes begin a message. */
+  reset(): void {
+    this.#state = 'head';
+    this.trailers = noTrailers;
+  }
+
+  /** Stops at the end of the message. Returns how many bytes it has used. */
+  read(chunk: Buffer): number {
+    let at = 0;
+    while (at < chunk.length && this.#state !== 'complete') {
+      const isBody = this.#state === 'length' || this.#state === 'chunk' || this.#state === 'close';
+      at = isBody ? this.#readBody(chunk, at) : this.#readLine(chunk, at);
+    }
+    return at;
+  }
+
+  #readBody(chunk: Buffer, start: number): number {
+    const end = Math.min(chunk.length, start + this.#left);
+    this.#left -= end - start;
+    if (this.#left === 0) this.#state = this.#state === 'chunk' ? 'chunk end' : 'complete';
+    this.#receiver.data(chunk.subarray(start, end));
+    return end;
+  }
+
+  #readLine(chunk: Buffer, start: number): number {
+    const feed = chunk.indexOf(0x0a, start);
+    const end = feed < 0 ? chunk.length : feed;
+    const isFirst = this.#state === 'head' && this.#startLine === undefined;
+    this.#sectionBytes += end - start + (feed < 0 ? 0 : 1);
+    if (this.#sectionBytes > sectionBytesMax) {
+      throw new MessageError(`${this.#kind} headers larger than ${sectionBytesMax} bytes`, isFirst ? 414 : 431);
+    }
+    const text = this.#partial + chunk.toString('latin1', start, end);
+    if (feed < 0) {
+      // Another protocol, such as TLS, may never send a line feed.
+      if (isFirst && this.#partial === '' && /^[^\r!-~]/.test(text)) throw this.#notHttp(text);
+      this.#partial = text;
+      return end;
+    }
+    this.#partial = '';
+    const hasReturn = text.endsWith('\r');
+    const line = hasReturn ? text.slice(0, -1) : text;
+    if (isFirst) this.#readStartLine(line);
+    if (line.includes('\r') || line.includes('\0')) throw new MessageError('a line has CR or NUL in it');
+    // Old scripts end lines with LF only. In a client's chunks, that could hide a request.
+    if (!hasReturn && this.#kind === 'request' && this.#state !== 'head') throw new MessageError('invalid chunk');
+    if (this.#state === 'chunk size' || this.#state === 'chunk end') this.#readChunkLine(line);
+    else if (!isFirst && line !== '') this.#lines.push(line);
+    else if (!isFirst) this.#endSection();
+    return end + 1;
+  }
+
+  /** Empty lines may come before it (section 2.2). */
+  #readStartLine(line: string): void {
+    if (line === '') return;
+    this.#startLine = startLines[this.#kind].exec(line) ?? undefined;
+    if (this.#startLine === undefined) throw this.#notHttp(line);
+  }
+
+  #notHttp(line: string): MessageError {
+    // A query may have a secret, and the message is logged.
+    return new MessageError(`not an HTTP/1.1 ${this.#kind}: ${JSON.stringify(line.slice(0, 80).split('?')[0])}`);
+  }
+
+  #readChunkLine(line: string): void {
+    this.#sectionBytes = 0;
+    if (this.#state === 'chunk end') {
+      if (line !== '') throw new MessageError('a chunk is longer than its size');
+      this.#state = 'chunk size';
+      return;
+    }
+    const size = /^0{0,16}([0-9A-Fa-f]{1,12})[ \t]*(?:;.*)?$/.exec(line)?.[1];
+    if (size === undefined) throw new MessageError('invalid chunk size');
+    this.#left = Number.parseInt(size, 16);
+    this.#state = this.#left === 0 ? 'trailers' : 'chunk';
+  }
+
+  #endSection(): void {
+    const fields = parseFields(this.#lines, this.#kind);
+    const startLine = this.#startLine;
+    this.#lines = [];
+    this.#sectionBytes = 0;
+    this.#startLine = undefined;
+    if (startLine === undefined) {
+      this.trailers = forwardedTrailers(fields);
+      this.#state = 'complete';
+      return;
+    }
+    const framing = this.#receiver.head(startLine, fields);
+    if (framing === 'interim') return;
+    this.#left = typeof framing === 'number' ? framing : Number.POSITIVE_INFINITY;
+    if (typeof framing === 'number') this.#state = framing === 0 ? 'complete' : 'length';
+    else this.#state = framing === 'chunked' ? 'chunk size' : 'close';
+  }
+}

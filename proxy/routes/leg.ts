@@ -1,0 +1,82 @@
+// The way from the proxy to one instance, for one request or connection of a client. A protocol
+// reports here what happens on it. The leg passes that on to the balancer, and to the loop that
+// decides what follows (attempts.ts).
+
+import type { Attempt } from './attempt.ts';
+import type { Place } from './open-instance.ts';
+
+/**
+ * How a leg ends early. `declined`: the instance says that it has not processed the request.
+ * `stale`: a connection that was used before ended without a byte, perhaps because it was idle.
+ */
+export type Loss = 'declined' | 'stale' | 'broken' | 'timeout';
+
+export interface LegOwner {
+  answered(leg: Leg): void;
+  lost(leg: Leg, loss: Loss, cause: string): void;
+}
+
+export class Leg {
+  readonly host: string;
+  readonly port: number;
+  /** Undefined for a host that is no instance. */
+  readonly attempt: Attempt | undefined;
+  /** The request may have reached the instance. */
+  isConnected = false;
+  isHeard = false;
+  /** Bytes of the client, and of the instance. */
+  bytesSent = 0;
+  bytesReceived = 0;
+  /** How long nothing has moved; the loop counts it. */
+  silentMs = 0;
+  /** How long the client has waited since it sent something; undefined if it has an answer. */
+  waitedMs: number | undefined;
+  /** Ends what the protocol does on this leg. */
+  cancel: (() => void) | undefined;
+  readonly #owner: LegOwner;
+
+  constructor(owner: LegOwner, { host, port }: Place, attempt: Attempt | undefined) {
+    this.#owner = owner;
+    this.host = host;
+    this.port = port;
+    this.attempt = attempt;
+  }
+
+  connected(): void {
+    this.isConnected = true;
+    this.silentMs = 0;
+    this.attempt?.connected();
+  }
+
+  sent(bytes: number): void {
+    this.silentMs = 0;
+    this.waitedMs ??= 0;
+    this.bytesSent += bytes;
+    this.attempt?.sent(bytes);
+  }
+
+  /** With 0 for bytes that are no payload. */
+  received(bytes: number): void {
+    this.isHeard = true;
+    this.silentMs = 0;
+    this.waitedMs = undefined;
+    this.bytesReceived += bytes;
+    this.attempt?.received(bytes);
+  }
+
+  /** The client stays with this instance: other legs end, and there will be no more. */
+  answered(): void {
+    this.#owner.answered(this);
+  }
+
+  /** Reports the outcome. `error`: why the answer counts against the instance, if it does. */
+  judged(error: string | undefined): void {
+    if (error === undefined) this.attempt?.succeeded();
+    else this.attempt?.failed('error', error);
+  }
+
+  /** Does nothing if the leg has ended. */
+  lost(loss: Loss, cause: string): void {
+    this.#owner.lost(this, loss, cause);
+  }
+}

@@ -1,0 +1,137 @@
+// The protocol of TCP routes and of CONNECT: bytes in both directions. The client's bytes wait in
+// its socket until an instance has accepted the connection, so none are lost or repeated. Only with
+// a route's `answer-timeout` does the client stay undecided until an instance has sent something.
+
+import type { Socket } from 'node:net';
+import type { AccessRecord } from '../access-log.ts';
+import { Attempts, type AttemptsContext, type Failure, type Plan, type Repeat, type Work } from './attempts.ts';
+import { ClientBytes, type Sink } from './client-bytes.ts';
+import { joinSockets, resetSocket } from './joined-sockets.ts';
+import type { Leg } from './leg.ts';
+import { openInstance } from './open-instance.ts';
+
+export interface TunnelParts extends Plan {
+  /** Paused, and half-open. */
+  readonly client: Socket;
+  /** What an instance gets first. */
+  readonly preamble: Buffer | undefined;
+  /** Called before the client gets the first byte of an instance. */
+  accept(): void;
+  /** Called instead of `accept`; must end the client's connection. */
+  refuse(failure: Failure): void;
+  ended?(service: string): void;
+  record(): AccessRecord;
+}
+
+const noAnswer = 'closed the connection without an answer';
+
+export class Tunnel implements Work {
+  readonly isRequest = false;
+  readonly isClientsTurn = false;
+  readonly #parts: TunnelParts;
+  readonly #attempts: Attempts;
+  /** Undefined without an answer timeout. */
+  readonly #firstBytes: ClientBytes | undefined;
+  #isJoined = false;
+
+  constructor(context: AttemptsContext, parts: TunnelParts) {
+    this.#parts = parts;
+    this.#attempts = new Attempts(context, this, parts);
+    this.#firstBytes = parts.limits.hedgeMs > 0 ? new ClientBytes(parts.client) : undefined;
+  }
+
+  start(): void {
+    const { client } = this.#parts;
+    client.once('close', () => {
+      if (!this.#isJoined) this.#attempts.finish('client: left');
+    });
+    if (this.#firstBytes !== undefined) client.on('data', this.#keep).on('end', this.#keepEnd).resume();
+    this.#attempts.start();
+  }
+
+  get repeat(): Repeat {
+    if (this.#firstBytes === undefined) return 'unprocessed';
+    return this.#firstBytes.isKept ? 'safe' : 'never';
+  }
+
+  open(leg: Leg): void {
+    const { client, preamble } = this.#parts;
+    const instance = openInstance(leg);
+    leg.cancel = () => instance.destroy();
+    instance.on('error', ({ message }) => {
+      if (!this.#isJoined || !leg.isHeard) leg.lost('broken', message);
+    });
+    instance.once('connect', () => {
+      leg.connected();
+      if (preamble !== undefined) instance.write(preamble);
+      if (this.#firstBytes === undefined) this.#join(leg, instance);
+      else this.#race(leg, instance, this.#firstBytes);
+    });
+    instance.once('data', (chunk: Buffer) => {
+      leg.judged(undefined);
+      if (this.#isJoined) return;
+      this.#join(leg, instance);
+      leg.received(chunk.length);
+      client.write(chunk);
+    });
+    instance.once('end', () => {
+      if (leg.isHeard) return;
+      // Without a byte, an end is an answer only if the client has ended as well.
+      const isAnswer = client.readableEnded;
+      if (this.#isJoined || isAnswer) leg.judged(isAnswer ? undefined : noAnswer);
+      if (this.#isJoined) return;
+      if (isAnswer) this.#join(leg, instance);
+      else leg.lost('broken', noAnswer);
+    });
+  }
+
+  abort(failure: Failure): void {
+    const { client } = this.#parts;
+    if (failure.kind === 'idle') client.destroy();
+    else if (this.#isJoined) resetSocket(client);
+    else this.#parts.refuse(failure);
+  }
+
+  ended(service: string): void {
+    this.#parts.ended?.(service);
+  }
+
+  record(): AccessRecord {
+    return this.#parts.record();
+  }
+
+  readonly #keep = (chunk: Buffer): void => this.#firstBytes!.add(chunk);
+  readonly #keepEnd = (): void => this.#firstBytes!.end();
+
+  #race(leg: Leg, instance: Socket, bytes: ClientBytes): void {
+    const sink: Sink = {
+      write: (chunk) => {
+        if (instance.destroyed) return true;
+        leg.sent(chunk.length);
+        const hasRoom = instance.write(chunk);
+        // A client that sends this much without an answer stays with its first instance.
+        if (!bytes.isKept && !this.#isJoined) this.#join(leg, instance);
+        return hasRoom;
+      },
+      end: () => instance.end(),
+    };
+    leg.cancel = () => {
+      bytes.detach(sink);
+      instance.destroy();
+    };
+    instance.on('drain', () => bytes.drained());
+    // In some protocols, the server speaks first.
+    leg.sent(0);
+    bytes.attach(sink);
+  }
+
+  #join(leg: Leg, instance: Socket): void {
+    const { client } = this.#parts;
+    this.#isJoined = true;
+    client.off('data', this.#keep).off('end', this.#keepEnd);
+    leg.answered();
+    this.#firstBytes?.forget();
+    this.#parts.accept();
+    void joinSockets({ client, instance, leg }).then((problem) => this.#attempts.finish(problem));
+  }
+}

@@ -1,0 +1,207 @@
+// The attempt loop on a simulated clock. The test plays the protocol.
+
+import test from 'ava';
+import fc from 'fast-check';
+import type { AccessRecord } from '../../../proxy/access-log.ts';
+import { Attempts, type Failure, type Limits, type Repeat } from '../../../proxy/routes/attempts.ts';
+import type { Leg } from '../../../proxy/routes/leg.ts';
+import { type Registered, Registry } from './registry.ts';
+
+const minuteMs = 60_000;
+const defaults: Limits = { connectMs: 1_000, hedgeMs: 0, responseMs: 0, idleMs: 0, frozenMs: 0, unmatchedMs: 0 };
+const ranked = { 'web/a': { priority: 1 }, 'web/b': { priority: 2 }, 'web/c': { priority: 3 } };
+
+interface Started {
+  readonly attempts: Attempts;
+  readonly legs: Leg[];
+  readonly cancelled: Leg[];
+  readonly lines: AccessRecord[];
+  failure?: Failure;
+}
+
+/** `isAccepted`: each instance accepts the connection and gets the request at once. */
+function start(registry: Registry, repeat: Repeat, limits: Partial<Limits> = {}, isAccepted = true): Started {
+  const { balancer, clock } = registry;
+  const accessLog = { write: (line: AccessRecord) => void started.lines.push(line) };
+  const work = {
+    isRequest: true,
+    isClientsTurn: false,
+    repeat,
+    open(leg: Leg) {
+      started.legs.push(leg);
+      leg.cancel = () => void started.cancelled.push(leg);
+      if (!isAccepted) return;
+      leg.connected();
+      leg.sent(1);
+    },
+    abort(failure: Failure) {
+      started.failure = failure;
+    },
+    ended() {},
+    record: () => ({}),
+  };
+  const plan = { target: { service: 'web' }, limits: { ...defaults, ...limits } };
+  const attempts = new Attempts({ balancer, clock, accessLog }, work, plan);
+  const started: Started = { attempts, legs: [], cancelled: [], lines: [] };
+  attempts.start();
+  return started;
+}
+
+/** `isFrozen`: probes get no reaction. */
+function registryOf(instances: Record<string, Registered>, isFrozen = false): Registry {
+  const registry = new Registry(1, undefined, () => (isFrozen ? new Promise(() => {}) : Promise.resolve()));
+  registry.set(instances);
+  return registry;
+}
+
+const idsOf = (legs: readonly Leg[]): string => legs.map(({ attempt }) => attempt!.instance.id).join('');
+
+test('what is repeated depends on the work and on how its instance has failed', (t) => {
+  const expected = {
+    safe: { broken: 'ab', timeout: 'ab', stale: 'aa', declined: 'aa' },
+    idempotent: { broken: 'ab', timeout: 'a', stale: 'aa', declined: 'aa' },
+    unprocessed: { broken: 'a', timeout: 'a', stale: 'a', declined: 'aa' },
+    never: { broken: 'a', timeout: 'a', stale: 'a', declined: 'a' },
+  } as const;
+  for (const repeat of ['safe', 'idempotent', 'unprocessed', 'never'] as const) {
+    for (const loss of ['broken', 'timeout', 'stale', 'declined'] as const) {
+      const { legs } = start(registryOf(ranked), repeat);
+      legs[0]!.lost(loss, loss);
+      t.is(idsOf(legs), expected[repeat][loss], `${repeat}, ${loss}`);
+    }
+  }
+});
+
+test('whatever happens, work is delivered twice at most, ends once, and leaves nothing open', (t) => {
+  const kinds = ['connect', 'broken', 'timeout', 'stale', 'declined', 'wait', 'answer'] as const;
+  const steps = fc.array(fc.record({ kind: fc.constantFrom(...kinds), which: fc.nat(1) }), {
+    maxLength: 30,
+    size: 'max',
+  });
+  const repeats = fc.constantFrom<Repeat>('safe', 'idempotent', 'unprocessed');
+  fc.assert(
+    fc.property(steps, repeats, fc.constantFrom(0, 200), (steps, repeat, hedgeMs) => {
+      const registry = registryOf(Object.fromEntries([...'abcdef'].map((id) => [`web/${id}`, {}])));
+      const { attempts, legs, cancelled, lines } = start(registry, repeat, { hedgeMs, responseMs: 2_000 }, false);
+      let declined = 0;
+      for (const { kind, which } of steps) {
+        const open = legs.filter((leg) => !cancelled.includes(leg));
+        t.true(open.length <= (hedgeMs > 0 && repeat === 'safe' ? 2 : 1));
+        const leg = open[which % open.length];
+        if (leg === undefined) break;
+        if (kind === 'wait') registry.clock.advance(700);
+        else if (kind === 'connect') leg.connected();
+        else if (kind !== 'answer') leg.lost(kind, kind);
+        else if (leg.isConnected) leg.answered();
+        if (kind === 'declined' && leg.isConnected) declined++;
+      }
+      attempts.finish();
+      const deliveries = legs.filter(({ isConnected }) => isConnected).length - declined;
+      t.true(deliveries <= (repeat === 'unprocessed' ? 1 : 2));
+      t.is(cancelled.length, legs.length);
+      t.is(lines.length, 1);
+      const [service] = registry.balancer.services();
+      t.deepEqual([service!.open, ...new Set(Array.from(service!.loads(), ({ requests }) => requests))], [0, 0]);
+    }),
+    { seed: 1, numRuns: 300 },
+  );
+});
+
+test('a service that breaks every request gets few of them twice, and refusals cost no budget', (t) => {
+  const registry = registryOf({ 'web/a': {}, 'web/b': {}, 'web/c': {} });
+  let deliveries = 0;
+  for (let count = 0; count < 1_000; count++) {
+    const { legs } = start(registry, 'safe');
+    for (const leg of legs) leg.lost('broken', 'reset');
+    deliveries += legs.length;
+  }
+  t.true(deliveries <= 1_120, `${deliveries}`);
+  const { legs, lines } = start(registry, 'unprocessed', {}, false);
+  for (const leg of legs) leg.lost('broken', 'refused');
+  t.like(lines[0], { attempts: 3, problem: 'no instance: unreachable: refused' });
+});
+
+test('only safe work is hedged, on one more instance, and the first answer wins', async (t) => {
+  const registry = registryOf(ranked);
+  const hedged = start(registry, 'safe', { hedgeMs: 100 });
+  const others = [start(registry, 'safe'), start(registry, 'idempotent', { hedgeMs: 100 })];
+  await registry.clock.runFor(minuteMs);
+  t.deepEqual(
+    [hedged, ...others].map(({ legs }) => idsOf(legs)),
+    ['ab', 'a', 'a'],
+  );
+  hedged.legs[0]!.answered();
+  t.is(idsOf(hedged.cancelled), 'b');
+});
+
+test('a client may wait for a running instance as long as it likes, and others still go there', async (t) => {
+  const registry = registryOf(ranked);
+  const started = start(registry, 'safe', { frozenMs: minuteMs });
+  for (let second = 0; second < 200; second++) {
+    await registry.clock.runFor(1_000);
+    t.deepEqual(registry.ids(1), ['a']);
+  }
+  t.is(started.failure, undefined);
+});
+
+test('a frozen instance gets no clients while there are others, and loses those that wait', async (t) => {
+  const registry = registryOf(ranked, true);
+  const [waiting, quiet] = [1, 2].map(() => start(registry, 'unprocessed', { frozenMs: minuteMs })) as [
+    Started,
+    Started,
+  ];
+  for (const { legs } of [waiting, quiet]) {
+    legs[0]!.answered();
+    legs[0]!.received(1);
+  }
+  await registry.clock.runFor(10 * minuteMs);
+  t.deepEqual(registry.ids(1), ['a']);
+  waiting.legs[0]!.sent(1);
+  await registry.clock.runFor(4_000);
+  t.deepEqual(registry.ids(2), ['b', 'b']);
+  await registry.clock.runFor(50_000);
+  t.is(waiting.failure, undefined);
+  await registry.clock.runFor(10 * minuteMs);
+  t.is(waiting.lines[0]!.problem, 'instance: frozen for 1m');
+  t.is(quiet.failure, undefined);
+  t.deepEqual(registry.ids(1), ['b']);
+  registry.set({ 'web/a': {} });
+  t.deepEqual(registry.ids(1), ['a'], 'the only one is used');
+});
+
+test('an instance that answers clients is not frozen, although it ignores probes', async (t) => {
+  const registry = registryOf(ranked, true);
+  const { legs } = start(registry, 'safe');
+  await registry.clock.runFor(5_000);
+  legs[0]!.received(1);
+  await registry.clock.runFor(minuteMs);
+  t.deepEqual(registry.ids(1), ['a']);
+});
+
+test('a safe request leaves an instance only if that is frozen and has failed its checks', async (t) => {
+  for (const isFrozen of [false, true]) {
+    const registry = registryOf(ranked, isFrozen);
+    const all = (['safe', 'idempotent'] as const).map((repeat) => start(registry, repeat, { responseMs: minuteMs }));
+    await registry.clock.runFor(10_000);
+    t.is(idsOf(all[0]!.legs), 'a');
+    registry.set({ ...ranked, 'web/a': { status: 'critical' } });
+    await registry.clock.runFor(10_000);
+    t.deepEqual(
+      all.map(({ legs }) => idsOf(legs)),
+      [isFrozen ? 'ab' : 'a', 'a'],
+    );
+  }
+});
+
+test('a connection ends when its instance has not matched for the whole limit', async (t) => {
+  const registry = registryOf(ranked);
+  const [limited, usual] = [start(registry, 'unprocessed', { unmatchedMs: 5_000 }), start(registry, 'unprocessed')];
+  for (const status of ['critical', 'passing', 'draining']) {
+    registry.set({ ...ranked, 'web/a': { status } });
+    await registry.clock.runFor(4_900);
+  }
+  t.is(limited.lines.length, 0);
+  await registry.clock.runFor(600);
+  t.is(limited.failure?.cause, 'the instance no longer matches');
+  t.is(usual.failure, undefined);
+});
