@@ -3,7 +3,8 @@
 
 import { apiTargets } from './api-targets.ts';
 import { diskTargets } from './disk-targets.ts';
+import { proxyTargets } from './proxy-targets.ts';
 import type { FuzzTarget } from './target.ts';
 import { wireTargets } from './wire-targets.ts';
 
-export const fuzzTargets: readonly FuzzTarget[] = [...apiTargets, ...wireTargets, ...diskTargets];
+export const fuzzTargets: readonly FuzzTarget[] = [...apiTargets, ...wireTargets, ...proxyTargets, ...diskTargets];
