@@ -1,6 +1,4 @@
-// Sets the marks of drained instances and waits until nobody returns these instances any more:
-// every DNS responder and proxy has confirmed it, and the answers that clients may still use have
-// expired.
+// Sets the marks of drained instances, or takes them back.
 
 import {
   DeleteRangeRequest,
@@ -9,7 +7,6 @@ import {
   RangeRequest,
   RequestOp,
 } from '../../common/api/generated/messages.ts';
-import { type DrainProgress, drainProgress } from '../../common/registry/drain-progress.ts';
 import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../../common/registry/drained-instances.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
@@ -17,7 +14,6 @@ import type { Session } from '../session.ts';
 
 /** etcd's default --max-txn-ops is 128. */
 const marksPerCall = 100;
-const pollMs = 200;
 
 export interface Marked {
   readonly service: string;
@@ -50,23 +46,4 @@ export async function markDrained(
   if (last === undefined) return 0;
   const request = RangeRequest.create({ key: Buffer.from(drainedKey(last.service, last.slot)), keysOnly: true });
   return (await orExit(client.range(request, session.call()))).kvs[0]?.modRevision ?? 0;
-}
-
-/**
- * Waits until all readers answer as of this revision, at most for `timeoutMs`, and then until the
- * answers before have expired.
- */
-export async function confirmed(session: Session, revision: number, timeoutMs: number): Promise<DrainProgress> {
-  const { client, clock } = session;
-  const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
-  const deadlineMs = clock.monotonicMs() + timeoutMs;
-  for (;;) {
-    const progress = await orExit(drainProgress(client, revision, session.call()));
-    if (progress.missing.length > 0 && clock.monotonicMs() < deadlineMs) {
-      await pause(pollMs);
-      continue;
-    }
-    await pause(1000 * progress.ttlSeconds);
-    return progress;
-  }
 }

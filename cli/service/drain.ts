@@ -1,11 +1,12 @@
 // `service drain` and `node drain`: take instances out of the answers without stopping them, and
-// return when nobody gets them any more. Then they can be stopped without an error for any client.
+// return when nobody gets them any more, and the requests of proxies there are over.
 
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { usageError } from './arguments.ts';
-import { confirmed, type Marked, markDrained } from './drain-marks.ts';
+import { type Marked, markDrained } from './drain-marks.ts';
+import { awaitDrain, openText } from './drain-wait.ts';
 import { findInstance } from './find-instance.ts';
 import { readRegistry } from './registry-read.ts';
 
@@ -17,13 +18,14 @@ const options = {
     minMs: 0,
     maxMs: 3_600_000,
     section: 'Flags',
-    help: 'how long to wait for DNS responders and proxies',
+    help: 'how long to wait for DNS responders, proxies and their requests',
   },
 } as const;
 
 const details =
-  'Returns when every DNS responder and proxy has confirmed that it no longer returns the instance, and the TTL\n' +
-  'of older answers has passed. Names those that did not confirm in time, and exits with 1. Open connections stay.\n' +
+  'Returns when every DNS responder and proxy has confirmed that it no longer returns the instance, the TTL of\n' +
+  'older answers has passed, and the HTTP requests and gRPC calls that proxies had there are over. After --timeout,\n' +
+  'it names what is missing and exits with 1. Connections of routes, tunnels and WebSockets stay, and are named.\n' +
   'It lasts until --undo, or until the instance is deregistered.';
 
 export const serviceDrain = defineVerb({
@@ -83,7 +85,8 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
     session.out.write(`no longer drained: ${what}\n`);
     return;
   }
-  const { confirmed: count, missing } = await confirmed(session, revision, timeout);
+  const progress = await awaitDrain(session, { instances, revision }, timeout);
+  const { confirmed: count, missing } = progress;
   if (missing.length > 0) {
     const rest = 'the drain stays in force, and the same command waits again; restart what does not answer';
     throw new ExitError(
@@ -91,6 +94,13 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
       `not confirmed by ${missing.join(', ')}: clients may still get ${what}; ${rest}`,
     );
   }
+  const requests = openText(progress, 'requests');
+  if (requests !== '') {
+    const rest = 'the drain stays in force, and the same command waits again';
+    throw new ExitError(exitCodes.error, `still in progress: ${requests}; ${rest}`);
+  }
   const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;
   session.out.write(`drained ${what}: ${readers} confirmed it\n`);
+  const connections = openText(progress, 'connections');
+  if (connections !== '') session.out.write(`still open: ${connections}\n`);
 }

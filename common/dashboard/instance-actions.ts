@@ -73,7 +73,11 @@ export async function drainProgressOf(
   { service, slot }: Pick<InstanceAction, 'service' | 'slot'>,
 ): Promise<DrainState | undefined> {
   const mark = await read(access, drainedKey(service, slot));
-  return mark && drainProgress(access.service, mark.modRevision, access.call());
+  if (mark === undefined) return undefined;
+  const drain = { instances: [{ service, slot }], revision: mark.modRevision };
+  const { confirmed, missing, ttlSeconds, open } = await drainProgress(access.service, drain, access.call());
+  const busy = open.filter(({ requests }) => requests > 0).map(({ reader }) => `requests of ${reader}`);
+  return { confirmed, missing: [...missing, ...busy], ttlSeconds };
 }
 
 async function read({ service, call }: ActionAccess, key: string): Promise<KeyValue | undefined> {

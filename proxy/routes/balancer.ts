@@ -5,6 +5,7 @@
 import type { Catalog } from '../../common/registry/catalog.ts';
 import { dnsLabel, instanceLabel, serviceOctetsMax } from '../../common/registry/dns-label.ts';
 import type { Instance, InstanceStatus } from '../../common/registry/instance.ts';
+import type { OpenTraffic } from '../../common/registry/reader-presence.ts';
 import type { Selection } from '../../common/registry/selection.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
 import type { InstanceLoad } from './instance-load.ts';
@@ -111,6 +112,16 @@ export class Balancer {
       if (now.slot === instance.slot) return now.status;
     }
     return undefined;
+  }
+
+  /** What is still open at instances that are draining, or no longer registered. */
+  leftOpen(): OpenTraffic[] {
+    return [...this.#services.values()].flatMap((service) =>
+      [...service.loads()].flatMap(({ instance, open, requests }) => {
+        if (open === 0 || (this.statusOf(instance) ?? 'draining') !== 'draining') return [];
+        return { service: instance.service, slot: instance.slot, requests, connections: open - requests };
+      }),
+    );
   }
 
   /** The services that have been used, with their instances and failures. */

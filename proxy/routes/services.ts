@@ -7,7 +7,7 @@ import { Catalog } from '../../common/registry/catalog.ts';
 import { CatalogFeed } from '../../common/registry/catalog-feed.ts';
 import { HostAddresses } from '../../common/registry/host-addresses.ts';
 import { createKeeper } from '../../common/registry/keeper/create-keeper.ts';
-import { ReaderPresence } from '../../common/registry/reader-presence.ts';
+import { type OpenTraffic, ReaderPresence } from '../../common/registry/reader-presence.ts';
 import { openRegistryCopy, type RegistryCopyOptions } from '../../common/registry/registry-copy.ts';
 import { layoutsOf, type RegistryValues, withSlash } from '../../common/registry/registry-options.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -47,7 +47,18 @@ export async function followServices(
   const prefix = withSlash(values.prefix);
   const keeper = createKeeper({ service, clock, random, log, name, prefix });
   const revision = (): number => catalog.revision;
-  const presence = new ReaderPresence({ service, clock, random, log, name, prefix, ttlSeconds: 0, revision });
+  const openTraffic = (): OpenTraffic[] => balancer.leftOpen();
+  const presence = new ReaderPresence({
+    service,
+    clock,
+    random,
+    log,
+    name,
+    prefix,
+    ttlSeconds: 0,
+    revision,
+    openTraffic,
+  });
   const staleForMs = values.staleFor;
   const copy = await openRegistryCopy({ service, values, clock, log });
   const feed = new CatalogFeed({ service, catalog, copy, hosts, keeper, presence, staleForMs, clock, random, log });

@@ -1,12 +1,15 @@
-// `service drain` and `node drain` with a real DNS responder, on a real etcd.
+// `service drain` and `node drain` with a real DNS responder and a real proxy, on a real etcd.
 
+import type { ServerResponse } from 'node:http';
 import { Etcd, etcdctl } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
-import { freePort } from '../harness/free-ports.ts';
+import { freePort, freePorts } from '../harness/free-ports.ts';
 import { startRollcall } from '../harness/rollcall.ts';
 import { withEtcd } from '../harness/tools.ts';
 import { DnsAnswers } from '../outage/dns-answers.ts';
-import { runToEnd, type VerbResult } from './verb-run.ts';
+import { ask, httpInstance } from '../proxy/http/port.ts';
+import { openClient } from '../proxy/routes/routed.ts';
+import { RunningVerb, runToEnd, type VerbResult } from './verb-run.ts';
 
 withEtcd('a drain returns when DNS has dropped the instance, or names the responder that has not', async (t) => {
   const etcd = await Etcd.start(t);
@@ -35,7 +38,7 @@ withEtcd('a drain returns when DNS has dropped the instance, or names the respon
   t.is(late.exitCode, 1);
   t.regex(
     late.stderr,
-    /^Error: not confirmed by dns on \S+: clients may still get web\/web-2; the drain stays in force, /,
+    /^Error: not confirmed by dns on \S+: clients may still get web\/web-2; the drain stays in force, /m,
   );
   await eventually('both are drained', async () => (await answers.ports('web')).length === 0);
 
@@ -46,4 +49,43 @@ withEtcd('a drain returns when DNS has dropped the instance, or names the respon
   await eventually('the mark goes with the instance', async () => {
     return (await verb('get --prefix /rollcall/registry/drained/')).stdout === '';
   });
+});
+
+withEtcd('a drain waits for the requests that a proxy has at the instance, and names its connections', async (t) => {
+  const etcd = await Etcd.start(t);
+  const words = (command: string): string[] => ['--endpoints', etcd.endpoint, ...command.split(' ')];
+  const responses: ServerResponse[] = [];
+  const port = await httpInstance(t, (_request, response) => responses.push(response));
+  for (const [key, node] of [
+    ['web/a', 'host-a'],
+    ['db/a', 'host-b'],
+  ]) {
+    await etcdctl(
+      etcd.endpoint,
+      'put',
+      `/rollcall/services/${key}`,
+      JSON.stringify({ address: '127.0.0.1', port, node }),
+    );
+  }
+  const [own, http, route] = (await freePorts(3)) as [number, number, number];
+  const listen = [`--listen-addr=127.0.0.1:${own}`, `--http-listen=127.0.0.1:${http}`, `--route=${route}=web`];
+  await startRollcall(t, ['proxy', `--endpoints=${etcd.endpoint}`, ...listen]);
+  await eventually(
+    'the proxy is known',
+    async () => (await runToEnd(words('get --prefix /rollcall/answering/'))).stdout !== '',
+  );
+  const answer = ask(http, { method: 'POST' });
+  (await openClient(t, route)).write('GET / HTTP/1.1\r\nHost: web\r\n\r\n');
+  await eventually('both requests', () => responses.length === 2);
+
+  t.is((await runToEnd(words('service drain db a'))).exitCode, 0, 'requests at other instances do not count');
+  const late = await runToEnd(words('node drain host-a --timeout 0s'));
+  t.is(late.exitCode, 1);
+  const waiting = new RunningVerb(words('service drain web a'));
+  await eventually('its progress', () => /^waiting for 1 request at web\/a through proxy on /m.test(waiting.stderr));
+  for (const response of responses) response.end();
+  t.is((await answer).status, 200);
+  const { exitCode, stdout } = await waiting.done;
+  t.is(exitCode, 0);
+  t.regex(stdout, /^drained web\/a: .*\nstill open: 1 connection at web\/a through proxy on \S+\n$/);
 });

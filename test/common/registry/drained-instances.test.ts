@@ -3,7 +3,7 @@ import { silentLogger } from '../../../common/log.ts';
 import { Catalog } from '../../../common/registry/catalog.ts';
 import { CatalogFeed } from '../../../common/registry/catalog-feed.ts';
 import { rollcallLayout } from '../../../common/registry/key-layout.ts';
-import { parseReaderRecord, ReaderPresence } from '../../../common/registry/reader-presence.ts';
+import { type OpenTraffic, parseReaderRecord, ReaderPresence } from '../../../common/registry/reader-presence.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
@@ -11,7 +11,7 @@ import { SimulatedClock } from '../../harness/simulated-clock.ts';
 const web = '/rollcall/services/web/web-1';
 const mark = '/rollcall/registry/drained/web/web-1';
 
-function reading() {
+function reading(openTraffic: () => OpenTraffic[] = () => []) {
   const clock = new SimulatedClock();
   const etcd = new ModelEtcd(clock);
   const catalog = new Catalog([rollcallLayout()]);
@@ -21,6 +21,7 @@ function reading() {
     name: 'dns on a',
     ttlSeconds: 5,
     revision: () => catalog.revision,
+    openTraffic,
   });
   const feed = new CatalogFeed({ ...options, catalog, presence, staleForMs: 1_000 });
   const statuses = () => [...(catalog.service('web')?.whole().members() ?? [])].map(({ instance }) => instance.status);
@@ -76,4 +77,24 @@ test('marks that exist before the reader starts count, and each reader confirms 
   t.is(etcd.revision, quiet + 1, 'nothing else is confirmed');
   await close();
   t.is(record(), undefined);
+});
+
+test('a reader writes its open traffic only when that changes, and stops when none is left', async (t) => {
+  let open: OpenTraffic[] = [];
+  const { clock, etcd, start, close } = reading(() => open);
+  await start();
+  const writesAfter = async (connections: number): Promise<number> => {
+    const before = etcd.revision;
+    open = connections === 0 ? [] : [{ service: 'web', slot: 'web-1', requests: 0, connections }];
+    await clock.runFor(60_000);
+    return etcd.revision - before;
+  };
+  t.is(await writesAfter(2), 0, 'nobody has drained anything');
+  etcd.put(mark, '{"since":5}');
+  await clock.runFor(10);
+  const writes: number[] = [];
+  for (const connections of [2, 1, 1, 0, 5]) writes.push(await writesAfter(connections));
+  t.deepEqual(writes, [0, 1, 0, 1, 0]);
+  await close();
+  t.is(clock.pendingTimers, 0);
 });

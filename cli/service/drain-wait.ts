@@ -1,0 +1,54 @@
+// Waits until drained instances can be stopped: every DNS responder and proxy has confirmed the
+// drain, the answers that clients may still use have expired, and the requests that proxies had at
+// the instances are over. Meanwhile it says on stderr what it waits for.
+
+import { printableLine } from '../../common/printable-text.ts';
+import { type Drain, type DrainProgress, drainProgress } from '../../common/registry/drain-progress.ts';
+import { orExit } from '../exit-error.ts';
+import type { Session } from '../session.ts';
+
+const pollMs = 200;
+/** The first line of progress comes after this time, and others only for a change. */
+const reportMs = 1_000;
+const namesMax = 5;
+
+/** `timeoutMs` limits the wait for confirmations and requests, not that for the TTL. */
+export async function awaitDrain(session: Session, drain: Drain, timeoutMs: number): Promise<DrainProgress> {
+  const { client, clock, out } = session;
+  const beganMs = clock.monotonicMs();
+  let confirmedAtMs: number | undefined;
+  let reported = { text: '', atMs: beganMs };
+  for (;;) {
+    const progress = await orExit(drainProgress(client, drain, session.call()));
+    const { missing, ttlSeconds } = progress;
+    const nowMs = clock.monotonicMs();
+    if (missing.length === 0) confirmedAtMs ??= nowMs;
+    const isCached = confirmedAtMs !== undefined && nowMs < confirmedAtMs + 1000 * ttlSeconds;
+    const requests = openText(progress, 'requests');
+    if (!isCached && (nowMs >= beganMs + timeoutMs || (missing.length === 0 && requests === ''))) return progress;
+    const reasons = [
+      missing.length > 0 ? `the confirmation of ${listed(missing)}` : '',
+      requests,
+      isCached ? `DNS answers to expire (${ttlSeconds} s)` : '',
+    ];
+    const text = `waiting for ${reasons.filter((reason) => reason !== '').join('; ')}`;
+    if (text !== reported.text && nowMs >= reported.atMs + reportMs) {
+      out.complain(text);
+      reported = { text, atMs: nowMs };
+    }
+    await new Promise<void>((resolve) => clock.after(pollMs, resolve));
+  }
+}
+
+/** `2 requests at web/web-1 through proxy on host-a`; empty if there are none. */
+export function openText({ open }: DrainProgress, kind: 'requests' | 'connections'): string {
+  const texts = open.flatMap(({ [kind]: count, service, slot, reader }) =>
+    count === 0 ? [] : `${count} ${count === 1 ? kind.slice(0, -1) : kind} at ${service}/${slot} through ${reader}`,
+  );
+  return listed(texts);
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
+  return printableLine(`${names.slice(0, namesMax).join(', ')}${more}`);
+}
