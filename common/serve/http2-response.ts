@@ -53,7 +53,6 @@ export class Http2Response extends Writable implements Pick<ServerResponse, Memb
   /** Reports a completed write once the full stream has drained. */
   #whenDrained: (() => void) | undefined;
   #ended = false;
-  #trailers: readonly HeaderField[] | undefined;
 
   constructor(parts: Http2ResponseParts) {
     super({ highWaterMark: waitingBytes, decodeStrings: true });
@@ -110,11 +109,6 @@ export class Http2Response extends Writable implements Pick<ServerResponse, Memb
     else this.setHeader(name, [...(typeof before === 'object' ? before : [String(before)]), value]);
   }
 
-  /** Pairs of names and values that follow the body. */
-  addTrailers(trailers: readonly (readonly [string, string])[]): void {
-    this.#trailers = trailers.map(([name, value]) => checkedField(name.toLowerCase(), value));
-  }
-
   flushHeaders(): void {
     if (!this.headersSent) this.#sendHeaders(false);
   }
@@ -138,9 +132,8 @@ export class Http2Response extends Writable implements Pick<ServerResponse, Memb
     this.#ended = true;
     this.#parts.whenMayEnd(() => {
       const { stream } = this.#parts;
-      if (!this.headersSent) this.#sendHeaders(this.#trailers === undefined);
-      else if (this.#trailers === undefined) stream.sendData(noBytes, true);
-      if (this.#trailers !== undefined) stream.sendTrailers(encodeStateless(this.#trailers));
+      if (!this.headersSent) this.#sendHeaders(true);
+      else stream.sendData(noBytes, true);
     });
     done();
   }

@@ -46,7 +46,9 @@ export interface ConnectionOptions {
 }
 
 const interimMax = 1_000;
-const retireMs = 30_000;
+/** How long a retired connection waits for the instance to close it, or to read the rest. */
+const closeMs = 1_000;
+const unwrittenMs = 30_000;
 
 /**
  * All connections read into the same buffer: a read and its callback are one step of the event
@@ -114,11 +116,14 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     this.#socket.destroy();
   }
 
-  /** Closes it once a request that was accepted early has been written completely. */
+  /**
+   * Lets the instance close it first: the side that closes first keeps its port for a minute. The
+   * end of a request that was accepted early is still written.
+   */
   retire(): void {
-    if (this.#isSent && this.#socket.writable && this.#socket.writableLength > 0) {
-      this.#socket.setTimeout(retireMs, () => this.destroy()).destroySoon();
-    } else this.destroy();
+    this.idleSinceMs = undefined;
+    if (!this.#isSent || !this.#socket.readable) this.destroy();
+    else this.#socket.setTimeout(this.#socket.writableLength > 0 ? unwrittenMs : closeMs, () => this.destroy()).unref();
   }
 
   /** Ends our side, if it still works for this user. */

@@ -43,6 +43,8 @@ export class Attempt {
   readonly #environment: AttemptEnvironment;
   readonly #choice: Choice;
   readonly #incidents: number;
+  /** The instance is used during its pause, because there is no other. */
+  readonly #isLastResort: boolean;
   #isRequest = false;
   #isGood = false;
   #isOver = false;
@@ -56,6 +58,7 @@ export class Attempt {
     this.#environment = environment;
     this.#choice = choice;
     this.#incidents = load.incidents;
+    this.#isLastResort = load.pauseLeftMs(nowMs) > 0;
     service.open++;
     load.open++;
     load.began(nowMs);
@@ -94,7 +97,7 @@ export class Attempt {
       this.#record(cause);
     }
     if (fault !== 'unreachable') load.errors++;
-    if (load.incidents !== this.#incidents) return;
+    if (load.incidents !== this.#incidents || this.#isLastResort) return;
     const isSilent = fault === 'timeout' && load.heardAtMs <= beganMs;
     if (fault !== 'unreachable' && !isSilent) {
       if (load.errors < runLengths[fault] || !this.#hasSoundPeer()) {

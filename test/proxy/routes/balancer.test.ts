@@ -145,6 +145,8 @@ test('if every instance has failed, all are used as usual', (t) => {
   serve(registry, 3, () => 'unreachable');
   const counts = countOf(serve(registry, 30, () => 'unreachable'));
   for (const id of ['a', 'b', 'c']) t.true(Math.abs(counts[id]! - 10) <= 1, JSON.stringify(counts));
+  registry.clock.advance(1_000);
+  t.is(new Set(registry.ids(4)).size, 3, 'that has not lengthened their pauses');
 });
 
 test('a run of errors or broken connections that the peers do not have is evidence', (t) => {
