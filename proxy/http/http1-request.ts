@@ -81,7 +81,7 @@ export class Http1Request implements ClientRequest {
     const { socket } = this.peer;
     this.#write();
     socket.uncork();
-    return !socket.writableNeedDrain;
+    return socket.writableLength < socket.writableHighWaterMark;
   }
 
   release(): void {

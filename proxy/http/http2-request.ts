@@ -5,12 +5,12 @@ import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { ErrorCode } from '../../common/wire/http2/error-code.ts';
 import { type HeaderField, makeField } from '../../common/wire/http2/header-field.ts';
-import type { RequestHead as Http2Head } from '../../common/wire/http2/header-rules.ts';
+import { type RequestHead as Http2Head, unknownLength } from '../../common/wire/http2/header-rules.ts';
 import { encodeStateless } from '../../common/wire/http2/hpack-encoder.ts';
 import type { Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
 import { ClientBytes } from '../routes/client-bytes.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
-import { forwardedTrailers, type RawHeaders } from './header-fields.ts';
+import { forwardedTrailers, lowerNameOf, type RawHeaders } from './header-fields.ts';
 import { type RequestHead, readRequestHead } from './request-fields.ts';
 import type { ResponseHead } from './response-head.ts';
 
@@ -46,12 +46,15 @@ export class Http2Request implements ClientRequest, StreamReceiver {
   #trailers: RawHeaders | undefined;
   #linger: Timer | undefined;
 
-  constructor({ stream, head: { method, path, authority, fields }, hasBody, peer, clock }: Http2RequestParts) {
+  constructor({ stream, head, hasBody, peer, clock }: Http2RequestParts) {
+    const { method, path, authority, contentLength, fields } = head;
+    const raw = rawOf(fields);
+    // RFC 9113 section 8.3.1: a Host that differs from :authority is a second one, and is refused.
+    const isNamed = authority === '' || fields.some(({ name, value }) => name === 'host' && value === authority);
+    if (!isNamed) raw.push('host', authority);
+    if (hasBody && contentLength === unknownLength) raw.push('transfer-encoding', 'chunked');
     // The engine has checked the fields, so this does not throw.
-    const head = readRequestHead({ method, url: path, version: '2' }, rawOf(fields));
-    // RFC 9113 section 8.3.1: a Host that differs from :authority makes the request invalid.
-    const hosts = [...new Set(authority === '' ? head.hosts : [authority, ...head.hosts])];
-    this.head = { ...head, hosts, framing: head.framing ?? (hasBody ? 'chunked' : undefined) };
+    this.head = readRequestHead({ method, url: path, version: '2' }, raw);
     this.body = new ClientBytes(stream);
     this.peer = peer;
     this.#stream = stream;
@@ -140,10 +143,14 @@ export class Http2Request implements ClientRequest, StreamReceiver {
   }
 }
 
-export function rawOf(fields: readonly HeaderField[]): RawHeaders {
-  return fields.flatMap(({ name, value }) => [name, value]);
+export function rawOf(fields: readonly HeaderField[]): string[] {
+  const raw: string[] = [];
+  for (const { name, value } of fields) raw.push(name, value);
+  return raw;
 }
 
 export function fieldsOf(raw: RawHeaders): HeaderField[] {
-  return Array.from({ length: raw.length / 2 }, (_, at) => makeField(raw[2 * at]!.toLowerCase(), raw[2 * at + 1]!));
+  const fields: HeaderField[] = [];
+  for (let at = 0; at + 1 < raw.length; at += 2) fields.push(makeField(lowerNameOf(raw[at]!)!, raw[at + 1]!));
+  return fields;
 }
