@@ -10,6 +10,7 @@ import { serviceRegister } from './service/register.ts';
 import { serviceRelease } from './service/release.ts';
 import { serviceResolve } from './service/resolve.ts';
 import { serviceShow } from './service/show.ts';
+import { serviceWait } from './service/wait.ts';
 import { serviceWatch } from './service/watch.ts';
 import type { Verb } from './verb.ts';
 import { alarmDisarm, alarmList } from './verbs/alarm.ts';
@@ -46,10 +47,12 @@ import { userAdd, userDelete, userGet, userGrantRole, userList, userPasswd, user
 import { version } from './verbs/version.ts';
 import { watch } from './verbs/watch.ts';
 
-export const verbs: readonly Verb[] = [
+/** The verbs that know what the keys of the registry mean. */
+export const registryVerbs: readonly Verb[] = [
   serviceList,
   serviceShow,
   serviceResolve,
+  serviceWait,
   serviceRegister,
   serviceDeregister,
   serviceRelease,
@@ -60,6 +63,10 @@ export const verbs: readonly Verb[] = [
   serviceWatch,
   explain,
   doctor,
+];
+
+export const verbs: readonly Verb[] = [
+  ...registryVerbs,
   get,
   put,
   del,

@@ -73,6 +73,7 @@ test('only one file imports the RocksDB binding', (t) => {
 /** Files that stand between the product and the machine, with what they bring. */
 const adapters: ReadonlyMap<string, string> = new Map([
   ['common/runtime/durable-files.ts', 'directories and small files'],
+  ['common/runtime/data-format.ts', 'a file'],
   ['common/runtime/data-home.ts', 'the host and its directories'],
   ['common/runtime/real-clock.ts', 'the clock'],
   ['common/runtime/system-random.ts', 'randomness'],
@@ -85,6 +86,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/client/dial.ts', 'connections to endpoints'],
   ['common/client/server-facts.ts', 'connections to endpoints'],
   ['common/registry/keeper/tcp-reach.ts', 'connections to instances'],
+  ['common/registry/keeper/repeat-check.ts', 'connections to instances'],
   ['common/registry/registry-copy.ts', 'a file'],
   ['common/client/srv-lookup.ts', 'name lookups'],
   ['common/serve/client-port.ts', 'a listening socket'],
@@ -121,7 +123,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['server/storage/spool-file.ts', 'temporary files'],
   ['server/storage/wal/log-worker.ts', "the log's disk"],
   ['server/storage/wal/worker-log-disk.ts', "the log's disk"],
-  ['agent/checks/http-probe.ts', 'probes'],
+  ['agent/checks/host-trust.ts', 'the trust store of the host'],
   ['agent/checks/probe-lookup.ts', 'name lookups'],
   ['agent/checks/h2-ping-probe.ts', 'probes'],
   ['agent/checks/os-service-probe.ts', 'the process table'],

@@ -3,6 +3,7 @@
 // to instances.
 
 import { type ConsulDetails, consulDetails } from './consul-details.ts';
+import { type HoldTerms, holdTerms } from './hold-terms.ts';
 
 export const checkStatuses = ['passing', 'warning', 'critical'] as const;
 export type CheckStatus = (typeof checkStatuses)[number];
@@ -35,7 +36,7 @@ export interface InstanceCheck {
   readonly ofNode?: true;
 }
 
-export interface Instance extends ConsulDetails {
+export interface Instance extends ConsulDetails, HoldTerms {
   readonly service: string;
   /** Unique on its node, as in Consul: two hosts may use the same id. */
   readonly id: string;
@@ -112,7 +113,8 @@ export function formatInstance(instance: Instance): string {
     instance;
   return JSON.stringify({
     service,
-    ...(id === slot ? { id } : { localId: id }),
+    id: slot,
+    ...(id === slot ? {} : { localId: id }),
     address,
     port,
     protocol,
@@ -125,5 +127,6 @@ export function formatInstance(instance: Instance): string {
     node,
     checks,
     ...consulDetails(instance),
+    ...holdTerms(instance),
   });
 }
