@@ -10,15 +10,15 @@ import {
 } from '../common/api/generated/messages.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
-import { Dashboard, type PageCaller } from '../common/dashboard/dashboard.ts';
-import { addDashboardRoutes } from '../common/dashboard/dashboard-routes.ts';
-import type { CommandAccess } from '../common/dashboard/messages.ts';
 import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import type { Routes } from '../common/serve/routes.ts';
 import { productVersion } from '../common/version.ts';
+import { Dashboard, type PageCaller } from '../dashboard/dashboard.ts';
+import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
+import type { CommandAccess } from '../dashboard/messages.ts';
 import type { ApiAccess } from './api/api-access.ts';
 import type { RegistryReader } from './registry-reader.ts';
 

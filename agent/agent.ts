@@ -4,13 +4,13 @@
 
 import type { MaybePromise } from '../common/api/call.ts';
 import type { HostAddress } from '../common/host/host-address.ts';
-import type { ChangeNote } from '../common/journal/change-note.ts';
-import { holderText } from '../common/journal/holder-text.ts';
 import type { Logger } from '../common/log.ts';
 import type { MetricsRegistry } from '../common/operations/metrics.ts';
 import { MetricsPage } from '../common/operations/metrics-page.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import type { ChangeNote } from '../registry/model/change-note.ts';
+import { holderText } from '../registry/model/holder-text.ts';
 import { registerAgentMetrics } from './agent-metrics.ts';
 import type { AgentControl } from './api/agent-routes.ts';
 import type { NodeHealth, SelfDescription } from './api/consul-shapes.ts';
@@ -32,9 +32,9 @@ import { healthCheckId, healthReport } from './docker/container-checks.ts';
 import type { ContainerService } from './docker/containers.ts';
 import type { LocalService } from './local-service.ts';
 import { type LocalCheck, LocalServices, type LocalServicesOptions } from './local-services.ts';
-import type { RegistrationStore } from './persistence/registration-store.ts';
-import { nodeRecord } from './registration/desired-records.ts';
-import type { Registrar } from './registration/registrar.ts';
+import type { RegistrationStore } from './store/registration-store.ts';
+import { nodeRecord } from './sync/desired-records.ts';
+import type { Registrar } from './sync/registrar.ts';
 
 export interface AgentOptions extends Omit<LocalServicesOptions, 'onChange' | 'hostAddress'> {
   readonly node: string;

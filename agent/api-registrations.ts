@@ -3,11 +3,11 @@
 // be found. The client gets its answer when the disk has it. Changes of one service happen one
 // after another; those of different services do not wait for each other, so they share a write.
 
-import type { ChangeNote } from '../common/journal/change-note.ts';
 import type { Logger } from '../common/log.ts';
-import { dnsLabel, serviceOctetsMax } from '../common/registry/dns-label.ts';
-import type { CheckStatus, Instance } from '../common/registry/instance.ts';
 import type { Clock } from '../common/runtime/clock.ts';
+import type { ChangeNote } from '../registry/model/change-note.ts';
+import { dnsLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
+import type { CheckStatus, Instance } from '../registry/model/instance.ts';
 import { type ConsulRegistration, readConsulRegistration, registeredId } from './api/consul-registration.ts';
 import { Refusal, unknownCheck, unknownService } from './api/refusal.ts';
 import { readRegisteredCheck } from './api/registered-check.ts';
@@ -22,14 +22,14 @@ import {
 } from './definitions/service-definition.ts';
 import type { LocalServices } from './local-services.ts';
 import { beginMaintenance, type Maintenance, maintenanceIn, maintenanceSubject, nodeSubject } from './maintenance.ts';
-import { checkName } from './persistence/check-states.ts';
+import { checkName } from './store/check-states.ts';
 import {
   type EntryKind,
   entryKey,
   type NodeCheck,
   type Registration,
   type RegistrationStore,
-} from './persistence/registration-store.ts';
+} from './store/registration-store.ts';
 
 /**
  * The source of services registered over the HTTP API. No definition file can have this name,

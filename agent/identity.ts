@@ -1,10 +1,10 @@
 // The identity of an agent (or `rollcall run`) in the cluster: its node name, and its address if
 // one was set.
 
-import { ownNodeName } from '../common/host/own-node-name.ts';
-import { labelProblem } from '../common/registry/dns-label.ts';
-import { parseAddress } from '../common/registry/instance-value.ts';
 import { UsageError } from '../common/runtime/role.ts';
+import { labelProblem } from '../registry/model/dns-label.ts';
+import { parseAddress } from '../registry/model/instance-value.ts';
+import { ownNodeName } from '../registry/model/own-node-name.ts';
 
 export interface Identity {
   readonly node: string;

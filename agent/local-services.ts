@@ -13,7 +13,7 @@ import type { SourcedService } from './definitions/definition-files.ts';
 import type { CheckDefinition } from './definitions/service-definition.ts';
 import { type LocalService, reportOf, Service, type Surroundings } from './local-service.ts';
 import { type Maintenance, maintenanceReport, nodeSubject } from './maintenance.ts';
-import type { CheckReport, DesiredRecord, RecordChanges } from './registration/desired-records.ts';
+import type { CheckReport, DesiredRecord, RecordChanges } from './sync/desired-records.ts';
 
 export interface LocalServicesOptions extends CheckDependencies {
   readonly node: string;

@@ -11,11 +11,6 @@ import { chosenAddress, followHostAddress } from '../common/host/host-address.ts
 import { hostNetwork } from '../common/host/host-network.ts';
 import { MetricsRegistry } from '../common/operations/metrics.ts';
 import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
-import { withFormatGuard } from '../common/registry/format-guard.ts';
-import { createKeeper } from '../common/registry/keeper/create-keeper.ts';
-import type { Keeper } from '../common/registry/keeper/keeper.ts';
-import { openRegistryCopy } from '../common/registry/registry-copy.ts';
-import { registerRegistryMetrics } from '../common/registry/registry-metrics.ts';
 import { Closers } from '../common/runtime/closers.ts';
 import { collectGarbage } from '../common/runtime/collect-garbage.ts';
 import { claimHostDirectory } from '../common/runtime/data-format.ts';
@@ -24,6 +19,11 @@ import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime
 import { urlOf } from '../common/serve/client-port.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
+import { openRegistryCopy } from '../registry/catalog/registry-copy.ts';
+import { registerRegistryMetrics } from '../registry/catalog/registry-metrics.ts';
+import { createKeeper } from '../registry/create-keeper.ts';
+import type { Keeper } from '../registry/keeper/keeper.ts';
+import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
 import { type AgentSettings, readSettings } from './agent-settings.ts';
 import { LateProbes } from './checks/late-probes.ts';
@@ -37,10 +37,10 @@ import { type HttpListener, listenHttp } from './listen.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
 import { openApi } from './open-api.ts';
 import type { AgentValues } from './options.ts';
-import { type DataDirectory, openDataDirectory } from './persistence/data-directory.ts';
 import { healthReader } from './read-health.ts';
-import { udpPorts } from './registration/udp-ports.ts';
 import { RegistryReader, staleForMs } from './registry-reader.ts';
+import { type DataDirectory, openDataDirectory } from './store/data-directory.ts';
+import { udpPorts } from './sync/udp-ports.ts';
 import { postJson } from './webhooks/post-json.ts';
 import { startWebhooks } from './webhooks/webhooks.ts';
 

@@ -6,10 +6,10 @@ import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import type { FileContent } from './definitions/definition-files.ts';
-import type { DataDirectory } from './persistence/data-directory.ts';
 import { recoverRegistrations } from './recover-registrations.ts';
-import { AgentMemory } from './registration/agent-memory.ts';
-import { Registrar } from './registration/registrar.ts';
+import type { DataDirectory } from './store/data-directory.ts';
+import { AgentMemory } from './sync/agent-memory.ts';
+import { Registrar } from './sync/registrar.ts';
 
 /** How long a stopping agent waits for the cluster to remove its registrations. */
 const revokeTimeoutMs = 3000;

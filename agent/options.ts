@@ -4,7 +4,7 @@ import { browserOptions } from '../common/config/browser-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
-import { dropExpired } from '../common/registry/registry-options.ts';
+import { dropExpired } from '../registry/catalog/registry-options.ts';
 import { dockerOptions } from './docker/docker-options.ts';
 import { webhookOptions } from './webhooks/webhooks.ts';
 

@@ -1,10 +1,10 @@
 // Reads the present health of a service or a node, for alias checks: of this agent from memory, of
 // others from the registry.
 
-import type { Catalog } from '../common/registry/catalog.ts';
-import { dnsLabel } from '../common/registry/dns-label.ts';
-import type { Instance } from '../common/registry/instance.ts';
-import { nodeNameOf } from '../common/registry/node.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import { dnsLabel } from '../registry/model/dns-label.ts';
+import type { Instance } from '../registry/model/instance.ts';
+import { nodeNameOf } from '../registry/model/node.ts';
 import type { ReadHealth } from './checks/alias-probe.ts';
 import { worstStatus } from './checks/check-status.ts';
 import { type ProbeResult, probeResult } from './checks/probe.ts';

@@ -1,19 +1,19 @@
 // What an agent learns from the registry before it publishes anything, because that ends the lease
 // of the last agent. The data directory may be out of date: the disk was full or read-only, and the
-// registry says which changes it refused (registration/agent-memory.ts). Or it may lack
+// registry says which changes it refused (sync/agent-memory.ts). Or it may lack
 // registrations: it is damaged, or belongs to another user. The registry still has those, under the
 // lease of the last agent.
 
 import { isApiError } from '../common/api/errors.ts';
 import type { Service } from '../common/api/generated/service.ts';
 import type { Logger } from '../common/log.ts';
-import type { Instance } from '../common/registry/instance.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import type { Instance } from '../registry/model/instance.ts';
 import type { Agent } from './agent.ts';
-import type { RegistrationStore } from './persistence/registration-store.ts';
-import type { AgentMemory } from './registration/agent-memory.ts';
-import { heldInstances, type LastAgent, previousInstances } from './registration/previous-records.ts';
+import type { RegistrationStore } from './store/registration-store.ts';
+import type { AgentMemory } from './sync/agent-memory.ts';
+import { heldInstances, type LastAgent, previousInstances } from './sync/previous-records.ts';
 
 const retryMs = 500;
 /** While the cluster answers other calls. */

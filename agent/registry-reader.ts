@@ -3,17 +3,17 @@
 // or without a cluster, clients get the reason, and the agent goes on registering.
 
 import type { Service } from '../common/api/generated/service.ts';
-import type { RegistryView } from '../common/dashboard/dashboard.ts';
 import type { Logger } from '../common/log.ts';
-import { Catalog } from '../common/registry/catalog.ts';
-import { CatalogFeed, type Freshness } from '../common/registry/catalog-feed.ts';
-import type { Keeper } from '../common/registry/keeper/keeper.ts';
-import { rollcallLayout } from '../common/registry/key-layout.ts';
-import type { RegistryCopy } from '../common/registry/registry-copy.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
+import type { RegistryView } from '../dashboard/dashboard.ts';
+import { Catalog } from '../registry/catalog/catalog.ts';
+import { CatalogFeed, type Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { RegistryCopy } from '../registry/catalog/registry-copy.ts';
+import type { Keeper } from '../registry/keeper/keeper.ts';
+import { rollcallLayout } from '../registry/model/key-layout.ts';
 import { Refusal } from './api/refusal.ts';
-import type { WrittenChanges } from './registration/written-changes.ts';
+import type { WrittenChanges } from './sync/written-changes.ts';
 
 /** As long as DNS and the proxy do by default. */
 export const staleForMs = 86_400_000;

@@ -2,7 +2,7 @@
 
 import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions } from '../common/config/option.ts';
-import { dropExpired } from '../common/registry/registry-options.ts';
+import { dropExpired } from '../registry/catalog/registry-options.ts';
 
 const section = 'Service';
 const checks = 'Check';

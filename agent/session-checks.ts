@@ -1,8 +1,8 @@
 // The checks to which sessions can be bound. Those of this agent's own services come from the agent
 // itself, because the registry learns of a change a little later.
 
-import { dnsLabel } from '../common/registry/dns-label.ts';
-import type { CheckStatus } from '../common/registry/instance.ts';
+import { dnsLabel } from '../registry/model/dns-label.ts';
+import type { CheckStatus } from '../registry/model/instance.ts';
 import type { AgentControl } from './api/agent-routes.ts';
 import { catalogReads } from './api/catalog-reads.ts';
 import type { RegistrySource } from './api/catalog-routes.ts';

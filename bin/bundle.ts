@@ -66,7 +66,7 @@ async function bundleProgram(): Promise<void> {
   for (const { name, contents } of files) writeFileSync(join(program, name), contents);
 }
 
-/** The dashboard's page. common/dashboard/page-files.ts knows its files. */
+/** The dashboard's page. dashboard/page-files.ts knows its files. */
 async function bundlePage(): Promise<void> {
   const sources = join(compiled, '..', 'ui');
   await build({

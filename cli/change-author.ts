@@ -2,9 +2,9 @@
 
 import { isApiError } from '../common/api/errors.ts';
 import { type RequestOp, TxnRequest } from '../common/api/generated/messages.ts';
-import { ownNodeName } from '../common/host/own-node-name.ts';
 import { ownUserName } from '../common/host/own-user-name.ts';
-import { noteOperation } from '../common/journal/change-note.ts';
+import { noteOperation } from '../registry/model/change-note.ts';
+import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { orExit } from './exit-error.ts';
 import type { Session } from './session.ts';
 

@@ -4,9 +4,9 @@
 // OPT record, the id and the letter case of the question are not cached, but added when an answer
 // is sent.
 
-import type { Versioned } from '../common/registry/selection.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
+import type { Versioned } from '../registry/catalog/selection.ts';
 import type { Answer, Question, Refusal } from './answer.ts';
 import { clientMark, clientName } from './client-order.ts';
 import { fitAnswer } from './fit.ts';

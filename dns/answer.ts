@@ -2,7 +2,7 @@
 // until that changes. The records of instances are built one instance at a time, because an answer
 // may have room for only 20 of 5,000.
 
-import type { Member, Versioned } from '../common/registry/selection.ts';
+import type { Member, Versioned } from '../registry/catalog/selection.ts';
 import type { Name } from './name.ts';
 import type { ExtendedError, Rcode } from './protocol.ts';
 import type { AnswerRecord, ResourceRecord } from './record.ts';

@@ -6,8 +6,8 @@
 // permanently: a cluster that started with them has `n1.peer.<domain>` in its own peer URLs.
 
 import { isIP } from 'node:net';
-import { dnsLabel } from '../common/registry/dns-label.ts';
-import type { Versioned } from '../common/registry/selection.ts';
+import type { Versioned } from '../registry/catalog/selection.ts';
+import { dnsLabel } from '../registry/model/dns-label.ts';
 
 /** The fields of a member that bootstrap names need. */
 export interface BootstrapMember {

@@ -2,7 +2,7 @@
 // lists every `_web._tcp.service`; `b`, `db` and `lb` lead to `service`. These names exist at the
 // domain and below `service`.
 
-import type { Catalog } from '../common/registry/catalog.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Name } from './name.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';

@@ -5,8 +5,8 @@
 // same instances. Weights are not considered here but among the selected instances (rotation.ts);
 // otherwise they would count twice.
 
-import { spreadBits } from '../common/registry/dns-label.ts';
-import { type Member, marksOf } from '../common/registry/selection.ts';
+import { type Member, marksOf } from '../registry/catalog/selection.ts';
+import { spreadBits } from '../registry/model/dns-label.ts';
 import type { InstanceRecords } from './answer.ts';
 
 /** Loopback and link-local addresses, which every host has. */

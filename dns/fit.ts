@@ -4,7 +4,7 @@
 // retry over TCP. client-order.ts selects the instances. Answers that exceed even the limit of TCP
 // have no TC, because there is no larger transport.
 
-import type { Member } from '../common/registry/selection.ts';
+import type { Member } from '../registry/catalog/selection.ts';
 import type { Answer, AnswerRecords, InstanceRecords, Question } from './answer.ts';
 import { firstInOrder } from './client-order.ts';
 import type { MessageWriter } from './message-writer.ts';

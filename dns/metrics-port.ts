@@ -7,8 +7,6 @@ import type { Logger } from '../common/log.ts';
 import { MetricsRegistry } from '../common/operations/metrics.ts';
 import { Operations } from '../common/operations/operations-routes.ts';
 import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
-import type { CatalogFeed, Freshness } from '../common/registry/catalog-feed.ts';
-import { registerRegistryMetrics } from '../common/registry/registry-metrics.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { BrowserPolicy } from '../common/serve/browser-policy.ts';
@@ -16,6 +14,8 @@ import type { ListenAddress } from '../common/serve/client-port.ts';
 import { openOperationsPort } from '../common/serve/operations-port.ts';
 import { type ListenerTlsValues, readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { productVersion } from '../common/version.ts';
+import type { CatalogFeed, Freshness } from '../registry/catalog/catalog-feed.ts';
+import { registerRegistryMetrics } from '../registry/catalog/registry-metrics.ts';
 import { registerDnsMetrics } from './dns-metrics.ts';
 import type { DnsStats } from './stats.ts';
 

@@ -1,13 +1,13 @@
 // The records of a name in the zone and their sources. owners.ts decides which names exist.
 
-import type { Catalog } from '../common/registry/catalog.ts';
-import type { Versioned } from '../common/registry/selection.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Versioned } from '../registry/catalog/selection.ts';
 import type { AnswerRecords } from './answer.ts';
 import type { BootstrapNames } from './bootstrap.ts';
 import type { AnswerRecord, ResourceRecord } from './record.ts';
 import type { Zone } from './zone.ts';
 
-/** The known addresses of host names outside the zone (common/registry/host-addresses.ts). */
+/** The known addresses of host names outside the zone (registry/catalog/host-addresses.ts). */
 export interface KnownHosts extends Versioned {
   /**
    * The addresses of a host in lower case, as octets; undefined before the first successful lookup.

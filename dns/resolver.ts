@@ -2,8 +2,8 @@
 // (RFC 2308, RFC 8020), ANY (RFC 8482 section 4.1). owners.ts decides which names exist and what
 // they own, fit.ts how an answer is truncated.
 
-import type { Freshness } from '../common/registry/catalog-feed.ts';
-import type { Versioned } from '../common/registry/selection.ts';
+import type { Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { Versioned } from '../registry/catalog/selection.ts';
 import { type Answer, type AnswerRecords, isEmpty, type Question, type Refusal } from './answer.ts';
 import { localhostOwner } from './localhost-owner.ts';
 import { labelsAbove, type Name, nameOf } from './name.ts';

@@ -4,9 +4,9 @@
 // the forwarder, if there is one. The listeners handle the sockets.
 
 import { Buffer } from 'node:buffer';
-import type { Freshness } from '../common/registry/catalog-feed.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
+import type { Freshness } from '../registry/catalog/catalog-feed.ts';
 import type { Refusal } from './answer.ts';
 import {
   AnswerCache,

@@ -2,8 +2,8 @@
 // or to an instance there if no node is registered. That name leads back to the address, which
 // programs check. All other reverse names are not ours: the recursor may know them.
 
-import { dnsLabel, instanceLabel, serviceOctetsMax } from '../common/registry/dns-label.ts';
-import { isServing } from '../common/registry/instance.ts';
+import { dnsLabel, instanceLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
+import { isServing } from '../registry/model/instance.ts';
 import { labelsAbove, type Name, nameFromText, nameOf } from './name.ts';
 import { bare, type Owner, owner, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';

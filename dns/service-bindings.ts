@@ -2,7 +2,7 @@
 // speaks (ALPN) and what its addresses are. Browsers ask for HTTPS records, and then use https for
 // every URL of that name. So only instances that speak TLS have them.
 
-import type { Instance } from '../common/registry/instance.ts';
+import type { Instance } from '../registry/model/instance.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import type { Name } from './name.ts';

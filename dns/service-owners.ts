@@ -11,8 +11,8 @@
 //   _v2._sub._web._tcp.service  PTR (RFC 6763 section 7.1)
 //   web-1.web.instance          A AAAA SRV SVCB HTTPS TXT
 
-import { partOf, type Selection } from '../common/registry/selection.ts';
-import { type ServiceEntry, transportOf } from '../common/registry/service-entry.ts';
+import { partOf, type Selection } from '../registry/catalog/selection.ts';
+import { type ServiceEntry, transportOf } from '../registry/catalog/service-entry.ts';
 import type { AnswerRecords } from './answer.ts';
 import { browseOwner } from './browse-owners.ts';
 import type { Name } from './name.ts';

@@ -5,10 +5,10 @@
 
 import { isIP } from 'node:net';
 import { addressOctets } from '../common/host/address-octets.ts';
-import { dnsLabel, instanceLabel, serviceOctetsMax } from '../common/registry/dns-label.ts';
-import type { Instance } from '../common/registry/instance.ts';
-import type { Member, Selection, Versioned } from '../common/registry/selection.ts';
-import { transportOf } from '../common/registry/service-entry.ts';
+import type { Member, Selection, Versioned } from '../registry/catalog/selection.ts';
+import { transportOf } from '../registry/catalog/service-entry.ts';
+import { dnsLabel, instanceLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
+import type { Instance } from '../registry/model/instance.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import { type Name, nameFromText, nameOf } from './name.ts';

@@ -5,7 +5,7 @@ import { browserOptions } from '../common/config/browser-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
-import { registryOptions } from '../common/registry/registry-options.ts';
+import { registryOptions } from '../registry/catalog/registry-options.ts';
 
 const section = 'Proxy';
 const services = 'Services';

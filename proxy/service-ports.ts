@@ -4,10 +4,10 @@
 import { formatHostPort } from '../common/config/host-port.ts';
 import { listenFailure } from '../common/listener/listen-failure.ts';
 import type { MetricsRegistry } from '../common/operations/metrics.ts';
-import type { RegistryCopyOptions } from '../common/registry/registry-copy.ts';
-import { registerRegistryMetrics } from '../common/registry/registry-metrics.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../common/runtime/role.ts';
 import type { ExposedPort } from '../common/serve/exposure.ts';
+import type { RegistryCopyOptions } from '../registry/catalog/registry-copy.ts';
+import { registerRegistryMetrics } from '../registry/catalog/registry-metrics.ts';
 import { AccessLog } from './access-log.ts';
 import { type HttpPort, openHttpPort } from './http/http-port.ts';
 import type { ProxyValues } from './options.ts';

@@ -7,7 +7,20 @@ import { dirname, join, relative } from 'node:path';
 import test from 'ava';
 
 const root = join(import.meta.dirname, '..', '..');
-const folders = ['common', 'server', 'agent', 'proxy', 'dns', 'cli', 'ui', 'bin', 'deploy', 'test'];
+const folders = [
+  'common',
+  'registry',
+  'dashboard',
+  'server',
+  'agent',
+  'proxy',
+  'dns',
+  'cli',
+  'ui',
+  'bin',
+  'deploy',
+  'test',
+];
 
 interface Source {
   /** From the project's root. */
@@ -43,12 +56,15 @@ test('imports go one way: every folder knows only what it may', (t) => {
   const allowed: [string, RegExp][] = [
     ['server/raft/', /^(server\/raft\/|common\/runtime\/(random|assert)\.ts$)/],
     ['common/', /^common\//],
-    ['server/', /^(server|common)\//],
-    ['agent/', /^(agent|common)\//],
-    ['proxy/', /^(proxy|common)\//],
-    ['dns/', /^(dns|common)\//],
-    ['cli/', /^(cli|common)\//],
-    ['ui/', /^(ui|common)\//],
+    ['registry/model/', /^(registry\/model|common)\//],
+    ['registry/keeper/', /^(registry\/(model|keeper)|common)\//],
+    ['registry/journal/', /^(registry\/(model|keeper|journal)|common)\//],
+    ['registry/', /^(registry|common)\//],
+    ['dashboard/', /^(dashboard|registry|common)\//],
+    ...['server', 'agent', 'proxy', 'dns', 'cli', 'ui'].map((role): [string, RegExp] => [
+      `${role}/`,
+      new RegExp(`^(${role}|dashboard|registry|common)/`),
+    ]),
   ];
   const wrong: string[] = [];
   for (const { path, imports } of all) {
@@ -86,9 +102,9 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/bbolt/file-access.ts', 'bbolt files'],
   ['common/client/dial.ts', 'connections to endpoints'],
   ['common/client/server-facts.ts', 'connections to endpoints'],
-  ['common/registry/keeper/tcp-reach.ts', 'connections to instances'],
-  ['common/registry/keeper/repeat-check.ts', 'connections to instances'],
-  ['common/registry/registry-copy.ts', 'a file'],
+  ['registry/keeper/tcp-reach.ts', 'connections to instances'],
+  ['registry/keeper/repeat-check.ts', 'connections to instances'],
+  ['registry/catalog/registry-copy.ts', 'a file'],
   ['common/client/srv-lookup.ts', 'name lookups'],
   ['common/serve/client-port.ts', 'a listening socket'],
   ['common/host/marked-processes.ts', 'the process table'],
@@ -105,7 +121,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/tls/tls-acceptor.ts', 'TLS on accepted connections'],
   ['common/gateway/gateway.ts', 'WebSocket upgrades'],
   ['common/serve/http-side.ts', 'HTTP/1.1'],
-  ['common/dashboard/page-files.ts', 'the files of the dashboard'],
+  ['dashboard/page-files.ts', 'the files of the dashboard'],
   ['server/node-tls.ts', 'certificates that the node makes'],
   ['server/bootstrap/node-http.ts', 'HTTP requests'],
   ['server/bootstrap/node-names.ts', 'name lookups'],
@@ -135,11 +151,11 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['agent/exec/child.ts', 'a child process'],
   ['agent/exec/end-orphans.ts', 'the process table'],
   ['agent/exec/listening-sockets.ts', 'the process table'],
-  ['agent/registration/udp-ports.ts', 'the table of sockets'],
+  ['agent/sync/udp-ports.ts', 'the table of sockets'],
   ['agent/exec/run-program.ts', 'a child process'],
   ['agent/exec/service-name.ts', 'package.json'],
   ['agent/listen.ts', 'a listening socket'],
-  ['agent/persistence/data-directory.ts', 'the files of --data-dir'],
+  ['agent/store/data-directory.ts', 'the files of --data-dir'],
   ['agent/webhooks/webhooks.ts', 'the file with the secret'],
   ['cli/certificates/certificate-directory.ts', 'certificates and keys'],
   ['cli/child-command.ts', 'a child process'],

@@ -2,7 +2,7 @@
 // is. Views read these and nothing else.
 
 import { computed, signal } from '@preact/signals';
-import type { Hello, Past, ServiceRow } from '../common/dashboard/messages.ts';
+import type { Hello, Past, ServiceRow } from '../dashboard/messages.ts';
 import { Loader } from './browser/loaded.ts';
 import { hasToken } from './browser/server.ts';
 import type { AgentAccess } from './model/agent-command.ts';

@@ -1,12 +1,12 @@
 // What each of Consul's catalog and health endpoints answers, and which part of the catalog wakes
 // its blocked clients. Pure: the catalog and the query in, JSON values out.
 
-import type { Catalog } from '../../common/registry/catalog.ts';
-import type { CatalogPart } from '../../common/registry/catalog-parts.ts';
-import { dnsLabel, serviceOctetsMax } from '../../common/registry/dns-label.ts';
-import type { Instance } from '../../common/registry/instance.ts';
-import { nodeNameOf } from '../../common/registry/node.ts';
-import type { Member } from '../../common/registry/selection.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
+import type { Member } from '../../registry/catalog/selection.ts';
+import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { nodeNameOf } from '../../registry/model/node.ts';
 import {
   type CatalogCheck,
   type CatalogNode,

@@ -2,10 +2,10 @@
 // endpoints, with blocking queries.
 
 import type { Context } from 'koa';
-import type { Catalog } from '../../common/registry/catalog.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { AnswerCache, compressedOctetsMin } from './answer-cache.ts';
 import { answerTo, type CatalogRead, catalogReads, indexOf, subscribeTo } from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';

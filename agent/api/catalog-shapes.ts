@@ -2,11 +2,11 @@
 // of an entry are the store revisions of its key.
 
 import { isIP } from 'node:net';
-import type { Catalog } from '../../common/registry/catalog.ts';
-import { dnsLabel } from '../../common/registry/dns-label.ts';
-import type { CheckStatus, Instance, InstanceCheck } from '../../common/registry/instance.ts';
-import { type Node, nodeNameOf } from '../../common/registry/node.ts';
-import type { Member, Revisions } from '../../common/registry/selection.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { Member, Revisions } from '../../registry/catalog/selection.ts';
+import { dnsLabel } from '../../registry/model/dns-label.ts';
+import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/instance.ts';
+import { type Node, nodeNameOf } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { maintenanceType } from '../maintenance.ts';
 import { taggedAddresses } from './consul-shapes.ts';

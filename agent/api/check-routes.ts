@@ -1,8 +1,8 @@
 // Consul's endpoints for the checks of this agent: registration, and reports for TTL checks.
 
 import type { Context } from 'koa';
-import { type CheckStatus, checkStatuses } from '../../common/registry/instance.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import { type CheckStatus, checkStatuses } from '../../registry/model/instance.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { FieldReader, formatProblem, shown } from '../definitions/field-reader.ts';
 import type { AgentRoutesOptions } from './agent-routes.ts';

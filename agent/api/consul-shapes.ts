@@ -2,9 +2,9 @@
 
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { TaggedAddresses } from '../../common/registry/consul-details.ts';
-import type { CheckStatus } from '../../common/registry/instance.ts';
-import type { Node } from '../../common/registry/node.ts';
+import type { TaggedAddresses } from '../../registry/model/consul-details.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { Node } from '../../registry/model/node.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
 import type { LocalService } from '../local-service.ts';

@@ -3,7 +3,7 @@
 // catalog changes. Requests that wait go the usual way.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Catalog } from '../../common/registry/catalog.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { type CachedAnswer, cachedOctetsMax, compressedOctetsMin } from './answer-cache.ts';
 
 /** Further URLs are not kept. */

@@ -3,8 +3,8 @@
 import { posix } from 'node:path';
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
-import { dataKey } from '../../common/registry/kv-layout.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import { dataKey } from '../../registry/model/kv-layout.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvEntry } from '../kv/kv-entry.ts';
 import type { KvEntries } from '../kv/kv-store.ts';

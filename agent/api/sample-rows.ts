@@ -2,8 +2,8 @@
 // with its help, because an empty answer would hide the mistake until there is something to find.
 
 import { KeyValue } from '../../common/api/generated/messages.ts';
-import { Catalog } from '../../common/registry/catalog.ts';
-import { instanceKey, nodeKey, rollcallLayout } from '../../common/registry/key-layout.ts';
+import { Catalog } from '../../registry/catalog/catalog.ts';
+import { instanceKey, nodeKey, rollcallLayout } from '../../registry/model/key-layout.ts';
 import { answerTo, type CatalogRead } from './catalog-reads.ts';
 import type { Filter } from './filter-expression.ts';
 import { readQuery } from './read-query.ts';

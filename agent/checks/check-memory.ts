@@ -1,7 +1,7 @@
 // The state that a check keeps when its definition is edited or the agent restarts. Pure;
-// persistence/check-states.ts stores it. `afterAbsence` decides what remains valid after a restart.
+// store/check-states.ts stores it. `afterAbsence` decides what remains valid after a restart.
 
-import type { CheckStatus } from '../../common/registry/instance.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
 
 export interface CheckMemory {
   readonly status: CheckStatus;

@@ -7,9 +7,9 @@
 // does not apply while other probes are queued. With a grace period, it continues until the end of
 // that, and until the first success, failures do not count.
 
-import type { CheckStatus } from '../../common/registry/instance.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { CheckMemory } from './check-memory.ts';
 import { type FlapThresholds, type FlapWindow, observe, openFlapWindow } from './flap-window.ts';
 import { type Probe, type ProbeProgress, type ProbeResult, probeResult } from './probe.ts';

@@ -1,8 +1,8 @@
 // Decides which parts of an HTTP check may be secret, and keeps them out of the texts that others
 // read. Servers like to repeat in their errors what they were sent. Pure.
 
-import { plainHeaders } from '../../common/registry/hold-terms.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
+import { plainHeaders } from '../../registry/model/hold-terms.ts';
 
 export interface CheckRequest {
   readonly url: string;

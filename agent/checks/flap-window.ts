@@ -5,7 +5,7 @@
 //   result  ok        ok       bad      bad      ok       bad bad bad
 //   state   critical  passing  passing  passing  passing  …   …   critical
 
-import type { CheckStatus } from '../../common/registry/instance.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
 
 export interface FlapThresholds {
   /**

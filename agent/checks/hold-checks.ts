@@ -2,7 +2,7 @@
 // silent: those that ask the instance itself, change nothing, and have no secrets. Pure.
 
 import { isLoopback } from '../../common/config/host-port.ts';
-import { type HoldCheck, holdChecksMax, holdCheckTimeoutMs, isHoldCheck } from '../../common/registry/hold-terms.ts';
+import { type HoldCheck, holdChecksMax, holdCheckTimeoutMs, isHoldCheck } from '../../registry/model/hold-terms.ts';
 import { atHome } from '../definitions/check-home.ts';
 import type { CheckDefinition } from '../definitions/service-definition.ts';
 import { isPublic } from './check-secrets.ts';

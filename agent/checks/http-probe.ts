@@ -7,7 +7,7 @@
 import type { LookupFunction } from 'node:net';
 import type { HttpAnswer } from '../../common/probe/answer-reader.ts';
 import { askHttp, type HttpQuestion } from '../../common/probe/ask-http.ts';
-import type { CheckStatus } from '../../common/registry/instance.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
 import { bodyMessage } from './body-message.ts';
 import { basicAuthorization, secretMasker, shownUrl } from './check-secrets.ts';
 import { type Probe, type ProbeResult, probeFailure, probeOutput, probeOutputBytesMax, probeResult } from './probe.ts';

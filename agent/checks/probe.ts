@@ -3,9 +3,9 @@
 // a timeout.
 
 import { printableText } from '../../common/printable-text.ts';
-import type { CheckStatus } from '../../common/registry/instance.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { opensslReason } from '../../common/tls/tls-problem.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
 
 /** How many bytes of output are kept for the local API; the same as in Consul. */
 export const probeOutputBytesMax = 4096;

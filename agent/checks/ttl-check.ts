@@ -3,8 +3,8 @@
 // agent (check-memory.ts).
 
 import { formatDuration } from '../../common/config/units.ts';
-import type { CheckStatus } from '../../common/registry/instance.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
 import { type CheckMemory, timeForNextReport } from './check-memory.ts';
 import type { CheckState } from './check-runner.ts';
 import { probeOutput, probeResult } from './probe.ts';

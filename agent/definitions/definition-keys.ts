@@ -8,7 +8,7 @@ import {
   metaValueCharsMax,
   tagCharsMax,
   tagsMax,
-} from '../../common/registry/instance.ts';
+} from '../../registry/model/instance.ts';
 import { checkDefaults, checkRules, definitionLimits } from './service-definition.ts';
 
 export interface DefinitionKey {

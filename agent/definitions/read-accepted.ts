@@ -1,7 +1,7 @@
 // Reads a service that the agent has accepted before, perhaps in a newer version. What this version
 // cannot read costs only itself: a check keeps its last status, any other field gets its default.
 
-import { checkStatuses } from '../../common/registry/instance.ts';
+import { checkStatuses } from '../../registry/model/instance.ts';
 import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
 import { type CheckDefinition, checkDefaults, type ServiceDefinition } from './service-definition.ts';
 

@@ -3,8 +3,8 @@
 // definition is refused, because an incomplete definition (a missing check or tag) would silently
 // lead to wrong answers.
 
-import { taggedAddressesMax } from '../../common/registry/consul-details.ts';
-import { dnsLabel, labelProblem, serviceOctetsMax } from '../../common/registry/dns-label.ts';
+import { taggedAddressesMax } from '../../registry/model/consul-details.ts';
+import { dnsLabel, labelProblem, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import {
   metaKeyCharsMax,
   metaPairsMax,
@@ -12,8 +12,8 @@ import {
   nameCharsMax,
   tagCharsMax,
   tagsMax,
-} from '../../common/registry/instance.ts';
-import { parseAddress } from '../../common/registry/instance-value.ts';
+} from '../../registry/model/instance.ts';
+import { parseAddress } from '../../registry/model/instance-value.ts';
 import { ConsulFields } from './consul-fields.ts';
 import { serviceKeys } from './definition-keys.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';

@@ -3,7 +3,7 @@
 
 import { METHODS } from 'node:http';
 import { parseHostPort } from '../../common/config/host-port.ts';
-import { nameCharsMax } from '../../common/registry/instance.ts';
+import { nameCharsMax } from '../../registry/model/instance.ts';
 import type { SocketTarget } from '../checks/probe-socket.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { type CheckTarget, checkRules, definitionLimits } from './service-definition.ts';

@@ -6,7 +6,7 @@
 // everything back.
 
 import { formatDuration } from '../../common/config/units.ts';
-import type { Instance, InstanceCheck } from '../../common/registry/instance.ts';
+import type { Instance, InstanceCheck } from '../../registry/model/instance.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { maintenanceType } from '../maintenance.ts';
 import { isMapping } from './field-reader.ts';

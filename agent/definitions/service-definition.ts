@@ -1,9 +1,9 @@
 // The definition of one service instance, from any source: a file, the local HTTP API, or `rollcall
 // run`. It is complete except for the address of the host, which may change while the service runs
-// (check-home.ts). read-service.ts reads and validates it; registration/desired-records.ts creates
+// (check-home.ts). read-service.ts reads and validates it; sync/desired-records.ts creates
 // the record for the cluster.
 
-import type { TaggedAddresses } from '../../common/registry/consul-details.ts';
+import type { TaggedAddresses } from '../../registry/model/consul-details.ts';
 import type { CheckSchedule } from '../checks/check-runner.ts';
 import type { GrpcTarget } from '../checks/grpc-probe.ts';
 import type { HttpTarget } from '../checks/http-probe.ts';

@@ -2,7 +2,7 @@
 // restart at the same time, as in an upgrade of both.
 
 import type { Logger } from '../../common/log.ts';
-import type { DataFiles } from '../persistence/data-files.ts';
+import type { DataFiles } from '../store/data-files.ts';
 import type { InspectedContainer } from './inspected-container.ts';
 
 export interface ContainerMemory {

@@ -4,7 +4,7 @@ import { defineOptions, type OptionValues } from '../../common/config/option.ts'
 import { parseUnixUrl } from '../../common/config/unix-url.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
-import type { DataFiles } from '../persistence/data-files.ts';
+import type { DataFiles } from '../store/data-files.ts';
 import { openContainerMemory } from './container-memory.ts';
 import { type ContainerService, Containers } from './containers.ts';
 import { engineAt } from './engine-socket.ts';

@@ -2,8 +2,8 @@
 // program gets its secrets, and many begin with `SERVICE_` by chance; meta is for every host to
 // read. Labels are not judged: they exist to be published. Pure.
 
-import { metaValueCharsMax } from '../../common/registry/instance.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
+import { metaValueCharsMax } from '../../registry/model/instance.ts';
 
 const secretName = /PASS|PWD|SECRET|TOKEN|KEY|CRED|AUTH|PRIVATE|CERT|SALT|SIGNATURE|COOKIE|DSN/i;
 /** Settings of the agent, which it never publishes as meta. */

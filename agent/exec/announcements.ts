@@ -3,9 +3,9 @@
 // takes a while to start.
 
 import type { Logger } from '../../common/log.ts';
-import { defaultDomain } from '../../common/registry/default-domain.ts';
-import { dnsLabel, serviceOctetsMax } from '../../common/registry/dns-label.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { defaultDomain } from '../../registry/model/default-domain.ts';
+import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 
 const patienceMs = 10_000;
 

@@ -2,8 +2,8 @@
 // definition files, but the messages name flags.
 
 import { formatDuration } from '../../common/config/units.ts';
-import { dnsLabel } from '../../common/registry/dns-label.ts';
 import { UsageError } from '../../common/runtime/role.ts';
+import { dnsLabel } from '../../registry/model/dns-label.ts';
 import { type FieldPath, FieldReader, shown } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
 import type { DefinitionDefaults, ServiceDefinition } from '../definitions/service-definition.ts';

@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { dnsLabel, serviceOctetsMax } from '../../common/registry/dns-label.ts';
+import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 
 export interface FoundName {
   readonly name: string;

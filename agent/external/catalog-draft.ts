@@ -2,9 +2,9 @@
 // writes the changes, together with those of keys. Each operation sees the changes of those before
 // it.
 
-import type { Catalog } from '../../common/registry/catalog.ts';
-import { instanceKey, nodeKey } from '../../common/registry/key-layout.ts';
-import type { Revisions } from '../../common/registry/selection.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { Revisions } from '../../registry/catalog/selection.ts';
+import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { nodeChecks, nodeEntry, serviceChecks, serviceEntry } from '../api/catalog-shapes.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import type { TxnParts } from '../kv/txn-parts.ts';

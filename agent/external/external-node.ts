@@ -3,10 +3,10 @@
 // writes the difference. No agent looks after these entries, so they have no lease: they stay until
 // somebody deregisters them, as Consul's users expect.
 
-import { formatInstance, type Instance, type InstanceCheck } from '../../common/registry/instance.ts';
-import { instanceSlot } from '../../common/registry/instance-slot.ts';
-import { instanceKey, nodeKey } from '../../common/registry/key-layout.ts';
-import { formatNode, type Node } from '../../common/registry/node.ts';
+import { formatInstance, type Instance, type InstanceCheck } from '../../registry/model/instance.ts';
+import { instanceSlot } from '../../registry/model/instance-slot.ts';
+import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
+import { formatNode, type Node } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 
 export interface ExternalNode {

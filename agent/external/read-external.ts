@@ -1,9 +1,9 @@
 // Reads the bodies of PUT /v1/catalog/register and /v1/catalog/deregister.
 
-import { consulDetails } from '../../common/registry/consul-details.ts';
-import { checkStatuses, type Instance, type InstanceCheck, nameCharsMax } from '../../common/registry/instance.ts';
-import { parseAddress } from '../../common/registry/instance-value.ts';
-import type { Node, ExternalNode as NodeDetails } from '../../common/registry/node.ts';
+import { consulDetails } from '../../registry/model/consul-details.ts';
+import { checkStatuses, type Instance, type InstanceCheck, nameCharsMax } from '../../registry/model/instance.ts';
+import { parseAddress } from '../../registry/model/instance-value.ts';
+import type { Node, ExternalNode as NodeDetails } from '../../registry/model/node.ts';
 import { ConsulFields, saysNothing } from '../definitions/consul-fields.ts';
 import { translateService } from '../definitions/consul-service.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from '../definitions/field-reader.ts';

@@ -3,9 +3,9 @@
 // which fails if either has changed since.
 
 import { isApiError } from '../../common/api/errors.ts';
-import { noteOperation } from '../../common/journal/change-note.ts';
-import type { Catalog } from '../../common/registry/catalog.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
+import { noteOperation } from '../../registry/model/change-note.ts';
 import { Refusal } from '../api/refusal.ts';
 import type { KvStore } from '../kv/kv-store.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../kv/run-operations.ts';

@@ -9,9 +9,9 @@ import { advanceMark, type HistoryMark, historyIsBroken, judgeHeader } from '../
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, requireLeader, type Watcher } from '../../common/client/watcher.ts';
 import type { Logger } from '../../common/log.ts';
-import { dataKey, dataPrefix, kvPrefix, locksPrefix } from '../../common/registry/kv-layout.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { dataKey, dataPrefix, kvPrefix, locksPrefix } from '../../registry/model/kv-layout.ts';
 import { callTimeoutMs } from './kv-reads.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';

@@ -11,7 +11,7 @@ import {
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { dataPrefix } from '../../common/registry/kv-layout.ts';
+import { dataPrefix } from '../../registry/model/kv-layout.ts';
 import { type KvEntry, readStoredValue } from './kv-entry.ts';
 
 export const callTimeoutMs = 5000;

@@ -6,12 +6,12 @@ import type { KeyValue } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror } from '../../common/client/mirror.ts';
 import type { Logger } from '../../common/log.ts';
-import type { CheckStatus } from '../../common/registry/instance.ts';
-import { nodeSessionsPrefix } from '../../common/registry/kv-layout.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { renewLeases } from '../registration/renew-leases.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
+import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
+import { renewLeases } from '../sync/renew-leases.ts';
 import { agentSessionTtlMs, boundChecks, isKeptByAgent, readSession, type Session } from './session.ts';
 import type { SessionStore } from './session-store.ts';
 

@@ -5,9 +5,9 @@
 import { TxnRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { nodeSessionsPrefix, sessionKey, sessionLocksPrefix, sessionsPrefix } from '../../common/registry/kv-layout.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { nodeSessionsPrefix, sessionKey, sessionLocksPrefix, sessionsPrefix } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { callTimeoutMs, countTree, readKeys, readTree } from './kv-reads.ts';
 import { grantLease, renewLease, revokeLease } from './lease-calls.ts';

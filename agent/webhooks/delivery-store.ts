@@ -2,7 +2,7 @@
 // not essential: without it, the agent starts with new events.
 
 import type { Logger } from '../../common/log.ts';
-import type { DataFiles } from '../persistence/data-files.ts';
+import type { DataFiles } from '../store/data-files.ts';
 
 export interface DeliveryStore {
   /** The time up to which the URL has been served, in wall-clock ms; undefined if it is new. */

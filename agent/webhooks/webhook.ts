@@ -3,13 +3,13 @@
 
 import { createHmac } from 'node:crypto';
 import { createBackoff } from '../../common/client/backoff.ts';
-import { matchesWords } from '../../common/journal/entry-words.ts';
-import type { JournalEntry } from '../../common/journal/journal-entry.ts';
-import { PendingEntries } from '../../common/journal/pending-entries.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { matchesWords } from '../../registry/journal/entry-words.ts';
+import { PendingEntries } from '../../registry/journal/pending-entries.ts';
+import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 
 const entriesPerRequestMax = 100;
 /** With the pauses below, a receiver may be away for about ten minutes. */

@@ -4,10 +4,10 @@
 import { readFileSync } from 'node:fs';
 import type { Service } from '../../common/api/generated/service.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
-import { entryWords, unknownWord } from '../../common/journal/entry-words.ts';
-import { JournalFeed } from '../../common/journal/journal-feed.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
+import { entryWords, unknownWord } from '../../registry/journal/entry-words.ts';
+import { JournalFeed } from '../../registry/journal/journal-feed.ts';
 import type { DeliveryStore } from './delivery-store.ts';
 import { type PostJson, Webhook } from './webhook.ts';
 

@@ -2,9 +2,9 @@
 
 import { RangeRequest } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { labelProblem } from '../../common/registry/dns-label.ts';
-import { nodeOfSlot } from '../../common/registry/instance-slot.ts';
-import { defaultPrefix, parseKey } from '../../common/registry/key-layout.ts';
+import { labelProblem } from '../../registry/model/dns-label.ts';
+import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
+import { defaultPrefix, parseKey } from '../../registry/model/key-layout.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import type { AgentServices } from './wanted-access.ts';

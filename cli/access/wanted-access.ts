@@ -16,15 +16,15 @@
 
 import { PermissionType } from '../../common/api/generated/messages.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
-import { noteKey } from '../../common/journal/change-note.ts';
-import { journalPrefix } from '../../common/journal/journal-batch.ts';
-import { drainedKey } from '../../common/registry/drained-instances.ts';
-import { instancePrefix } from '../../common/registry/instance-slot.ts';
-import { agentMemoryKey, registryPrefix } from '../../common/registry/keeper/keeper-keys.ts';
-import { leaseRecordsOf } from '../../common/registry/keeper/lease-record.ts';
-import { defaultPrefix, nodeKey } from '../../common/registry/key-layout.ts';
-import { kvPrefix } from '../../common/registry/kv-layout.ts';
-import { readersPrefix } from '../../common/registry/reader-presence.ts';
+import { readersPrefix } from '../../registry/catalog/reader-presence.ts';
+import { journalPrefix } from '../../registry/journal/journal-batch.ts';
+import { noteKey } from '../../registry/model/change-note.ts';
+import { drainedKey } from '../../registry/model/drained-instances.ts';
+import { instancePrefix } from '../../registry/model/instance-slot.ts';
+import { agentMemoryKey, registryPrefix } from '../../registry/model/keeper-keys.ts';
+import { defaultPrefix, nodeKey } from '../../registry/model/key-layout.ts';
+import { kvPrefix } from '../../registry/model/kv-layout.ts';
+import { leaseRecordsOf } from '../../registry/model/lease-record.ts';
 
 export interface WantedPermission extends KeyRange {
   readonly permType: number;

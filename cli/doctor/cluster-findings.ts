@@ -4,7 +4,7 @@ import type { StatusResponse } from '../../common/api/generated/messages.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { ServerFacts } from '../../common/client/server-facts.ts';
 import { formatDuration } from '../../common/config/units.ts';
-import { type AskedMember, clusterFacts, hiddenLeader } from '../../common/dashboard/cluster-facts.ts';
+import { type AskedMember, clusterFacts, hiddenLeader } from '../../dashboard/cluster-facts.ts';
 import { timeText } from '../format/wall-time.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 

@@ -1,8 +1,8 @@
 // What is wrong with the registry: entries that cannot be read, ports on which nothing listens,
 // clocks of agents, and names that this host cannot resolve. Pure.
 
-import type { Instance } from '../../common/registry/instance.ts';
-import type { Node } from '../../common/registry/node.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import type { Node } from '../../registry/model/node.ts';
 import { placeOf } from '../service/place.ts';
 import { type PortProbes, refusalAdvice } from '../service/port-probes.ts';
 import type { UnreadableInstance } from '../service/registry-read.ts';

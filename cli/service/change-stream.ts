@@ -4,10 +4,10 @@
 import { RangeRequest } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
-import { ChangeReader } from '../../common/journal/change-reader.ts';
-import type { JournalEntry } from '../../common/journal/journal-entry.ts';
-import { registryPrefix } from '../../common/registry/keeper/keeper-keys.ts';
-import { registryRange } from '../../common/registry/key-layout.ts';
+import { ChangeReader } from '../../registry/journal/change-reader.ts';
+import type { JournalEntry } from '../../registry/model/journal-entry.ts';
+import { registryPrefix } from '../../registry/model/keeper-keys.ts';
+import { registryRange } from '../../registry/model/key-layout.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 

@@ -2,9 +2,9 @@
 // whose lease has expired may stay in the answers, and a new one has no result of its checks yet.
 // So nobody is alarmed for nothing, and everything else is passed on at once.
 
-import { type JournalEntry, subjectOf } from '../../common/journal/journal-entry.ts';
-import { decisionMs, isUndecided, PendingEntries } from '../../common/journal/pending-entries.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { decisionMs, isUndecided, PendingEntries } from '../../registry/journal/pending-entries.ts';
+import { type JournalEntry, subjectOf } from '../../registry/model/journal-entry.ts';
 
 export class DecidedEntries {
   readonly #clock: Pick<Clock, 'after'>;

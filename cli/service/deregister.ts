@@ -2,8 +2,8 @@
 // then the last part of the key (`host-a~web-1~3s06d1go`) identifies the instance.
 
 import { DeleteRangeRequest, RangeRequest, RequestOp } from '../../common/api/generated/messages.ts';
-import { holderText } from '../../common/journal/holder-text.ts';
-import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../common/registry/keeper/lease-record.ts';
+import { holderText } from '../../registry/model/holder-text.ts';
+import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';

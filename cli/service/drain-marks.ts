@@ -7,7 +7,7 @@ import {
   RangeRequest,
   RequestOp,
 } from '../../common/api/generated/messages.ts';
-import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../../common/registry/drained-instances.ts';
+import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../../registry/model/drained-instances.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';

@@ -3,7 +3,7 @@
 // the instances are over. Meanwhile it says on stderr what it waits for.
 
 import { printableLine } from '../../common/printable-text.ts';
-import { type Drain, type DrainProgress, drainProgress } from '../../common/registry/drain-progress.ts';
+import { type Drain, type DrainProgress, drainProgress } from '../../registry/catalog/drain-progress.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 

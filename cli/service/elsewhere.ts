@@ -1,9 +1,9 @@
 // Where something is that `explain` did not find as a service: the instance belongs to another one,
 // the word is the name of an instance or a node, or the service disappeared long ago. Pure.
 
-import { hasEnded, type JournalEntry } from '../../common/journal/journal-entry.ts';
-import type { Instance } from '../../common/registry/instance.ts';
-import { nodeNameOf } from '../../common/registry/node.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { hasEnded, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import { nodeNameOf } from '../../registry/model/node.ts';
 import { timeText } from '../format/wall-time.ts';
 
 export interface Lookup {

@@ -1,6 +1,6 @@
 // An entry of the journal as a row of a table.
 
-import { changeWords, type JournalEntry, spanText } from '../../common/journal/journal-entry.ts';
+import { changeWords, type JournalEntry, spanText } from '../../registry/model/journal-entry.ts';
 import { timeText } from '../format/wall-time.ts';
 
 export const entryHeader = ['TIME', 'EVENT', 'NAME', 'NODE', 'CHANGE', 'CAUSE', 'BY'] as const;

@@ -1,7 +1,7 @@
 // `explain`: why each instance of a service is answered or not, since when, and what to do; and
 // the instances that disappeared in the last day.
 
-import { type Explanation, explain as explainService, goneForMs } from '../../common/journal/explanation.ts';
+import { type Explanation, explain as explainService, goneForMs } from '../../registry/journal/explanation.ts';
 import { exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';

@@ -1,11 +1,11 @@
 // The explanation of a service as text: a block for each instance with its chain of links, the
 // broken ones marked, and a table of the instances that disappeared.
 
-import type { ExplainedInstance, Explanation } from '../../common/journal/explanation.ts';
-import { isLost, type JournalEntry } from '../../common/journal/journal-entry.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import type { Instance } from '../../common/registry/instance.ts';
-import { type ChainLink, linkNames } from '../../common/registry/verdict.ts';
+import type { ExplainedInstance, Explanation } from '../../registry/journal/explanation.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import { type ChainLink, linkNames } from '../../registry/model/verdict.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
 import { columns } from './columns.ts';
 import { entryHeader, entryRow } from './entry-text.ts';

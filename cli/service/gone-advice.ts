@@ -1,6 +1,6 @@
 // What to do about an instance that disappeared, as a sentence without a full stop. Pure.
 
-import { isLost, type JournalEntry } from '../../common/journal/journal-entry.ts';
+import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
 
 /** Empty if somebody wanted that, and left a name. */
 export function goneAdvice(end: JournalEntry): string {

@@ -1,7 +1,7 @@
 // `service history`: what happened to the instances of a service, or to everything in the registry,
 // when, why and by whom.
 
-import { selectEntries } from '../../common/journal/journal-queries.ts';
+import { selectEntries } from '../../registry/journal/journal-queries.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { defineVerb, textFlag } from '../verb.ts';

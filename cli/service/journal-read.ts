@@ -3,9 +3,9 @@
 
 import { RangeRequest, RangeRequestSortOrder } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { batchesSince, batchTime, journalPrefix, parseBatch } from '../../common/journal/journal-batch.ts';
-import type { JournalEntry } from '../../common/journal/journal-entry.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { batchesSince, batchTime, journalPrefix, parseBatch } from '../../registry/journal/journal-batch.ts';
+import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 

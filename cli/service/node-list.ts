@@ -1,6 +1,6 @@
 // `node list`: the nodes of the registry, and the agents that disappeared in the last day.
 
-import { goneForMs } from '../../common/journal/explanation.ts';
+import { goneForMs } from '../../registry/journal/explanation.ts';
 import { timeText } from '../format/wall-time.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { usageError } from './arguments.ts';

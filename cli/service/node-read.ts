@@ -1,11 +1,11 @@
 // Reads the nodes of the registry, with those that disappeared in the last day.
 
-import type { JournalEntry } from '../../common/journal/journal-entry.ts';
-import type { Instance } from '../../common/registry/instance.ts';
-import { leasesPrefix } from '../../common/registry/keeper/keeper-keys.ts';
-import { parseLeaseRecord } from '../../common/registry/keeper/lease-record.ts';
-import { nodesPrefix } from '../../common/registry/key-layout.ts';
-import { type Node, parseNodeValue } from '../../common/registry/node.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import type { JournalEntry } from '../../registry/model/journal-entry.ts';
+import { leasesPrefix } from '../../registry/model/keeper-keys.ts';
+import { nodesPrefix } from '../../registry/model/key-layout.ts';
+import { parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import type { Session } from '../session.ts';
 import { type ListedNode, nodeRows } from './node-rows.ts';
 import { readRows } from './registry-read.ts';

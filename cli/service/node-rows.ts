@@ -1,11 +1,11 @@
 // What `node list` shows: the nodes with an agent, those that only have instances, and those that
 // disappeared. Pure.
 
-import { hasEnded, type JournalEntry } from '../../common/journal/journal-entry.ts';
-import { type Instance, isServing } from '../../common/registry/instance.ts';
-import type { LeaseRecord } from '../../common/registry/keeper/lease-record.ts';
-import { type Node, nodeNameOf } from '../../common/registry/node.ts';
-import { isInMaintenance, problemOf, verdictOf } from '../../common/registry/verdict.ts';
+import { type Instance, isServing } from '../../registry/model/instance.ts';
+import { hasEnded, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import type { LeaseRecord } from '../../registry/model/lease-record.ts';
+import { type Node, nodeNameOf } from '../../registry/model/node.ts';
+import { isInMaintenance, problemOf, verdictOf } from '../../registry/model/verdict.ts';
 
 export interface ListedNode {
   readonly node: string;

@@ -1,8 +1,8 @@
 // Tries whether the instances that clients get accept connections, as seen from this host.
 
-import { type Instance, isServing } from '../../common/registry/instance.ts';
-import { tcpReach } from '../../common/registry/keeper/tcp-reach.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { tcpReach } from '../../registry/keeper/tcp-reach.ts';
+import { type Instance, isServing } from '../../registry/model/instance.ts';
 
 const probesRunningMax = 64;
 

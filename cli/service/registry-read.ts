@@ -1,19 +1,19 @@
 // Reads the registry: the instances of one service or of all, page by page at one revision, and the
-// entries that cannot be parsed. common/registry defines the format of keys and values.
+// entries that cannot be parsed. registry defines the format of keys and values.
 
 import { type KeyValue, RangeRequest } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { isUnchecked } from '../../common/dashboard/instance-state.ts';
-import { drained, drainedPrefix, keyOfDrained } from '../../common/registry/drained-instances.ts';
-import type { Instance } from '../../common/registry/instance.ts';
-import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../common/registry/keeper/held-record.ts';
+import { isUnchecked } from '../../dashboard/instance-state.ts';
+import { drained, drainedPrefix, keyOfDrained } from '../../registry/model/drained-instances.ts';
+import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../registry/model/held-record.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import {
   instanceKey,
   parseInstance,
   parseKey,
   servicePrefix,
   servicesPrefix,
-} from '../../common/registry/key-layout.ts';
+} from '../../registry/model/key-layout.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 

@@ -1,7 +1,7 @@
 // `service resolve`: prints host:port of each passing instance, one per line, for scripts.
 
 import { printableLine } from '../../common/printable-text.ts';
-import { isServing } from '../../common/registry/instance.ts';
+import { isServing } from '../../registry/model/instance.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { serviceNameOf } from './arguments.ts';

@@ -1,13 +1,13 @@
 // Summaries of the services for `service list`, `explain` and `doctor`. As on the dashboard, they
 // include the instances that disappeared in the last day without being deregistered. Pure.
 
-import { absenceNote, type Condition, conditionOf } from '../../common/dashboard/condition.ts';
-import type { ServiceRow } from '../../common/dashboard/messages.ts';
-import { serviceRow } from '../../common/dashboard/service-row.ts';
-import { goneForMs } from '../../common/journal/explanation.ts';
-import { isLost, type JournalEntry } from '../../common/journal/journal-entry.ts';
-import { goneInstances } from '../../common/journal/journal-queries.ts';
-import type { Instance } from '../../common/registry/instance.ts';
+import { absenceNote, type Condition, conditionOf } from '../../dashboard/condition.ts';
+import type { ServiceRow } from '../../dashboard/messages.ts';
+import { serviceRow } from '../../dashboard/service-row.ts';
+import { goneForMs } from '../../registry/journal/explanation.ts';
+import { goneInstances } from '../../registry/journal/journal-queries.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { ListedInstance } from './registry-read.ts';
 

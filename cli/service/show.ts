@@ -1,7 +1,7 @@
 // `service show`: all instances of one service with all their details, including unreadable ones.
 
-import type { Instance } from '../../common/registry/instance.ts';
-import { problemOf, verdictOf } from '../../common/registry/verdict.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { hex16 } from '../format/go-number.ts';
 import { timeText } from '../format/wall-time.ts';

@@ -3,8 +3,8 @@
 import { isLasting } from '../../common/client/stream-errors.ts';
 import { formatDuration } from '../../common/config/units.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { type Instance, isServing } from '../../common/registry/instance.ts';
-import { problemOf, verdictOf } from '../../common/registry/verdict.ts';
+import { type Instance, isServing } from '../../registry/model/instance.ts';
+import { problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';

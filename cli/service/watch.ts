@@ -2,11 +2,11 @@
 // time. While the command runs, further events about one instance are merged, so a slow command
 // lags but never fills the memory.
 
-import { entryWords, matchesWords, unknownWord } from '../../common/journal/entry-words.ts';
-import { changeWords, type JournalEntry } from '../../common/journal/journal-entry.ts';
-import { selectEntries } from '../../common/journal/journal-queries.ts';
-import { PendingEntries } from '../../common/journal/pending-entries.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { entryWords, matchesWords, unknownWord } from '../../registry/journal/entry-words.ts';
+import { selectEntries } from '../../registry/journal/journal-queries.ts';
+import { PendingEntries } from '../../registry/journal/pending-entries.ts';
+import { changeWords, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { type CommandEnvironment, startCommand } from '../child-command.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';

@@ -2,7 +2,7 @@
 // its part of the registry (access/wanted-access.ts).
 
 import { printableLine } from '../../common/printable-text.ts';
-import { labelProblem } from '../../common/registry/dns-label.ts';
+import { labelProblem } from '../../registry/model/dns-label.ts';
 import { type AccessStep, planAccess } from '../access/access-plan.ts';
 import { carryOut, existingAccess, passwordFile } from '../access/cluster-access.ts';
 import { registeredAgents } from '../access/registered-agents.ts';

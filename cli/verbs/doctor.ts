@@ -12,16 +12,16 @@ import {
 import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts } from '../../common/client/server-facts.ts';
-import type { AskedMember } from '../../common/dashboard/cluster-facts.ts';
 import { lookUpHost } from '../../common/host/look-up-host.ts';
-import { goneForMs } from '../../common/journal/explanation.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { dnsLabel, serviceOctetsMax } from '../../common/registry/dns-label.ts';
-import { type Instance, isServing } from '../../common/registry/instance.ts';
-import { keeperKey } from '../../common/registry/keeper/keeper-keys.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { apiVersion } from '../../common/version.ts';
+import type { AskedMember } from '../../dashboard/cluster-facts.ts';
+import { goneForMs } from '../../registry/journal/explanation.ts';
+import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import { type Instance, isServing } from '../../registry/model/instance.ts';
+import { keeperKey } from '../../registry/model/keeper-keys.ts';
 import { certificateEnd } from '../doctor/certificate-end.ts';
 import {
   type AskedEndpoint,

@@ -1,7 +1,7 @@
 // Looks up the host names that instances have instead of addresses: as other programs on this
 // machine do, and at the recursors if that finds nothing.
 
-import type { HostLookup } from '../../common/registry/host-addresses.ts';
+import type { HostLookup } from '../../registry/catalog/host-addresses.ts';
 import { nameFromText } from '../name.ts';
 import { classIn, RecordType } from '../protocol.ts';
 import type { ForeignQuestion, Reply } from './upstream-query.ts';

@@ -5,9 +5,9 @@
 
 import { Worker } from 'node:worker_threads';
 import type { HostPort } from '../../common/config/host-port.ts';
-import type { Freshness } from '../../common/registry/catalog-feed.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Freshness } from '../../registry/catalog/catalog-feed.ts';
 import { everywhere } from '../listeners.ts';
 import type { Client, KnownAnswer, Responder } from '../responder.ts';
 import { addStats, createStats, type DnsStats } from '../stats.ts';

@@ -3,9 +3,9 @@
 
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type { LogFields, Logger } from '../../common/log.ts';
-import type { Instance } from '../../common/registry/instance.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import type { Place } from './open-instance.ts';
 import type { Rotation } from './rotation.ts';

@@ -2,11 +2,11 @@
 // and the HTTP port share one balancer, so both see the same failures. Pure: rotation.ts decides
 // whose turn it is, and the callers report to each `Attempt` what happened.
 
-import type { Catalog } from '../../common/registry/catalog.ts';
-import { dnsLabel, instanceLabel, serviceOctetsMax } from '../../common/registry/dns-label.ts';
-import type { Instance, InstanceStatus } from '../../common/registry/instance.ts';
-import type { OpenTraffic } from '../../common/registry/reader-presence.ts';
-import type { Selection } from '../../common/registry/selection.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { OpenTraffic } from '../../registry/catalog/reader-presence.ts';
+import type { Selection } from '../../registry/catalog/selection.ts';
+import { dnsLabel, instanceLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import type { Rotation, Wish } from './rotation.ts';

@@ -3,8 +3,8 @@
 // attempt.ts decides what counts as a failure. Pure.
 
 import { backoffMs } from '../../common/client/backoff.ts';
-import type { Instance } from '../../common/registry/instance.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 
 const pauseMinMs = 1_000;
 const pauseMaxMs = 30_000;

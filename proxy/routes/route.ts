@@ -7,7 +7,7 @@
 import { formatHostPort, type HostPort, parseListenAddress } from '../../common/config/host-port.ts';
 import { nearestName } from '../../common/config/nearest.ts';
 import { parseDuration } from '../../common/config/units.ts';
-import { quoted } from '../../common/registry/dns-label.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
 import type { Destination } from './balancer.ts';
 
 export interface Route extends Destination {

@@ -2,9 +2,9 @@
 // connection counts wherever it came from. It follows the catalog, and keeps an instance that was
 // deregistered for as long as it has connections.
 
-import type { Instance } from '../../common/registry/instance.ts';
-import type { Selection } from '../../common/registry/selection.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Selection } from '../../registry/catalog/selection.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import { InstanceLoad } from './instance-load.ts';
 import { RecentFailures } from './recent-failures.ts';
 import { RetryBudget } from './retry-budget.ts';

@@ -2,17 +2,17 @@
 // cluster, and the balancer on top of it. If the cluster is away, the last known state is used.
 
 import { lookUpHost } from '../../common/host/look-up-host.ts';
-import { ownNodeName } from '../../common/host/own-node-name.ts';
-import { Catalog } from '../../common/registry/catalog.ts';
-import { CatalogFeed } from '../../common/registry/catalog-feed.ts';
-import { HostAddresses } from '../../common/registry/host-addresses.ts';
-import { createKeeper } from '../../common/registry/keeper/create-keeper.ts';
-import { type OpenTraffic, ReaderPresence } from '../../common/registry/reader-presence.ts';
-import { openRegistryCopy, type RegistryCopyOptions } from '../../common/registry/registry-copy.ts';
-import { layoutsOf, type RegistryValues, withSlash } from '../../common/registry/registry-options.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Catalog } from '../../registry/catalog/catalog.ts';
+import { CatalogFeed } from '../../registry/catalog/catalog-feed.ts';
+import { HostAddresses } from '../../registry/catalog/host-addresses.ts';
+import { type OpenTraffic, ReaderPresence } from '../../registry/catalog/reader-presence.ts';
+import { openRegistryCopy, type RegistryCopyOptions } from '../../registry/catalog/registry-copy.ts';
+import { layoutsOf, type RegistryValues, withSlash } from '../../registry/catalog/registry-options.ts';
+import { createKeeper } from '../../registry/create-keeper.ts';
+import { ownNodeName } from '../../registry/model/own-node-name.ts';
 import { Balancer } from './balancer.ts';
 import { FrozenProbes } from './frozen-probes.ts';
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ExecutionContext } from 'ava';
-import { parseInstance } from '../../common/registry/key-layout.ts';
+import { parseInstance } from '../../registry/model/key-layout.ts';
 import { eventually } from '../harness/eventually.ts';
 import { rollcallBin } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';

@@ -6,9 +6,9 @@ import { LocalServices } from '../../agent/local-services.ts';
 import { healthReader } from '../../agent/read-health.ts';
 import { KeyValue } from '../../common/api/generated/messages.ts';
 import { silentLogger } from '../../common/log.ts';
-import { Catalog } from '../../common/registry/catalog.ts';
-import { rollcallLayout } from '../../common/registry/key-layout.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import { Catalog } from '../../registry/catalog/catalog.ts';
+import { rollcallLayout } from '../../registry/model/key-layout.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
 /** A registry with these values by key, and a way to change them. */

@@ -9,13 +9,13 @@ import {
 } from '../../common/api/generated/messages.ts';
 import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { notesPrefix } from '../../common/journal/change-note.ts';
-import { journalPrefix } from '../../common/journal/journal-batch.ts';
 import { silentLogger } from '../../common/log.ts';
-import { progressKey } from '../../common/registry/keeper/keeper-keys.ts';
-import { parseInstance } from '../../common/registry/key-layout.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import { journalPrefix } from '../../registry/journal/journal-batch.ts';
+import { notesPrefix } from '../../registry/model/change-note.ts';
+import { progressKey } from '../../registry/model/keeper-keys.ts';
+import { parseInstance } from '../../registry/model/key-layout.ts';
 import { Etcd } from '../harness/etcd.ts';
 import type { Scope } from '../harness/rollcall.ts';
 

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import test from 'ava';
 import { devCommands, devGuide } from '../../bin/dev-guide.ts';
 import { settlePorts } from '../../bin/dev-ports.ts';
-import type { Hello } from '../../common/dashboard/messages.ts';
 import { StartError } from '../../common/runtime/role.ts';
+import type { Hello } from '../../dashboard/messages.ts';
 import { eventually } from '../harness/eventually.ts';
 import { execute, memoryDirectory, type Running, rollcallBin, spawnRollcall } from '../harness/rollcall.ts';
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { DecidedEntries } from '../../cli/service/decided-entries.ts';
-import { type JournalEntry, journalEntry } from '../../common/journal/journal-entry.ts';
+import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
 const passing = { status: 'passing', isServing: true } as const;

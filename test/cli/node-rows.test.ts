@@ -1,7 +1,7 @@
 import test from 'ava';
 import { nodeRows } from '../../cli/service/node-rows.ts';
-import { journalEntry } from '../../common/journal/journal-entry.ts';
-import { parseInstanceValue } from '../../common/registry/instance-value.ts';
+import { parseInstanceValue } from '../../registry/model/instance-value.ts';
+import { journalEntry } from '../../registry/model/journal-entry.ts';
 
 const node = (name: string) => ({ name, address: '10.0.0.1', meta: {} });
 const end = (name: string, atMs: number, event: 'expired' | 'registered') =>

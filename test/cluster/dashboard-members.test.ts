@@ -2,7 +2,7 @@
 // dead.
 
 import test from 'ava';
-import type { ClusterFacts, Update } from '../../common/dashboard/messages.ts';
+import type { ClusterFacts, Update } from '../../dashboard/messages.ts';
 import { readEvents } from '../../ui/browser/event-stream.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import test from 'ava';
 import { registerAgentMetrics, registerProbeMetrics } from '../../agent/agent-metrics.ts';
 import { MetricsRegistry } from '../../common/operations/metrics.ts';
-import { Catalog } from '../../common/registry/catalog.ts';
-import { registerRegistryMetrics } from '../../common/registry/registry-metrics.ts';
 import { registerDnsMetrics } from '../../dns/dns-metrics.ts';
 import { createStats } from '../../dns/stats.ts';
 import { createHttpMetrics } from '../../proxy/http/http-metrics.ts';
 import { createProxyMetrics } from '../../proxy/proxy-metrics.ts';
 import { registerServiceMetrics } from '../../proxy/routes/status-report.ts';
+import { Catalog } from '../../registry/catalog/catalog.ts';
+import { registerRegistryMetrics } from '../../registry/catalog/registry-metrics.ts';
 import { execute } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 

@@ -8,10 +8,11 @@ const root = join(import.meta.dirname, '..', '..', '..');
 const docs = readdirSync(join(root, 'docs')).map((name) => `docs/${name}`);
 const pages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'CHANGELOG.md', ...docs];
 /** The pages beside the code. */
-const inside = ['agent', 'cli', 'common', 'dns', 'proxy', 'server', 'test', 'ui'].flatMap((folder) =>
-  readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => join(folder, name)),
+const inside = ['agent', 'cli', 'common', 'dashboard', 'dns', 'proxy', 'registry', 'server', 'test', 'ui'].flatMap(
+  (folder) =>
+    readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => join(folder, name)),
 );
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 

@@ -15,9 +15,9 @@ import {
   tlsKeys,
 } from '../../agent/definitions/definition-keys.ts';
 import { parseDefinitions } from '../../agent/definitions/parse-definitions.ts';
-import { formatInstance } from '../../common/registry/instance.ts';
-import { parseInstance } from '../../common/registry/key-layout.ts';
 import { referencePages } from '../../deploy/reference.ts';
+import { formatInstance } from '../../registry/model/instance.ts';
+import { parseInstance } from '../../registry/model/key-layout.ts';
 
 const root = join(import.meta.dirname, '..', '..', '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');

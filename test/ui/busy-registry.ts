@@ -4,8 +4,8 @@
 import { PutRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { InstanceStatus } from '../../common/registry/instance.ts';
-import { instanceKey } from '../../common/registry/key-layout.ts';
+import type { InstanceStatus } from '../../registry/model/instance.ts';
+import { instanceKey } from '../../registry/model/key-layout.ts';
 
 export interface BusyRegistryOptions {
   readonly client: Pick<Service, 'put' | 'txn'>;

@@ -5,12 +5,12 @@
 import { PutRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { batchKey, formatBatch } from '../../common/journal/journal-batch.ts';
-import { type JournalEntry, journalEntry } from '../../common/journal/journal-entry.ts';
-import type { CheckStatus } from '../../common/registry/instance.ts';
-import { formatLeaseRecord, leaseRecordKey } from '../../common/registry/keeper/lease-record.ts';
-import { instanceKey, nodeKey } from '../../common/registry/key-layout.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import { batchKey, formatBatch } from '../../registry/journal/journal-batch.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
+import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';
+import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
+import { formatLeaseRecord, leaseRecordKey } from '../../registry/model/lease-record.ts';
 
 const minuteMs = 60_000;
 const dayMs = 1_440 * minuteMs;

@@ -1,9 +1,9 @@
 // The sentence at the top of the page: true in every state, and never better than what is known.
 
 import test from 'ava';
-import { conditionOf, deliberateNote } from '../../common/dashboard/condition.ts';
-import { flappingOf } from '../../common/dashboard/flapping.ts';
-import type { ServiceRow, Update } from '../../common/dashboard/messages.ts';
+import { conditionOf, deliberateNote } from '../../dashboard/condition.ts';
+import { flappingOf } from '../../dashboard/flapping.ts';
+import type { ServiceRow, Update } from '../../dashboard/messages.ts';
 import { type Connection, headline, headlineAt } from '../../ui/model/headline.ts';
 import { emptyOverview, type Overview, withUpdate } from '../../ui/model/overview.ts';
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { Hello } from '../../common/dashboard/messages.ts';
+import type { Hello } from '../../dashboard/messages.ts';
 import type { AgentAccess } from '../../ui/model/agent-command.ts';
 import { possibilities } from '../../ui/model/instance-actions.ts';
 

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import fc from 'fast-check';
-import { instanceStates, letterOf, stateOfLetter } from '../../common/dashboard/instance-state.ts';
+import { instanceStates, letterOf, stateOfLetter } from '../../dashboard/instance-state.ts';
 import { bytesText } from '../../ui/model/bytes-text.ts';
 import { clusterFlags } from '../../ui/model/cli-command.ts';
 import { drainText } from '../../ui/model/drain-text.ts';

@@ -1,6 +1,6 @@
 // Asks whether clients may still get a drained instance, until they do not.
 
-import type { DrainState } from '../../common/dashboard/messages.ts';
+import type { DrainState } from '../../dashboard/messages.ts';
 import { drainText } from '../model/drain-text.ts';
 import { askJson } from './server.ts';
 

@@ -1,7 +1,7 @@
 // Keeps the page connected: reads the stream, notices when it falls silent, and connects again.
 
 import { batch } from '@preact/signals';
-import { type Hello, pulseMs, type Update } from '../../common/dashboard/messages.ts';
+import { type Hello, pulseMs, type Update } from '../../dashboard/messages.ts';
 import { withUpdate } from '../model/overview.ts';
 import { connection, hasUsers, hello, isCurrent, nowMs, overview } from '../state.ts';
 import { readEvents, type StreamEvent } from './event-stream.ts';

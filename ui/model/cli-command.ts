@@ -1,6 +1,6 @@
 // Commands for a terminal that reach the same cluster as the page.
 
-import type { CommandAccess, Hello } from '../../common/dashboard/messages.ts';
+import type { CommandAccess, Hello } from '../../dashboard/messages.ts';
 
 /** Where the commands look by themselves. */
 const byDefault = /^(?:http:\/\/)?(?:127\.0\.0\.1|localhost):2379$/;

@@ -1,6 +1,6 @@
 // Whether clients may still get a drained instance, in words.
 
-import type { DrainState } from '../../common/dashboard/messages.ts';
+import type { DrainState } from '../../dashboard/messages.ts';
 import { line } from './shown-text.ts';
 
 const namesShown = 3;

@@ -1,7 +1,7 @@
 // Entries of the journal in words.
 
-import type { InstanceState } from '../../common/dashboard/instance-state.ts';
-import { isLost, isUnreadable, type JournalEntry, spanText, stateWord } from '../../common/journal/journal-entry.ts';
+import type { InstanceState } from '../../dashboard/instance-state.ts';
+import { isLost, isUnreadable, type JournalEntry, spanText, stateWord } from '../../registry/model/journal-entry.ts';
 import { exactText } from './time-text.ts';
 
 /** The shape and color of an entry: how good the news is. */

@@ -1,9 +1,9 @@
 // The sentence at the top: what a user wants to know first. If the page does not know, it says so
 // before anything else, and it never reports success from old data.
 
-import { type Condition, conditionRank, countStates } from '../../common/dashboard/condition.ts';
-import { letterOf } from '../../common/dashboard/instance-state.ts';
-import type { NodeRow, ServiceRow } from '../../common/dashboard/messages.ts';
+import { type Condition, conditionRank, countStates } from '../../dashboard/condition.ts';
+import { letterOf } from '../../dashboard/instance-state.ts';
+import type { NodeRow, ServiceRow } from '../../dashboard/messages.ts';
 import { clusterProblems } from './cluster-problems.ts';
 import type { Overview } from './overview.ts';
 import type { Place } from './place.ts';

@@ -2,7 +2,7 @@
 // that keeps an instance registered would undo changes made elsewhere, except for a drain: that is
 // a mark next to the record.
 
-import type { Hello, InstanceDetails } from '../../common/dashboard/messages.ts';
+import type { Hello, InstanceDetails } from '../../dashboard/messages.ts';
 import { type AgentAccess, agentCommand } from './agent-command.ts';
 
 export interface InstanceAction {

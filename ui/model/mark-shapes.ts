@@ -2,7 +2,7 @@
 // may show thousands of marks. Each state has a shape of its own, so that nobody needs to see
 // colors.
 
-import { type InstanceState, instanceStates, stateOfLetter } from '../../common/dashboard/instance-state.ts';
+import { type InstanceState, instanceStates, stateOfLetter } from '../../dashboard/instance-state.ts';
 
 export interface MarkPath {
   readonly state: InstanceState;

@@ -1,7 +1,7 @@
 // What runs on which node, from the rows of the services.
 
-import { conditionRank } from '../../common/dashboard/condition.ts';
-import { type InstanceState, letterOf, severityOf, stateOfLetter } from '../../common/dashboard/instance-state.ts';
+import { conditionRank } from '../../dashboard/condition.ts';
+import { type InstanceState, letterOf, severityOf, stateOfLetter } from '../../dashboard/instance-state.ts';
 import type { Overview } from './overview.ts';
 import { rowCondition } from './row-condition.ts';
 import { worstFirst } from './steady-order.ts';

@@ -1,6 +1,6 @@
 // What the page knows: the sum of the updates that it has received. Pure.
 
-import type { ClusterFacts, NodeRow, ServiceRow, Timeline, Update } from '../../common/dashboard/messages.ts';
+import type { ClusterFacts, NodeRow, ServiceRow, Timeline, Update } from '../../dashboard/messages.ts';
 
 export interface Overview {
   readonly services: ReadonlyMap<string, ServiceRow>;

@@ -2,7 +2,7 @@
 // change is confirmed first.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { InstanceDetails } from '../../common/dashboard/messages.ts';
+import type { InstanceDetails } from '../../dashboard/messages.ts';
 import { ask } from '../browser/server.ts';
 import { agentCommandNote } from '../model/agent-command.ts';
 import { type InstanceAction, possibilities } from '../model/instance-actions.ts';

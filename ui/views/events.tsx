@@ -1,8 +1,8 @@
 // What happened, latest first, with who did it and why.
 
 import { signal, useSignalEffect } from '@preact/signals';
-import type { InstanceState } from '../../common/dashboard/instance-state.ts';
-import type { JournalEntry } from '../../common/journal/journal-entry.ts';
+import type { InstanceState } from '../../dashboard/instance-state.ts';
+import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { Loader } from '../browser/loaded.ts';
 import { entryGroups } from '../model/entry-groups.ts';
 import { withoutFlapping } from '../model/entry-runs.ts';

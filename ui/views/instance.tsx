@@ -1,7 +1,7 @@
 // One instance in the details of its service: a line, and below it the steps into the answers.
 
 import { useState } from 'preact/hooks';
-import type { InstanceDetails } from '../../common/dashboard/messages.ts';
+import type { InstanceDetails } from '../../dashboard/messages.ts';
 import { possibilities } from '../model/instance-actions.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';

@@ -1,8 +1,8 @@
 // Instances as marks, and a single state as a shape with its word.
 
-import { countStates } from '../../common/dashboard/condition.ts';
-import { type InstanceState, severityOf } from '../../common/dashboard/instance-state.ts';
-import type { ServiceRow } from '../../common/dashboard/messages.ts';
+import { countStates } from '../../dashboard/condition.ts';
+import { type InstanceState, severityOf } from '../../dashboard/instance-state.ts';
+import type { ServiceRow } from '../../dashboard/messages.ts';
 import { marksMax, marksOf, shapeOf } from '../model/mark-shapes.ts';
 
 /** `3 passing, 1 critical`, for those who cannot see the marks. */

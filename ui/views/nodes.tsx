@@ -1,7 +1,7 @@
 // Nodes × services: what runs where. A problem of a host is a row, a problem of a service a column.
 
 import { computed } from '@preact/signals';
-import { type InstanceState, severityOf, stateOfLetter } from '../../common/dashboard/instance-state.ts';
+import { type InstanceState, severityOf, stateOfLetter } from '../../dashboard/instance-state.ts';
 import { shapeOf } from '../model/mark-shapes.ts';
 import { type NodeMatrix, nodeMatrix } from '../model/node-matrix.ts';
 import { hashOf } from '../model/place.ts';

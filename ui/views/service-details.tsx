@@ -3,7 +3,7 @@
 
 import { computed, useSignalEffect } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { ServiceDetails as Details, DnsAnswer } from '../../common/dashboard/messages.ts';
+import type { ServiceDetails as Details, DnsAnswer } from '../../dashboard/messages.ts';
 import { Loader } from '../browser/loaded.ts';
 import { hashOf } from '../model/place.ts';
 import { line, lines } from '../model/shown-text.ts';

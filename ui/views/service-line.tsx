@@ -2,9 +2,9 @@
 // to four updates a second.
 
 import { useMemo } from 'preact/hooks';
-import { absenceNote, type Condition } from '../../common/dashboard/condition.ts';
-import type { InstanceState } from '../../common/dashboard/instance-state.ts';
-import type { ServiceRow } from '../../common/dashboard/messages.ts';
+import { absenceNote, type Condition } from '../../dashboard/condition.ts';
+import type { InstanceState } from '../../dashboard/instance-state.ts';
+import type { ServiceRow } from '../../dashboard/messages.ts';
 import { hashOf } from '../model/place.ts';
 import { rowCondition } from '../model/row-condition.ts';
 import { line } from '../model/shown-text.ts';

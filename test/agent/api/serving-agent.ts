@@ -12,10 +12,10 @@ import { ProbeGate } from '../../../agent/checks/probe-gate.ts';
 import { ExternalNodes } from '../../../agent/external/external-nodes.ts';
 import { Transactions } from '../../../agent/external/transactions.ts';
 import { ConsulKv } from '../../../agent/kv/consul-kv.ts';
-import { noRegistrationStore, type RegistrationStore } from '../../../agent/persistence/registration-store.ts';
-import { Registrar } from '../../../agent/registration/registrar.ts';
 import { RegistryReader } from '../../../agent/registry-reader.ts';
 import { ownChecks, sessionChecks } from '../../../agent/session-checks.ts';
+import { noRegistrationStore, type RegistrationStore } from '../../../agent/store/registration-store.ts';
+import { Registrar } from '../../../agent/sync/registrar.ts';
 import { BodyReader } from '../../../common/gateway/request-body.ts';
 import { chosenAddress } from '../../../common/host/host-address.ts';
 import { silentLogger } from '../../../common/log.ts';
@@ -23,7 +23,7 @@ import { MetricsRegistry } from '../../../common/operations/metrics.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { BrowserPolicy } from '../../../common/serve/browser-policy.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
-import { DistantCluster } from '../registration/distant-cluster.ts';
+import { DistantCluster } from '../sync/distant-cluster.ts';
 
 export interface Answer {
   readonly status: number;

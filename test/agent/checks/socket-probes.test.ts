@@ -13,10 +13,10 @@ import type { Probe } from '../../../agent/checks/probe.ts';
 import { tcpProbe } from '../../../agent/checks/tcp-probe.ts';
 import { udpProbe } from '../../../agent/checks/udp-probe.ts';
 import { healthMethods } from '../../../common/operations/grpc-health.ts';
-import { failsCheck } from '../../../common/registry/keeper/repeat-check.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import type { Codec } from '../../../common/wire/protobuf/codec.ts';
 import { issueCertificate } from '../../../common/x509/issue-certificate.ts';
+import { failsCheck } from '../../../registry/keeper/repeat-check.ts';
 
 const host = '127.0.0.1';
 const { certificate: cert, key } = issueCertificate({

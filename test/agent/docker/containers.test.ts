@@ -7,7 +7,7 @@ import { type ContainerService, Containers } from '../../../agent/docker/contain
 import { containerEvent, type Engine } from '../../../agent/docker/engine.ts';
 import { engineAt, explainConnectFailure } from '../../../agent/docker/engine-socket.ts';
 import { inspectedContainer } from '../../../agent/docker/inspected-container.ts';
-import { DataFiles } from '../../../agent/persistence/data-files.ts';
+import { DataFiles } from '../../../agent/store/data-files.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { realDisk } from '../../../common/runtime/real-disk.ts';

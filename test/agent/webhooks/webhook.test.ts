@@ -1,8 +1,8 @@
 import { createHmac } from 'node:crypto';
 import test from 'ava';
 import { Webhook } from '../../../agent/webhooks/webhook.ts';
-import { type JournalEntry, journalEntry } from '../../../common/journal/journal-entry.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { type JournalEntry, journalEntry } from '../../../registry/model/journal-entry.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

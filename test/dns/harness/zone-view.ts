@@ -3,9 +3,6 @@
 
 import { KeyValue } from '../../../common/api/generated/messages.ts';
 import { addressOctets } from '../../../common/host/address-octets.ts';
-import { Catalog } from '../../../common/registry/catalog.ts';
-import type { Freshness } from '../../../common/registry/catalog-feed.ts';
-import { type KeyLayout, rollcallLayout } from '../../../common/registry/key-layout.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { type BootstrapMember, BootstrapNames } from '../../../dns/bootstrap.ts';
@@ -13,6 +10,9 @@ import type { Forwarder } from '../../../dns/recursion/forwarder.ts';
 import { type Client, Responder, type Transport } from '../../../dns/responder.ts';
 import { createStats, type DnsStats } from '../../../dns/stats.ts';
 import { createZone, type Zone } from '../../../dns/zone.ts';
+import { Catalog } from '../../../registry/catalog/catalog.ts';
+import type { Freshness } from '../../../registry/catalog/catalog-feed.ts';
+import { type KeyLayout, rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { buildQuery, type QueryOptions } from './build-query.ts';
 import { type DecodedMessage, decodeMessage } from './decode-message.ts';

@@ -1,12 +1,12 @@
 // A catalog whose instances a test sets directly, and a balancer on it.
 
 import { KeyValue } from '../../../common/api/generated/messages.ts';
-import { Catalog } from '../../../common/registry/catalog.ts';
-import { rollcallLayout } from '../../../common/registry/key-layout.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { Balancer, type BalancerOptions, type Destination } from '../../../proxy/routes/balancer.ts';
 import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
+import { Catalog } from '../../../registry/catalog/catalog.ts';
+import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -1,0 +1,181 @@
+// Stores the state of every check in one file in the data directory, so that a restart of the agent
+// does not affect the services. checks/check-memory.ts decides how a restart changes the state of a
+// check. The file is not essential: if it is lost or damaged, checks start from scratch. Statuses
+// that processes have reported are also in the registration store, because a client gets its answer
+// when they are on disk, and this file may take too long for that.
+//
+// A change is saved at once, and the next one after a pause that grows with the file: a thousand
+// checks that report every second cause about one save per second.
+
+import type { Logger } from '../../common/log.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { type DataHome, msSince, type SavedTime, timeToSave } from '../../common/runtime/data-home.ts';
+import { checkStatuses } from '../../registry/model/instance.ts';
+import {
+  type Absence,
+  afterAbsence,
+  type CheckMemory,
+  isRecent,
+  type RememberedCheck,
+  type RememberedService,
+  type RememberedStates,
+} from '../checks/check-memory.ts';
+import type { CheckDefinition } from '../definitions/service-definition.ts';
+import type { DataFiles } from './data-files.ts';
+
+const fileName = 'checks.json';
+const savePauseMinMs = 200;
+/** Limit for the average write rate. */
+const savedBytesPerSecond = 200_000;
+/**
+ * How often to save even without a change, so that the next start knows how long the agent was
+ * down.
+ */
+const savePeriodMs = 60_000;
+
+export interface CheckStates {
+  /** The state of a check when the last agent ended, or undefined if it is unknown or too old. */
+  recall(serviceId: string, check: CheckDefinition): CheckMemory | undefined;
+  /**
+   * The status of a service when the last agent ended, or undefined if it is unknown or too old.
+   */
+  recallService(serviceId: string): RememberedService | undefined;
+  /**
+   * From now on, saves the result of `collect` and recalls nothing, because checks that start later
+   * are new.
+   */
+  begin(collect: () => RememberedStates): void;
+  /** Something has changed and should be saved soon. */
+  changed(): void;
+  /** Saves once more and stops. Never rejects. */
+  close(): Promise<void>;
+}
+
+/** For an agent without a data directory. */
+export const noCheckStates: CheckStates = {
+  recall: () => undefined,
+  recallService: () => undefined,
+  begin: () => {},
+  changed: () => {},
+  close: async () => {},
+};
+
+interface SavedStates extends SavedTime {
+  readonly checks: readonly RememberedCheck[];
+  /** Missing in files of older versions. */
+  readonly services?: readonly RememberedService[];
+}
+
+export interface CheckStatesOptions {
+  readonly files: DataFiles;
+  readonly home: DataHome;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** By `checkName`. */
+  readonly reported?: ReadonlyMap<string, CheckMemory>;
+}
+
+export async function openCheckStates(options: CheckStatesOptions): Promise<CheckStates> {
+  return new StatesFile(options, readStates(await options.files.read(fileName), options.log));
+}
+
+class StatesFile implements CheckStates {
+  readonly #options: CheckStatesOptions;
+  readonly #past: Map<string, CheckMemory>;
+  readonly #pastServices: Map<string, RememberedService>;
+  readonly #absence: Absence;
+  #collect: (() => RememberedStates) | undefined;
+  #dirty = false;
+  /** Set while the next save is scheduled. */
+  #pause: Timer | undefined;
+  #period: Timer | undefined;
+  #saving: Promise<void> | undefined;
+
+  constructor(options: CheckStatesOptions, last: SavedStates | undefined) {
+    this.#options = options;
+    this.#past = new Map((last?.checks ?? []).map(({ service, check, memory }) => [checkName(service, check), memory]));
+    for (const [name, memory] of options.reported ?? []) {
+      const { changes = 0 } = this.#past.get(name) ?? { changes: -1 };
+      if ((memory.changes ?? 0) > changes) this.#past.set(name, memory);
+    }
+    this.#absence = absenceSince(last, options);
+    const services = isRecent(this.#absence) ? (last?.services ?? []) : [];
+    this.#pastServices = new Map(services.map((each) => [each.service, each]));
+  }
+
+  recall(serviceId: string, { id, target }: CheckDefinition): CheckMemory | undefined {
+    const memory = this.#past.get(checkName(serviceId, id));
+    if (memory === undefined) return undefined;
+    return afterAbsence(memory, target.kind === 'ttl' ? target.ttlMs : undefined, this.#absence);
+  }
+
+  recallService(serviceId: string): RememberedService | undefined {
+    return this.#pastServices.get(serviceId);
+  }
+
+  begin(collect: () => RememberedStates): void {
+    this.#past.clear();
+    this.#pastServices.clear();
+    this.#collect = collect;
+    this.#period = this.#options.clock.every(savePeriodMs, () => this.changed());
+    this.changed();
+  }
+
+  changed(): void {
+    this.#dirty = true;
+    if (this.#pause === undefined && this.#saving === undefined && this.#collect !== undefined) this.#saveAfter(0);
+  }
+
+  async close(): Promise<void> {
+    const collect = this.#collect;
+    this.#collect = undefined;
+    this.#pause?.cancel();
+    this.#period?.cancel();
+    await this.#saving;
+    if (collect !== undefined) await this.#write(collect());
+  }
+
+  #saveAfter(delayMs: number): void {
+    this.#pause = this.#options.clock.after(delayMs, () => {
+      this.#pause = undefined;
+      if (this.#collect === undefined || !this.#dirty) return;
+      this.#dirty = false;
+      this.#saving = this.#write(this.#collect()).then((bytes) => {
+        this.#saving = undefined;
+        if (this.#collect === undefined) return;
+        this.#saveAfter(Math.max(savePauseMinMs, (bytes / savedBytesPerSecond) * 1000));
+      });
+    });
+  }
+
+  /** Resolves with the size of the file. */
+  async #write({ checks, services }: RememberedStates): Promise<number> {
+    const { clock, files, home } = this.#options;
+    const states: SavedStates = { ...timeToSave(home, clock), checks, services };
+    const text = JSON.stringify(states);
+    await files.write(fileName, text);
+    return text.length;
+  }
+}
+
+export function checkName(serviceId: string, checkId: string): string {
+  return JSON.stringify([serviceId, checkId]);
+}
+
+function absenceSince(last: SavedStates | undefined, { clock, home }: CheckStatesOptions): Absence {
+  if (last === undefined) return { ms: 0, rebooted: false };
+  return { ms: msSince(last, home, clock), rebooted: last.home !== home.id };
+}
+
+function readStates(text: string | undefined, log: Logger): SavedStates | undefined {
+  if (text === undefined) return undefined;
+  try {
+    const states = JSON.parse(text) as SavedStates;
+    const usable = ({ memory }: RememberedCheck): boolean => checkStatuses.includes(memory.status);
+    const services = (states.services ?? []).filter(({ since }) => Number.isSafeInteger(since));
+    return { ...states, checks: states.checks.filter(usable), services };
+  } catch (error) {
+    log.warn('cannot read the saved check states; checks start from scratch', { error: String(error) });
+    return undefined;
+  }
+}

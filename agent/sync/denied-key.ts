@@ -1,0 +1,18 @@
+// What to do when the cluster does not let this agent write one of its keys: its role has a
+// permission for each service, and a new service needs another one.
+
+import { isApiError } from '../../common/api/errors.ts';
+import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
+import { parseKey } from '../../registry/model/key-layout.ts';
+
+/** Returns other errors as they are. */
+export function withAdvice(error: unknown, key: string): unknown {
+  if (!isApiError(error, 'permissionDenied')) return error;
+  const parsed = parseKey(key);
+  const node = parsed.kind === 'node' ? parsed.name : parsed.kind === 'instance' ? nodeOfSlot(parsed.id) : undefined;
+  const services = parsed.kind === 'instance' ? ` --services ${parsed.service}` : '';
+  return new Error(
+    `the user of this agent may not write ${key}; to allow it: rollcall auth setup --agent ${node}${services}`,
+    { cause: error },
+  );
+}

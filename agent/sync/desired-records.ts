@@ -1,0 +1,149 @@
+// The records that the cluster should have for this agent: one per instance and one for the node.
+// Pure: definitions and check statuses in, keys and values out.
+
+import { consulDetails } from '../../registry/model/consul-details.ts';
+import {
+  type CheckStatus,
+  formatInstance,
+  type Instance,
+  type InstanceCheck,
+  instanceBytesMax,
+} from '../../registry/model/instance.ts';
+import { instanceSlot } from '../../registry/model/instance-slot.ts';
+import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
+import { formatNode } from '../../registry/model/node.ts';
+import { worstStatus } from '../checks/check-status.ts';
+import { holdChecksOf } from '../checks/hold-checks.ts';
+import type { ServiceDefinition } from '../definitions/service-definition.ts';
+
+export interface DesiredRecord {
+  /**
+   * Identifies the subject of the record if its key may change: an instance's key depends on its
+   * address.
+   */
+  readonly subject?: string;
+  readonly value: string;
+  /**
+   * The value without the parts that may reach the cluster later (the text of check output).
+   * Records with an equal essence lead to the same answers, so a difference in text alone does not
+   * require an immediate write.
+   */
+  readonly essence: string;
+}
+
+/** Records by key. */
+export type DesiredRecords = ReadonlyMap<string, DesiredRecord>;
+
+/** Records by key; undefined if the key is no longer wanted. */
+export type RecordChanges = ReadonlyMap<string, DesiredRecord | undefined>;
+
+export interface CheckReport {
+  readonly id: string;
+  readonly name: string;
+  readonly type: string;
+  readonly status: CheckStatus;
+  /** Wall-clock ms at which it got this status. */
+  readonly since: number;
+  /** A single line. */
+  readonly summary: string;
+  readonly notes?: string;
+  readonly interval?: string;
+  readonly timeout?: string;
+  readonly ttlMs?: number;
+  /** It checks the node, and counts for every service there. */
+  readonly ofNode?: true;
+}
+
+export interface KeyedRecord {
+  readonly key: string;
+  readonly record: DesiredRecord;
+}
+
+export interface InstanceState {
+  readonly definition: ServiceDefinition;
+  /** That of the service, or else of the host. */
+  readonly address: string;
+  readonly checks: readonly CheckReport[];
+  readonly node: string;
+  /** Wall-clock ms at which the instance got its status. */
+  readonly since: number;
+}
+
+/**
+ * The record of one instance, with the status of its worst check. Consul's clients may use a slash
+ * in the name of a service, which a key cannot have; DNS uses the same label either way.
+ */
+export function instanceRecord({ definition, address, checks, node, since }: InstanceState): KeyedRecord {
+  const service = definition.service.replaceAll('/', '-');
+  const { id, port, protocol, tags, meta, weight, priority } = definition;
+  const status = worstStatus(checks.map((check) => check.status));
+  const slot = instanceSlot({ node, id, address, port });
+  const instance: Instance = {
+    service,
+    id,
+    slot,
+    address,
+    port,
+    protocol,
+    tags,
+    meta,
+    weight,
+    priority,
+    status,
+    since,
+    node,
+    checks: checks.map(storedCheck),
+    ...consulDetails(definition),
+    ...(definition.address === '' ? { onHostAddress: true } : {}),
+    ...(definition.dropExpired
+      ? { dropExpired: true }
+      : { holdChecks: holdChecksOf(definition.checks, { address, port }) }),
+  };
+  const whole = formatInstance(instance);
+  // Nobody could read a larger one, and the output of checks is what can be left out.
+  const isTooLarge = Buffer.byteLength(whole) > instanceBytesMax;
+  const value = isTooLarge ? formatInstance({ ...instance, checks: instance.checks.map(withoutWording) }) : whole;
+  const hasWording = instance.checks.some(({ output }) => output !== '');
+  const essence = hasWording ? formatInstance({ ...instance, checks: instance.checks.map(withoutWording) }) : value;
+  return { key: instanceKey(service, slot), record: { subject: `instance ${id}`, value, essence } };
+}
+
+function storedCheck({ summary, ...check }: CheckReport): InstanceCheck {
+  return { ...check, output: summary };
+}
+
+/**
+ * The first output counts as a change, because an operator who looks up why an instance is critical
+ * must find the reason.
+ */
+function withoutWording(check: InstanceCheck): InstanceCheck {
+  return { ...check, output: check.output === '' ? '' : '…' };
+}
+
+/** The same records with a status that takes the instances out of the answers. */
+export function drainingRecords(records: DesiredRecords, wallMs: number): DesiredRecords {
+  const drained = (value: string): string =>
+    JSON.stringify({ ...(JSON.parse(value) as object), status: 'draining', since: wallMs });
+  return new Map(
+    [...records].map(([key, record]) => [
+      key,
+      { ...record, value: drained(record.value), essence: drained(record.essence) },
+    ]),
+  );
+}
+
+export interface NodeReport {
+  /** Those of the node itself. */
+  readonly checks?: readonly CheckReport[];
+  readonly problems?: readonly string[];
+}
+
+export function nodeRecord(
+  name: string,
+  address: string,
+  { checks = [], problems = [] }: NodeReport = {},
+): KeyedRecord {
+  const node = { name, address, meta: {}, checks: checks.map(storedCheck), problems };
+  const essence = formatNode({ ...node, checks: node.checks.map(withoutWording) });
+  return { key: nodeKey(name), record: { value: formatNode(node), essence } };
+}

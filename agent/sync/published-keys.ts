@@ -1,0 +1,174 @@
+// The keys that this process has put, and the calls that put, delete and audit them. Remembers and
+// logs each result; registrar.ts decides what to call.
+
+import { isApiError } from '../../common/api/errors.ts';
+import type { RequestOp } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import type { Logger } from '../../common/log.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { type ChangeNote, noteOperation } from '../../registry/model/change-note.ts';
+import { holderText } from '../../registry/model/holder-text.ts';
+import { auditKeys } from './audit.ts';
+import { withAdvice } from './denied-key.ts';
+import type { DesiredRecord } from './desired-records.ts';
+import { adviceFor, isNodeKey } from './key-conflict.ts';
+import type { LeaseHolder } from './own-lease-record.ts';
+import type { Publication, Publications } from './reconcile.ts';
+import { deleteOwned, keysOfLease, type PutOutcome, putRecord } from './record-calls.ts';
+import type { RetiredLeases } from './retired-leases.ts';
+import type { WrittenChanges } from './written-changes.ts';
+
+const keysLoggedMax = 5;
+/** Keys may have a reason but never be deleted, because they were not registered yet. */
+const reasonsMax = 1_000;
+
+export interface PublishedKeysOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly holder?: LeaseHolder;
+  readonly retired: RetiredLeases;
+  readonly written: WrittenChanges;
+  readonly counters: { puts: number; deletes: number; audits: number; repairs: number };
+}
+
+export interface Put {
+  readonly key: string;
+  readonly record: DesiredRecord;
+  readonly leaseId: bigint;
+}
+
+export class PublishedKeys {
+  readonly #options: PublishedKeysOptions;
+  readonly #known = new Map<string, Publication>();
+  /** Why keys will be deleted. */
+  readonly #reasons = new Map<string, ChangeNote>();
+
+  constructor(options: PublishedKeysOptions) {
+    this.#options = options;
+  }
+
+  get all(): Publications {
+    return this.#known;
+  }
+
+  forget(keys: readonly string[]): void {
+    for (const key of keys) this.#known.delete(key);
+  }
+
+  /** Says who causes the next deletion of this key, and why, for the journal of the registry. */
+  explainDeletion(key: string, note: ChangeNote): void {
+    this.#reasons.set(key, note);
+    if (this.#reasons.size > reasonsMax) this.#reasons.delete(this.#reasons.keys().next().value!);
+  }
+
+  async put(put: Put): Promise<void> {
+    const { key, record } = put;
+    const isNew = !this.#known.has(key);
+    const outcome = await this.#put(put).catch((error: unknown) => {
+      throw withAdvice(error, key);
+    });
+    this.#options.written.at(outcome.modRevision);
+    if (isNew) this.#logClaim(put, record, outcome);
+  }
+
+  /**
+   * Puts the record of the lease, which those who read the registry do not see. Resolves with false
+   * if the permissions of this agent are older than these records: registering is more important.
+   */
+  async putLeaseRecord(put: Put): Promise<boolean> {
+    try {
+      await this.#put(put);
+      return true;
+    } catch (error) {
+      if (!isApiError(error, 'permissionDenied')) throw error;
+      this.#known.delete(put.key);
+      const command = `rollcall auth setup --agent ${this.#options.holder?.node}`;
+      this.#options.log.warn(
+        `services are dropped if this agent cannot reach the cluster for a moment; to avoid that: ${command}`,
+      );
+      return false;
+    }
+  }
+
+  async #put({ key, record, leaseId }: Put): Promise<PutOutcome> {
+    const { clock, counters, retired, service } = this.#options;
+    const putAtMs = clock.monotonicMs();
+    // Remember the key before the call: a put that times out may still take effect, and must then
+    // be found and removed.
+    const unknown = { ...record, value: '', essence: '' };
+    this.#known.set(key, { kind: 'held', ...unknown, leaseId, modRevision: 0, putAtMs });
+    const outcome = await putRecord(service, { key, value: record.value, leaseId });
+    counters.puts++;
+    const { clusterId, modRevision } = outcome;
+    this.#known.set(key, { kind: 'held', ...record, leaseId, modRevision, putAtMs });
+    retired.clusterIs(clusterId);
+    return outcome;
+  }
+
+  #logClaim({ key, leaseId }: Put, { value }: DesiredRecord, { previousLeaseId, previousValue }: PutOutcome): void {
+    const { log, retired } = this.#options;
+    if (previousLeaseId === 0n || previousLeaseId === leaseId || retired.has(previousLeaseId)) {
+      log.info('registered', { key });
+    } else if (previousValue !== value || !isNodeKey(key)) {
+      const lease = previousLeaseId.toString(16);
+      log.warn(`replaced the registration of another agent or process${adviceFor(key)}`, { key, lease });
+    }
+  }
+
+  async delete(key: string, leaseId: bigint): Promise<void> {
+    const { counters, log, service, written } = this.#options;
+    written.at(await deleteOwned(service, key, { leaseId, note: this.#noteFor(key) }));
+    this.#reasons.delete(key);
+    counters.deletes++;
+    this.#known.delete(key);
+    log.info('deregistered', { key });
+  }
+
+  #noteFor(key: string): RequestOp | undefined {
+    const { holder } = this.#options;
+    if (holder === undefined) return undefined;
+    const by = holderText({ node: holder.node, holder: holder.name });
+    return noteOperation(holder.node, this.#reasons.get(key) ?? { by, why: 'no longer defined there' });
+  }
+
+  /**
+   * Compares the known state with the cluster and corrects it; the following plan does the rest.
+   * Resolves with whether somebody else has taken a key since the last audit.
+   */
+  async audit(): Promise<boolean> {
+    const { counters, log, retired, service } = this.#options;
+    const { damaged, taken } = await auditKeys(service, this.#known, () => retired.all());
+    counters.audits++;
+    this.forget(damaged);
+    for (const [key, leaseId] of taken) {
+      this.#known.set(key, { kind: 'yielded', leaseId });
+      log.warn(`another agent or process registered this key; leaving it alone until it is deleted${adviceFor(key)}`, {
+        key,
+        lease: leaseId.toString(16),
+      });
+    }
+    if (damaged.length > 0) {
+      counters.repairs += damaged.length;
+      const keys = damaged.slice(0, keysLoggedMax).join(' ');
+      log.warn('registrations were missing or changed; putting them again', { count: damaged.length, keys });
+    }
+    return taken.size > 0;
+  }
+
+  /**
+   * Deletes the keys under this lease that are not known. A snapshot brings back what was removed
+   * after it, and the lease, which this process would then keep alive for ever.
+   */
+  async deleteRestored(leaseId: bigint): Promise<void> {
+    const { log, service } = this.#options;
+    const keys = await keysOfLease(service, leaseId);
+    const restored = keys.filter((key) => !this.#known.has(key));
+    if (restored.length === 0) return;
+    log.warn('the cluster has old registrations again, from a snapshot; removing them', {
+      count: restored.length,
+      keys: restored.slice(0, keysLoggedMax).join(' '),
+    });
+    for (const key of restored) await this.delete(key, leaseId);
+  }
+}

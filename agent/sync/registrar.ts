@@ -1,0 +1,365 @@
+// Keeps the desired records in the cluster, under one lease, while this process runs. Afterwards it
+// removes them, unless another process will take over. Only one pass runs at a time (pass-loop.ts):
+// it checks the keys if necessary (audit.ts), plans (reconcile.ts), makes the calls and remembers
+// the results (published-keys.ts). A pass starts when the desired records change, a new lease is
+// granted, a delayed put is due, the audit timer fires, or a back-off ends. The owner (agent.ts,
+// run.ts) determines the desired records; the lease keeper keeps the lease alive.
+
+import type { Service } from '../../common/api/generated/service.ts';
+import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
+import type { Logger } from '../../common/log.ts';
+import { atMost, withDeadline } from '../../common/runtime/at-most.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import { runBounded } from '../../common/runtime/run-bounded.ts';
+import type { ChangeNote } from '../../registry/model/change-note.ts';
+import { sayGoodbye } from '../../registry/model/lease-announcement.ts';
+import { auditPeriodMs } from './audit.ts';
+import type { DesiredRecords, RecordChanges } from './desired-records.ts';
+import { type LeaseJournal, noLeaseJournal } from './lease-journal.ts';
+import { type LeaseHolder, ownLeaseRecord } from './own-lease-record.ts';
+import { PassLoop } from './pass-loop.ts';
+import { agentLeases } from './previous-records.ts';
+import { PublishedKeys } from './published-keys.ts';
+import { reconcile } from './reconcile.ts';
+import { renewLeases } from './renew-leases.ts';
+import { RetiredLeases } from './retired-leases.ts';
+import { WantedRecords, within } from './wanted-records.ts';
+import { WrittenChanges } from './written-changes.ts';
+
+/** How many calls of one pass run at the same time. */
+const callsRunningMax = 64;
+/** If only the text of check output changes, a record is written at most this often. */
+const wordingDelayMs = 60_000;
+/**
+ * How long to wait for the journal. A hanging disk costs the next process some knowledge, but must
+ * not cost this one its registrations.
+ */
+const journalPatienceMs = 1000;
+const unregisteredPatienceMs = 500;
+const renewTimeoutMs = 2000;
+
+export interface RegistrarOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly leaseTtlSeconds: number;
+  readonly journal?: LeaseJournal;
+  /** Who holds the lease. Without it, instances are dropped as soon as the lease expires. */
+  readonly holder?: LeaseHolder;
+}
+
+export interface RegistrarCounters {
+  puts: number;
+  deletes: number;
+  failures: number;
+  leasesGranted: number;
+  leasesLost: number;
+  audits: number;
+  /** Keys that an audit found damaged and that were put again. */
+  repairs: number;
+}
+
+export class Registrar {
+  readonly counters: RegistrarCounters = {
+    puts: 0,
+    deletes: 0,
+    failures: 0,
+    leasesGranted: 0,
+    leasesLost: 0,
+    audits: 0,
+    repairs: 0,
+  };
+  readonly #options: RegistrarOptions;
+  readonly #loop: PassLoop;
+  readonly #keeper: LeaseKeeper;
+  readonly #retired: RetiredLeases;
+  readonly #published: PublishedKeys;
+  readonly #wantedRecords = new WantedRecords();
+  #leaseId: bigint | undefined;
+  #auditDue = false;
+  /** The connection was lost, so the cluster may have been restored from a snapshot. */
+  #mayBeRestored = false;
+  /** Leases that have ended may be back for the same reason. */
+  #looksForFormer = true;
+  #stopped = false;
+  #auditTimer: Timer | undefined;
+  /** The next delayed put, and its time on the monotonic clock. */
+  #due: Timer | undefined;
+  #dueAtMs = Number.POSITIVE_INFINITY;
+  readonly #written = new WrittenChanges();
+
+  constructor(options: RegistrarOptions) {
+    const { clock, log, random, service } = options;
+    this.#options = options;
+    this.#retired = new RetiredLeases(options.journal ?? noLeaseJournal);
+    this.#published = new PublishedKeys({
+      ...options,
+      retired: this.#retired,
+      written: this.#written,
+      counters: this.counters,
+    });
+    this.#loop = new PassLoop({
+      clock,
+      random,
+      log,
+      written: this.#written,
+      isReady: () => this.#leaseId !== undefined && this.#wantedRecords.all !== undefined,
+      pass: () => this.#pass(this.#leaseId!, this.#wantedRecords.all!),
+      onFailure: () => {
+        this.counters.failures++;
+        this.#wantedRecords.touchAll();
+      },
+    });
+    this.#keeper = createLeaseKeeper(service, {
+      clock,
+      random,
+      log,
+      ttlSeconds: options.leaseTtlSeconds,
+      onGranted: (leaseId, ttlSeconds) => this.#granted(leaseId, ttlSeconds),
+      onLost: () => this.#lost(),
+      onTrouble: (error) => {
+        this.#mayBeRestored = true;
+        this.#looksForFormer = true;
+        this.#loop.trouble('a problem with the lease; retrying', error.message);
+      },
+    });
+  }
+
+  /** The current lease; undefined while there is none. */
+  get leaseId(): bigint | undefined {
+    return this.#leaseId;
+  }
+
+  /** The state of a desired key. */
+  stateOf(key: string): 'registered' | 'pending' | 'yielded' {
+    const known = this.#published.all.get(key);
+    if (known?.kind === 'yielded') return 'yielded';
+    const wanted = this.#wantedRecords.all?.get(key);
+    return known !== undefined && known.leaseId === this.#leaseId && known.essence === wanted?.essence
+      ? 'registered'
+      : 'pending';
+  }
+
+  /** Replaces all desired records. Takes effect as soon as there is a lease. */
+  setDesired(desired: DesiredRecords): void {
+    this.#wantedRecords.replace(desired);
+    this.#loop.want();
+  }
+
+  /**
+   * Changes some of the desired records; undefined removes one. Costs only what it changes. Has no
+   * effect before `setDesired`.
+   */
+  change(changes: RecordChanges): void {
+    this.#wantedRecords.change(changes);
+    this.#loop.want();
+  }
+
+  /** Says who causes the next deletion of this key, and why, for the journal of the registry. */
+  explainDeletion(key: string, note: ChangeNote): void {
+    this.#published.explainDeletion(key, note);
+  }
+
+  /** What the cluster has of the changes so far. */
+  get written(): WrittenChanges {
+    return this.#written;
+  }
+
+  /** Resolves when the cluster has exactly the desired records under our lease. */
+  idle(): Promise<void> {
+    return this.#loop.idle();
+  }
+
+  /**
+   * Removes everything at once by revoking the lease. Gives up after `timeoutMs` if the cluster
+   * does not answer.
+   */
+  async stop(timeoutMs: number): Promise<void> {
+    if (this.#stopped) return;
+    this.#halt();
+    // Without a lease, there is almost nothing to remove: only a grant whose response has not
+    // arrived yet.
+    const patienceMs = this.#leaseId === undefined ? Math.min(timeoutMs, unregisteredPatienceMs) : timeoutMs;
+    if (this.#leaseId !== undefined) await this.#goodbye(this.#leaseId);
+    // The keeper first waits for a grant in progress, which may take longer than the caller can
+    // wait.
+    await withDeadline(this.#options.clock, patienceMs, this.#keeper.revoke(patienceMs));
+  }
+
+  /**
+   * Stops without removing anything: the next process finds the leases in the journal. They are
+   * renewed, so the next process has a whole TTL to start. Resolves after `timeoutMs` at the
+   * latest.
+   */
+  async handOver(timeoutMs: number): Promise<void> {
+    const { clock, service } = this.#options;
+    if (this.#stopped) return;
+    // Without this, a service that was just deregistered would stay for another TTL.
+    if (this.#leaseId !== undefined) await atMost(clock, timeoutMs / 2, this.idle());
+    this.#halt();
+    // Also if this process had no time for a lease of its own: the leases of the last one go on.
+    await renewLeases(service, [...this.#retired.all()], { clock, timeoutMs: timeoutMs / 2 });
+    this.#keeper.close();
+  }
+
+  #halt(): void {
+    this.#stopped = true;
+    this.#loop.stop();
+    this.#auditTimer?.cancel();
+    this.#due?.cancel();
+  }
+
+  async #goodbye(leaseId: bigint): Promise<void> {
+    const { holder, service } = this.#options;
+    if (holder !== undefined) await sayGoodbye(service, holder.node, leaseId);
+  }
+
+  #granted(leaseId: bigint, ttlSeconds: number): void {
+    const { clock, holder, log } = this.#options;
+    log.info('lease granted', { lease: leaseId.toString(16) });
+    if (holder !== undefined) {
+      this.#wantedRecords.setLeaseRecord(ownLeaseRecord(holder, { leaseId, ttlSeconds, since: clock.wallMs() }));
+    }
+    this.counters.leasesGranted++;
+    this.#leaseId = leaseId;
+    this.#retired.granted(leaseId);
+    this.#renewRetired(leaseId);
+    // After a lost lease, another process may have claimed a key. The first claim of this process
+    // needs no check.
+    this.#auditDue = this.#published.all.size > 0;
+    this.#loop.resetPauses();
+    this.#wantAll();
+  }
+
+  /**
+   * Keys under the leases of the last process must live until they have been moved to the current
+   * lease.
+   */
+  #renewRetired(leaseId: bigint): void {
+    const { clock, service } = this.#options;
+    const others = [...this.#retired.all()].filter((id) => id !== leaseId);
+    void renewLeases(service, others, { clock, timeoutMs: renewTimeoutMs });
+  }
+
+  /** The keeper has already logged the loss. */
+  #lost(): void {
+    this.counters.leasesLost++;
+    this.#leaseId = undefined;
+    this.#written.stalled();
+  }
+
+  #wantAll(): void {
+    this.#wantedRecords.touchAll();
+    this.#loop.want();
+  }
+
+  /**
+   * Runs one pass under one lease. It tries everything, then rejects with the first failure: a
+   * failed audit must not prevent records from being put, and a record that the cluster refuses
+   * must not prevent others.
+   */
+  async #pass(leaseId: bigint, desired: DesiredRecords): Promise<void> {
+    const { clock, service } = this.#options;
+    const scope = this.#wantedRecords.takeScope();
+    if (this.#looksForFormer) await this.#findFormer();
+    const auditFailure = this.#auditDue ? await this.#audit().catch((error: unknown) => error) : undefined;
+    const plan = reconcile({
+      desired: within(scope, desired),
+      published: within(scope, this.#published.all),
+      leaseId,
+      nowMs: clock.monotonicMs(),
+      wordingDelayMs,
+    });
+    await atMost(clock, journalPatienceMs, this.#retired.recorded);
+    this.#published.forget(plan.forgotten);
+    this.#lookAgainIn(plan.nextDueMs, scope === undefined);
+    const leaseKey = this.#wantedRecords.leaseKey;
+    let failure = auditFailure;
+    // First, so that nobody ever sees an instance whose lease has no holder: it would be dropped as
+    // soon as its lease expires, and the journal could not say who registered it.
+    if (leaseKey !== undefined && plan.puts.includes(leaseKey)) {
+      await this.#putLeaseRecord(leaseKey, leaseId).catch((error: unknown) => (failure ??= error));
+    }
+    const calls = [
+      ...plan.deletes.map((key) => () => this.#published.delete(key, leaseId)),
+      ...plan.puts
+        .filter((key) => key !== leaseKey)
+        .map((key) => async () => {
+          if (!(await this.#put(key, leaseId))) return;
+          for (const older of plan.replaced.get(key) ?? []) await this.#published.delete(older, leaseId);
+        }),
+    ];
+    await runBounded(calls, callsRunningMax);
+    // If there is a new lease by now, one of these is the old one, which still has the records.
+    if (this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
+    if (failure !== undefined) throw failure;
+    if (this.#auditTimer === undefined) this.#scheduleAudit();
+  }
+
+  /** `isForAll`: no other record is waiting for its delayed put. */
+  #lookAgainIn(dueMs: number | undefined, isForAll: boolean): void {
+    const { clock } = this.#options;
+    const atMs = dueMs === undefined ? Number.POSITIVE_INFINITY : clock.monotonicMs() + dueMs;
+    if (!isForAll && atMs >= this.#dueAtMs) return;
+    this.#due?.cancel();
+    this.#dueAtMs = atMs;
+    if (dueMs === undefined) return;
+    this.#due = clock.after(dueMs, () => {
+      this.#dueAtMs = Number.POSITIVE_INFINITY;
+      this.#wantAll();
+    });
+  }
+
+  /** Resolves with whether the key was still wanted. */
+  async #put(key: string, leaseId: bigint): Promise<boolean> {
+    // Use the latest record, not the planned one: with thousands of records, a pass takes longer
+    // than a check.
+    const record = this.#wantedRecords.all?.get(key);
+    if (record === undefined) return false;
+    await this.#published.put({ key, record, leaseId });
+    return true;
+  }
+
+  async #putLeaseRecord(key: string, leaseId: bigint): Promise<void> {
+    const record = this.#wantedRecords.all?.get(key);
+    if (record === undefined || (await this.#published.putLeaseRecord({ key, record, leaseId }))) return;
+    this.#wantedRecords.setLeaseRecord(undefined);
+  }
+
+  /** A snapshot brings back leases that have ended, with the registrations of that time. */
+  async #findFormer(): Promise<void> {
+    const { holder, service } = this.#options;
+    this.#looksForFormer = false;
+    if (holder === undefined || !this.#retired.hasFormer) return;
+    try {
+      const { clusterId, leaseIds } = await agentLeases(service, holder.node);
+      this.#retired.clusterIs(clusterId);
+      this.#retired.exist(leaseIds);
+    } catch {
+      this.#looksForFormer = true;
+    }
+  }
+
+  async #audit(): Promise<void> {
+    const isYielding = await this.#published.audit();
+    if (this.#mayBeRestored && this.#leaseId !== undefined) await this.#published.deleteRestored(this.#leaseId);
+    this.#mayBeRestored = false;
+    this.#auditDue = false;
+    if (!isYielding) return;
+    // The next one comes sooner.
+    this.#auditTimer?.cancel();
+    this.#auditTimer = undefined;
+  }
+
+  #scheduleAudit(): void {
+    const { clock, leaseTtlSeconds, random } = this.#options;
+    if (this.#stopped) return;
+    this.#auditTimer = clock.after(auditPeriodMs(this.#published.all, leaseTtlSeconds, random), () => {
+      this.#auditTimer = undefined;
+      this.#auditDue = true;
+      this.#wantAll();
+    });
+  }
+}

@@ -1,0 +1,185 @@
+// The dashboard over HTTP, below /ui: the page itself, which contains no data and is open to all,
+// and the data below /ui/data, for which the port decides who may read and who may write.
+
+import type { IncomingMessage } from 'node:http';
+import type { Context } from 'koa';
+import { ApiError, Status } from '../common/api/status.ts';
+import { errorAnswer, errorJson } from '../common/gateway/error-answer.ts';
+import type { Logger } from '../common/log.ts';
+import type { Clock } from '../common/runtime/clock.ts';
+import type { DnsNeighbor } from '../common/runtime/role.ts';
+import type { Routes } from '../common/serve/routes.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Instance } from '../registry/model/instance.ts';
+import { defaultPrefix } from '../registry/model/key-layout.ts';
+import type { Dashboard, PageCaller } from './dashboard.ts';
+import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
+import { readKey, readLevel } from './key-reader.ts';
+import { PageFiles } from './page-files.ts';
+import { rowsAt } from './past.ts';
+import { leasesOf, serviceDetails } from './service-details.ts';
+
+export interface DashboardRoutesOptions {
+  readonly dashboard: Dashboard;
+  readonly callerOf: (request: IncomingMessage) => PageCaller;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly dns?: DnsNeighbor;
+}
+
+/** The latest ones; `rollcall service history` prints all. */
+const eventsMax = 500;
+
+/**
+ * Nothing from other origins, no inline script or style, no frames. Trusted types forbid turning
+ * text into HTML, whatever the code does.
+ */
+const contentSecurityPolicy = [
+  "default-src 'none'",
+  ...['script-src', 'style-src', 'img-src', 'connect-src'].map((directive) => `${directive} 'self'`),
+  ...['base-uri', 'form-action', 'frame-ancestors', 'trusted-types'].map((directive) => `${directive} 'none'`),
+  "require-trusted-types-for 'script'",
+].join('; ');
+
+const pageHeaders = {
+  'Content-Security-Policy': contentSecurityPolicy,
+  'X-Content-Type-Options': 'nosniff',
+  'Referrer-Policy': 'no-referrer',
+  'Cross-Origin-Opener-Policy': 'same-origin',
+  'Cross-Origin-Resource-Policy': 'same-origin',
+  'Cache-Control': 'no-cache',
+};
+
+export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptions): void {
+  const files = new PageFiles();
+  router.get('/ui', 'public', (context) => {
+    if (context.path.endsWith('/')) return servePage(context, files, 'index.html');
+    // Relative, so that it also works at another path of a reverse proxy.
+    context.set('Location', 'ui/');
+    context.status = 302;
+    context.body = '';
+    return undefined;
+  });
+  router.get('/ui/:file', 'public', (context) => servePage(context, files, context.params.file ?? ''));
+  addDataRoutes(router, options);
+}
+
+async function servePage(context: Context, files: PageFiles, name: string): Promise<void> {
+  if (!PageFiles.has(name)) return;
+  const { type, plain, compressed, etag } = await files.get(name);
+  context.set(pageHeaders);
+  context.set('ETag', etag);
+  context.vary('Accept-Encoding');
+  context.type = type;
+  context.status = 200;
+  if (context.fresh) {
+    context.status = 304;
+    return;
+  }
+  const isCompressed = context.acceptsEncodings('gzip', 'identity') === 'gzip';
+  if (isCompressed) context.set('Content-Encoding', 'gzip');
+  context.body = isCompressed ? compressed : plain;
+}
+
+function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
+  const { dashboard, callerOf, clock, log, dns } = options;
+  const answer = async (context: Context, read: (caller: PageCaller) => Promise<unknown>): Promise<void> => {
+    context.set({ 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' });
+    context.type = 'application/json';
+    try {
+      const body = await read(callerOf(context.req));
+      if (body !== undefined) context.body = JSON.stringify(body);
+    } catch (error) {
+      const refusal = errorAnswer(error, log, context.path);
+      context.status = refusal.httpStatus;
+      context.body = errorJson(refusal);
+    }
+  };
+  router.get('/ui/data/stream', 'read', (context) =>
+    answer(context, async (caller) => {
+      if (!dashboard.hasRoom)
+        throw new ApiError(Status.RESOURCE_EXHAUSTED, 'too many dashboards are open on this node');
+      dashboard.open(context.res, caller);
+      context.respond = false;
+    }),
+  );
+  router.get('/ui/data/service/:label', 'read', (context) =>
+    answer(context, async (caller) => {
+      const { catalog } = dashboard.registry;
+      const label = context.params.label ?? '';
+      const name = catalog.service(label)?.name ?? label;
+      const leases = await leasesOf(caller.service, name, caller.call());
+      const entries = dashboard.journal.history.lastEntriesOf(name);
+      const details = serviceDetails({ catalog, entries, label, dns, leases, nowMs: clock.wallMs() });
+      if (details === undefined)
+        throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
+      return details;
+    }),
+  );
+  router.get('/ui/data/events', 'read', (context) =>
+    answer(context, async () => {
+      const { journal } = dashboard;
+      const untilMs = context.query.until === undefined ? Number.POSITIVE_INFINITY : Number(context.query.until);
+      if (Number.isNaN(untilMs)) throw new ApiError(Status.INVALID_ARGUMENT, 'until: expected a time in milliseconds');
+      const known = journal.entries();
+      const end = known.findLastIndex(({ firstMs }) => firstMs <= untilMs) + 1;
+      const entries = known.slice(Math.max(0, end - eventsMax), end).reverse();
+      if (entries.length > 0 || journal.problem === undefined) return entries;
+      throw new ApiError(Status.UNAVAILABLE, `the journal cannot be read: ${journal.problem}`);
+    }),
+  );
+  router.get('/ui/data/past', 'read', (context) =>
+    answer(context, async () => {
+      const atMs = Number(context.query.at);
+      const { journal, registry } = dashboard;
+      if (!Number.isFinite(atMs)) throw new ApiError(Status.INVALID_ARGUMENT, 'at: expected a time in milliseconds');
+      if (journal.startMs === undefined || atMs < journal.startMs) {
+        throw new ApiError(Status.NOT_FOUND, 'the journal does not reach back to that time');
+      }
+      return { at: atMs, services: rowsAt(journal.entries(), instancesIn(registry.catalog), atMs) };
+    }),
+  );
+  router.post('/ui/data/instance/:verb', 'write', (context) =>
+    answer(context, async (caller) => {
+      const verb = instanceVerbs.find((each) => each === context.params.verb);
+      if (verb === undefined) throw new ApiError(Status.NOT_FOUND, `expected one of ${instanceVerbs.join(', ')}`);
+      const { service, slot } = context.query;
+      const subject = { service: String(service), slot: String(slot) };
+      const writer = dashboard.hello.name;
+      await changeInstance(caller, { verb, ...subject, by: caller.name, writer, nowMs: clock.wallMs() });
+      return {};
+    }),
+  );
+  router.get('/ui/data/drain', 'read', (context) =>
+    answer(context, async (caller) => {
+      const { service, slot } = context.query;
+      return (await drainProgressOf(caller, { service: String(service), slot: String(slot) })) ?? null;
+    }),
+  );
+  const keyOf = (context: Context, name: string): Buffer => Buffer.from(String(context.query[name] ?? ''), 'base64url');
+  const refuseOthers = (key: Buffer): void => {
+    if (dashboard.hello.showsAllKeys || key.toString().startsWith(defaultPrefix)) return;
+    const message = `an agent shows only keys below ${defaultPrefix}; the dashboard of a core node shows all`;
+    throw new ApiError(Status.PERMISSION_DENIED, message);
+  };
+  router.get('/ui/data/keys', 'read', (context) =>
+    answer(context, async (caller) => {
+      const prefix = keyOf(context, 'prefix');
+      refuseOthers(prefix);
+      return readLevel(caller, prefix, keyOf(context, 'after'));
+    }),
+  );
+  router.get('/ui/data/key', 'read', (context) =>
+    answer(context, async (caller) => {
+      const key = keyOf(context, 'key');
+      refuseOthers(key);
+      const details = await readKey(caller, key);
+      if (details === undefined) throw new ApiError(Status.NOT_FOUND, 'the key does not exist any more');
+      return details;
+    }),
+  );
+}
+
+function* instancesIn(catalog: Catalog): Generator<Instance> {
+  for (const entry of catalog.services()) for (const { instance } of entry.whole().members()) yield instance;
+}

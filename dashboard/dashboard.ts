@@ -1,0 +1,175 @@
+// The dashboard of one process: the overview that its pages share, the state of the cluster, and
+// the streams. It follows both only while a page is open. `dashboard-routes.ts` puts it on a port.
+
+import type { ServerResponse } from 'node:http';
+import type { Service } from '../common/api/generated/service.ts';
+import type { Logger } from '../common/log.ts';
+import type { Clock } from '../common/runtime/clock.ts';
+import type { Random } from '../common/runtime/random.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Freshness } from '../registry/catalog/catalog-feed.ts';
+import { Board, renewalMs } from './board.ts';
+import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
+import type { ActionAccess } from './instance-actions.ts';
+import { JournalFollower } from './journal-follower.ts';
+import type { KeyAccess } from './key-reader.ts';
+import type { Hello, Timeline } from './messages.ts';
+import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
+import { timelineOf } from './past.ts';
+
+/** After a keeper has died, there is another one within this time. */
+const electionMaxMs = 10_000;
+
+/** What the client of a page may see and do. */
+export interface PageCaller extends KeyAccess, ActionAccess {
+  readonly service: KeyAccess['service'] & ActionAccess['service'];
+  readonly mayWrite: boolean;
+  /** For the journal: `somebody at 10.0.0.7`. */
+  readonly name: string;
+  /**
+   * Rejects with the reason if it may no longer read the registry. For ports that do not learn when
+   * a right ends: an open page is asked about every few seconds.
+   */
+  readonly check?: () => Promise<void>;
+}
+
+/** The registry, as current as this process knows it. */
+export interface RegistryView {
+  readonly catalog: Catalog;
+  readonly freshness: Freshness;
+  /** For how long the cluster has been unavailable; 0 while it is not. */
+  readonly lostForMs: number;
+  /** Why the registry cannot be read at the moment. */
+  readonly problem: string | undefined;
+  /** Starts reading, and calls `onChange` after each change. Returns a function that ends it. */
+  follow(onChange: () => void): () => void;
+}
+
+export interface DashboardOptions {
+  readonly hello: Omit<Hello, 'mayWrite'>;
+  readonly registry: RegistryView;
+  readonly cluster: ClusterSource;
+  /** For the journal. */
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  /** How a user calls this program, if not as `rollcall`. */
+  readonly command?: string;
+}
+
+export class Dashboard implements PageSource {
+  readonly #options: DashboardOptions;
+  readonly #board = new Board();
+  readonly #cluster: ClusterWatch;
+  readonly #streams: PageStreams;
+  readonly journal: JournalFollower;
+  #unfollow = (): void => {};
+  /** The change of the board with which the facts about the cluster came. */
+  #clusterChange = 0;
+  #timelineChange = 0;
+  #timeline: Timeline | undefined;
+  #historyVersion = 0;
+  #freshness: Freshness | undefined;
+  /** The last time that parts of the board could grow old, in units of `renewalMs`. */
+  #age = 0;
+  #catalogVersion: number | undefined;
+  /** When this process first saw that the registry has no keeper. */
+  #unkeptSinceMs: number | undefined;
+  #hasNoKeeper = false;
+
+  constructor(options: DashboardOptions) {
+    this.#options = options;
+    this.#streams = new PageStreams({ source: this, clock: options.clock });
+    this.journal = new JournalFollower(options);
+    this.#cluster = new ClusterWatch(options.cluster, options.clock, () => {
+      this.#clusterChange = this.#board.touch();
+      this.#streams.changed();
+    });
+  }
+
+  get hello(): DashboardOptions['hello'] {
+    return this.#options.hello;
+  }
+
+  get registry(): RegistryView {
+    return this.#options.registry;
+  }
+
+  /** Whether the process can serve one more page. */
+  get hasRoom(): boolean {
+    return this.#streams.size < pagesMax;
+  }
+
+  /** Sends everything, then changes, until the page disconnects or `check` rejects. */
+  open(response: ServerResponse, { check, mayWrite }: Pick<PageCaller, 'check' | 'mayWrite'>): void {
+    const { command } = this.#options;
+    const hello: Hello = { ...this.hello, mayWrite, ...(command === undefined ? {} : { command }) };
+    this.#streams.add(response, JSON.stringify(hello), check);
+  }
+
+  close(): void {
+    this.#streams.close();
+    this.watched(false);
+  }
+
+  // ---- called by the streams
+
+  get change(): number {
+    return this.#board.change;
+  }
+
+  watched(isWatched: boolean): void {
+    this.#unfollow();
+    this.#unfollow = isWatched ? this.registry.follow(() => this.#streams.changed()) : () => {};
+    if (isWatched) {
+      this.#cluster.start();
+      this.journal.start(() => this.#streams.changed());
+    } else {
+      this.#cluster.stop();
+      this.journal.stop();
+    }
+  }
+
+  refresh(): void {
+    const { catalog, freshness } = this.registry;
+    const { history } = this.journal;
+    const nowMs = this.#options.clock.wallMs();
+    const hasHistory = history.version !== this.#historyVersion;
+    const age = Math.floor(nowMs / renewalMs);
+    const isDue = age !== this.#age || this.#board.isDue(nowMs);
+    if (catalog.version !== this.#catalogVersion || hasHistory || isDue) {
+      this.#board.refresh({ catalog, history, nowMs });
+    }
+    this.#age = age;
+    if (freshness !== this.#freshness) this.#board.touch();
+    if (hasHistory) {
+      this.#timeline = timelineOf(this.journal.entries(), nowMs);
+      this.#timelineChange = this.#board.touch();
+    }
+    const isUnkept = freshness === 'live' && catalog.silent?.hasKeeper === false;
+    this.#unkeptSinceMs = isUnkept ? (this.#unkeptSinceMs ?? nowMs) : undefined;
+    const hasNoKeeper = nowMs - (this.#unkeptSinceMs ?? nowMs) >= electionMaxMs;
+    if (hasNoKeeper !== this.#hasNoKeeper) this.#board.touch();
+    this.#hasNoKeeper = hasNoKeeper;
+    this.#catalogVersion = catalog.version;
+    this.#freshness = freshness;
+    this.#historyVersion = history.version;
+  }
+
+  updateSince(change: number): string {
+    const { catalog, freshness, lostForMs, problem } = this.registry;
+    const head = {
+      at: this.#options.clock.wallMs(),
+      revision: catalog.revision,
+      freshness,
+      lostForMs: Math.round(lostForMs),
+      problem,
+      unreadable: catalog.unreadableCount,
+      isUnkept: this.#hasNoKeeper || undefined,
+      cluster: this.#clusterChange > change ? this.#cluster.facts : undefined,
+      timeline: this.#timelineChange > change ? this.#timeline : undefined,
+    };
+    return `${JSON.stringify(head).slice(0, -1)},${this.#board.since(change)}}`;
+  }
+}

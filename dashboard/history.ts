@@ -1,0 +1,230 @@
+// What the journal tells the overview: instances and nodes whose leases expired, and how each
+// service was in the last hour. Entries are kept by service, because a change concerns only one.
+
+import { goneForMs } from '../registry/journal/explanation.ts';
+import { goneInstances } from '../registry/journal/journal-queries.ts';
+import type { Instance } from '../registry/model/instance.ts';
+import { isLost, type JournalEntry, type RecordedState, recordedState } from '../registry/model/journal-entry.ts';
+import { hasNoResult } from '../registry/model/verdict.ts';
+import { type Condition, conditionOf } from './condition.ts';
+import { letterOf, stateOf } from './instance-state.ts';
+import type { ConditionChange } from './messages.ts';
+
+export const stripMs = 3_600_000;
+/** For each service: changes of its instances, and instances about which there is an entry. */
+const changesPerServiceMax = 300;
+const slotsPerServiceMax = 600;
+
+/** What the strip needs of an entry: there may be hundreds for each service. */
+interface Change {
+  readonly slot: string;
+  readonly atMs: number;
+  /** The letter of the instance until then; undefined if it did not count. */
+  readonly before: string | undefined;
+}
+
+interface ServiceHistory {
+  /** By slot: the last entry about each instance. The one that changed last comes last. */
+  readonly last: Map<string, JournalEntry>;
+  /** Changes of the state of an instance in the last hour, oldest first. */
+  readonly changes: Change[];
+  /** When its first instance was registered; 0 if that was before the journal began. */
+  bornMs: number;
+  /** When an instance was lost for the last time; 0 if none was. */
+  lostMs: number;
+  /** The version of the history with the last entry. */
+  version: number;
+}
+
+export class History {
+  readonly #services = new Map<string, ServiceHistory>();
+  /** Nodes whose last entry says that they expired, with that entry. */
+  readonly #nodes = new Map<string, JournalEntry>();
+  #version = 0;
+  /** When the journal begins; undefined if it is empty or not read yet. */
+  #startMs: number | undefined;
+
+  /** Increases with every entry. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** The same for one service. */
+  versionOf(service: string): number {
+    return this.#of(service).version;
+  }
+
+  /** Names in lower case. */
+  services(): Iterable<string> {
+    return this.#services.keys();
+  }
+
+  /** Entries arrive in the order in which they happened, apart from small differences. */
+  add(entry: JournalEntry): void {
+    this.#version++;
+    this.#startMs ??= entry.atMs;
+    if (entry.kind === 'node') {
+      if (entry.event === 'expired') this.#nodes.set(entry.name, entry);
+      else this.#nodes.delete(entry.name);
+    }
+    if (entry.kind !== 'instance') return;
+    const name = entry.service.toLowerCase();
+    const known = this.#services.get(name) ?? noHistory(entry.atMs);
+    this.#services.set(name, known);
+    const { changes, last } = known;
+    if (entry.before !== undefined && !last.has(entry.slot)) known.bornMs = 0;
+    last.delete(entry.slot);
+    last.set(entry.slot, entry);
+    if (last.size > slotsPerServiceMax) last.delete(last.keys().next().value!);
+    // An instance that flaps has many entries that say: it failed, and passes again.
+    const before = letterOfRecord(entry.before);
+    const isFlap = entry.event === 'status' && before === letterOfRecord(entry.after);
+    if (!isFlap) changes.push({ slot: entry.slot, atMs: entry.atMs, before });
+    while (changes.length > 0 && changes[0]!.atMs <= entry.atMs - stripMs) changes.shift();
+    if (changes.length > changesPerServiceMax) changes.shift();
+    if (isLost(entry)) known.lostMs = Math.max(known.lostMs, entry.atMs);
+    known.version = this.#version;
+  }
+
+  /** The last entry about each instance of a service, oldest first. */
+  lastEntriesOf(service: string): readonly JournalEntry[] {
+    return [...this.#of(service).last.values()];
+  }
+
+  #of(service: string): Readonly<ServiceHistory> {
+    return this.#services.get(service.toLowerCase()) ?? nothing;
+  }
+
+  /** Nodes that fell silent after `sinceMs` and have not come back, with the time. */
+  goneNodes(sinceMs: number): ReadonlyMap<string, number> {
+    return new Map([...this.#nodes].filter(([, { atMs }]) => atMs >= sinceMs).map(([name, { atMs }]) => [name, atMs]));
+  }
+
+  /** The instances of a service that expired in the last day and have not come back. */
+  expired(service: string, present: readonly Instance[], nowMs: number): readonly JournalEntry[] {
+    const sinceMs = nowMs - goneForMs;
+    // Most services have none, and comparing all entries takes a while.
+    if (this.#of(service).lostMs < sinceMs) return [];
+    return goneInstances(this.lastEntriesOf(service), present, sinceMs)
+      .map(({ end }) => end)
+      .filter(isLost);
+  }
+
+  /**
+   * How the condition of a service changed in the last hour, oldest first. Empty if it did not. The
+   * first change has the time 0: it was so before. What is not known counts as `absent`.
+   * `unchecked`: the slots of instances that do not count yet.
+   */
+  strip(
+    service: string,
+    present: readonly Instance[],
+    nowMs: number,
+    unchecked: ReadonlySet<string> = new Set(),
+  ): readonly ConditionChange[] {
+    const sinceMs = nowMs - stripMs;
+    const { bornMs, changes, last } = this.#of(service);
+    const letters = new SlotLetters();
+    const past: Change[] = changes.filter(({ atMs }) => atMs > sinceMs);
+    // Of a large service, some registrations have been forgotten.
+    if (bornMs > sinceMs) for (const slot of last.keys()) past.push({ slot, atMs: bornMs, before: undefined });
+    for (const instance of present) {
+      const { slot } = instance;
+      const entry = last.get(slot);
+      if (unchecked.has(slot) || isUnchecked(instance, entry, nowMs)) continue;
+      letters.set(slot, letterOf(stateOf(instance)));
+      const unrecorded =
+        entry === undefined ? beforeJournal(instance, this.#startMs ?? nowMs) : afterEntry(instance, entry);
+      past.push(...unrecorded.filter(({ atMs }) => atMs > sinceMs));
+    }
+    for (const { slot } of this.expired(service, present, nowMs)) letters.set(slot, 'g');
+    const conditions: ConditionChange[] = [];
+    let after = letters.condition;
+    // From now back to the past.
+    for (const { slot, atMs, before } of past.sort((a, b) => a.atMs - b.atMs).reverse()) {
+      letters.set(slot, before);
+      const earlier = letters.condition;
+      if (earlier !== after) conditions.push([atMs, after]);
+      after = earlier;
+    }
+    return conditions.length === 0 ? [] : [[0, after], ...conditions.reverse()];
+  }
+}
+
+function noHistory(bornMs: number): ServiceHistory {
+  return { last: new Map(), changes: [], bornMs, lostMs: 0, version: 0 };
+}
+
+const nothing: Readonly<ServiceHistory> = noHistory(0);
+
+/** The letters of a service's instances, counted: the condition depends on which letters occur. */
+class SlotLetters {
+  readonly #letters = new Map<string, string>();
+  readonly #counts = new Map<string, number>();
+  /** Undefined if other letters occur than when it was computed. */
+  #condition: Condition | undefined;
+
+  /** Undefined removes the slot. */
+  set(slot: string, letter: string | undefined): void {
+    const before = this.#letters.get(slot);
+    if (before === letter) return;
+    if (before !== undefined) this.#count(before, -1);
+    if (letter === undefined) {
+      this.#letters.delete(slot);
+      return;
+    }
+    this.#letters.set(slot, letter);
+    this.#count(letter, 1);
+  }
+
+  get condition(): Condition {
+    this.#condition ??= conditionOf([...this.#counts.keys()].join(''));
+    return this.#condition;
+  }
+
+  #count(letter: string, difference: 1 | -1): void {
+    const before = this.#counts.get(letter) ?? 0;
+    const count = before + difference;
+    if (before === 0 || count === 0) this.#condition = undefined;
+    if (count === 0) this.#counts.delete(letter);
+    else this.#counts.set(letter, count);
+  }
+}
+
+/** Undefined if the instance does not count: it was absent, or had never been checked. */
+function letterOfRecord(state: RecordedState | undefined): string | undefined {
+  if (state === undefined || state.isUnchecked) return undefined;
+  const { status, isServing, isMaintenance } = state;
+  if (isMaintenance) return letterOf('maintenance');
+  return isServing ? 'p' : letterOf(status === 'passing' ? 'gone' : status);
+}
+
+/** An instance that has just been registered has not failed. `last`: the last entry about it. */
+function isUnchecked(instance: Instance, last: JournalEntry | undefined, nowMs: number): boolean {
+  if (!hasNoResult(instance)) return false;
+  if (last?.after !== undefined) return last.after.isUnchecked === true;
+  return nowMs - (instance.since ?? 0) < journalDelayMs;
+}
+
+/** An entry is usually written within this time. */
+const journalDelayMs = 10_000;
+
+/**
+ * The changes of an instance without any entry. It is older than the journal, or its first entry is
+ * about to come: one that fails has probably passed, and one that passes has probably just been
+ * registered.
+ */
+function beforeJournal({ slot, since = 0, status }: Instance, startMs: number): Change[] {
+  const seen: Change = { slot, atMs: since || startMs, before: undefined };
+  if (status === 'passing' || since <= startMs) return [seen];
+  return [
+    { ...seen, atMs: startMs },
+    { ...seen, before: letterOf('passing') },
+  ];
+}
+
+/** The change to the present state, if it is so recent that the journal does not have it yet. */
+function afterEntry(instance: Instance, last: JournalEntry): Change[] {
+  const before = letterOfRecord(last.after);
+  if (before === letterOfRecord(recordedState(instance))) return [];
+  return [{ slot: instance.slot, atMs: Math.max(instance.since ?? 0, last.atMs), before }];
+}

@@ -1,0 +1,136 @@
+// Changes of instances from the dashboard. Any instance can be drained, because the mark is a key
+// of its own. A record is removed only if nobody keeps it registered: a running process would
+// write it again.
+
+import type { Call } from '../common/api/call.ts';
+import { isApiError } from '../common/api/errors.ts';
+import {
+  Compare,
+  CompareCompareResult,
+  CompareCompareTarget,
+  DeleteRangeRequest,
+  type KeyValue,
+  LeaseGrantRequest,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+  TxnRequest,
+  type TxnResponse,
+} from '../common/api/generated/messages.ts';
+import type { Service } from '../common/api/generated/service.ts';
+import { ApiError, Status } from '../common/api/status.ts';
+import { drainProgress } from '../registry/catalog/drain-progress.ts';
+import { noteOperation } from '../registry/model/change-note.ts';
+import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../registry/model/drained-instances.ts';
+import { formatInstance } from '../registry/model/instance.ts';
+import { instanceKey, parseInstance } from '../registry/model/key-layout.ts';
+import type { DrainState } from './messages.ts';
+
+export const instanceVerbs = ['remove', 'drain', 'resume'] as const;
+export type InstanceVerb = (typeof instanceVerbs)[number];
+
+const pastOf = { remove: 'removed', drain: 'drained', resume: 'put back' } as const;
+
+export interface InstanceAction {
+  readonly verb: InstanceVerb;
+  readonly service: string;
+  /** The last part of its key. */
+  readonly slot: string;
+  /** Who wants it, for the journal: `somebody at 10.0.0.7`. */
+  readonly by: string;
+  /** The process that makes the change, as the owner of the note. */
+  readonly writer: string;
+  readonly nowMs: number;
+}
+
+export interface ActionAccess {
+  readonly service: Pick<Service, 'range' | 'txn' | 'leaseGrant'>;
+  call(): Call;
+}
+
+/** Rejects with an ApiError if the instance does not exist or belongs to a process. */
+export async function changeInstance(access: ActionAccess, action: InstanceAction): Promise<void> {
+  if (action.verb === 'resume') {
+    const mark = await read(access, drainedKey(action.service, action.slot));
+    if (mark !== undefined) return replace(access, action, mark, deletionOf(mark));
+  }
+  const stored = await read(access, instanceKey(action.service, action.slot));
+  if (stored === undefined) throw new ApiError(Status.NOT_FOUND, 'this instance does not exist any more');
+  if (action.verb === 'drain') return replace(access, action, stored, await markOf(access, action));
+  if (stored.lease !== 0n) {
+    const message = 'a process keeps this instance registered, and would register it again: change it on its host';
+    throw new ApiError(Status.FAILED_PRECONDITION, message);
+  }
+  return replace(access, action, stored, operationOf(stored, action));
+}
+
+/**
+ * How far the readers are with a drain. Undefined without a mark: the record itself says that the
+ * instance is draining, and nobody confirms that.
+ */
+export async function drainProgressOf(
+  access: ActionAccess,
+  { service, slot }: Pick<InstanceAction, 'service' | 'slot'>,
+): Promise<DrainState | undefined> {
+  const mark = await read(access, drainedKey(service, slot));
+  if (mark === undefined) return undefined;
+  const drain = { instances: [{ service, slot }], revision: mark.modRevision };
+  const { confirmed, missing, ttlSeconds, open } = await drainProgress(access.service, drain, access.call());
+  const busy = open.filter(({ requests }) => requests > 0).map(({ reader }) => `requests of ${reader}`);
+  return { confirmed, missing: [...missing, ...busy], ttlSeconds };
+}
+
+async function read({ service, call }: ActionAccess, key: string): Promise<KeyValue | undefined> {
+  return (await service.range(RangeRequest.create({ key: Buffer.from(key) }), call())).kvs[0];
+}
+
+/**
+ * Carries out `operation`, with a note for the journal, if `stored` is still the latest. For a
+ * drain, it need only exist: the record of an instance that flaps changes all the time.
+ */
+async function replace(
+  { service, call }: ActionAccess,
+  action: InstanceAction,
+  stored: KeyValue,
+  operation: RequestOp,
+): Promise<void> {
+  const { key, createRevision, modRevision } = stored;
+  const unchanged = Compare.create({
+    key,
+    result: CompareCompareResult.EQUAL,
+    ...(action.verb === 'drain'
+      ? { target: CompareCompareTarget.CREATE, createRevision }
+      : { target: CompareCompareTarget.MOD, modRevision }),
+  });
+  const note = noteOperation(action.writer, { by: action.by, why: `${pastOf[action.verb]} on the dashboard` });
+  const change = (success: RequestOp[]): Promise<TxnResponse> =>
+    (async () => service.txn(TxnRequest.create({ compare: [unchanged], success }), call()))();
+  // A client that may change services, but not write notes, is not refused for that.
+  const { succeeded } = await change([operation, note]).catch((error: unknown) => {
+    if (isApiError(error, 'permissionDenied')) return change([operation]);
+    throw error;
+  });
+  if (!succeeded) throw new ApiError(Status.ABORTED, 'the instance has changed in the meantime: look at it again');
+}
+
+function deletionOf({ key }: KeyValue): RequestOp {
+  return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) });
+}
+
+/** As `rollcall service drain` sets it. */
+async function markOf({ service, call }: ActionAccess, action: InstanceAction): Promise<RequestOp> {
+  const key = Buffer.from(drainedKey(action.service, action.slot));
+  const lease = (await service.leaseGrant(LeaseGrantRequest.create({ ttl: drainedTtlSeconds }), call())).id;
+  const value = Buffer.from(formatDrainedMark(action.nowMs));
+  return RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) });
+}
+
+/** `resume` is for records that were written as draining. */
+function operationOf(stored: KeyValue, { verb, nowMs }: InstanceAction): RequestOp {
+  if (verb === 'remove') return deletionOf(stored);
+  const { key, value } = stored;
+  const parsed = parseInstance(key, value);
+  if ('problem' in parsed) throw new ApiError(Status.FAILED_PRECONDITION, `cannot read it: ${parsed.problem}`);
+  const changed = formatInstance({ ...parsed.instance, status: 'passing', since: nowMs });
+  return RequestOp.create({ requestPut: PutRequest.create({ key, value: Buffer.from(changed) }) });
+}

@@ -1,0 +1,53 @@
+// The state of an instance as people see it: its status, and whether somebody wanted that. Server
+// and page use it.
+
+import type { Member } from '../registry/catalog/selection.ts';
+import type { Instance } from '../registry/model/instance.ts';
+import { hasNoResult, isInMaintenance } from '../registry/model/verdict.ts';
+
+/**
+ * From best to worst. `unchecked`: just registered, and its checks have no result yet. `draining`
+ * and `maintenance`: kept out of the answers on purpose. `held`: its agent is silent, but a probe
+ * finds it alive. `gone`: its lease expired, and nobody deregistered it.
+ */
+export const instanceStates = [
+  'passing',
+  'unchecked',
+  'draining',
+  'maintenance',
+  'held',
+  'gone',
+  'warning',
+  'critical',
+] as const;
+export type InstanceState = (typeof instanceStates)[number];
+
+export function stateOf({ status, checks, hold }: Pick<Instance, 'status' | 'checks' | 'hold'>): InstanceState {
+  if (hold !== undefined && status === 'passing') return 'held';
+  return isInMaintenance({ status, checks }) ? 'maintenance' : status;
+}
+
+/** Whether it has never been checked. Later, a process may report a failure without any text. */
+export function isUnchecked({
+  instance,
+  createRevision,
+  modRevision,
+}: Pick<Member, 'instance' | 'createRevision' | 'modRevision'>): boolean {
+  return createRevision === modRevision && hasNoResult(instance);
+}
+
+/** Larger is worse. */
+export function severityOf(state: InstanceState): number {
+  return instanceStates.indexOf(state);
+}
+
+const letters = 'pudmhgwc';
+
+/** One letter for each state, because the overview has thousands of them: `p`, `u`, `d`, … */
+export function letterOf(state: InstanceState): string {
+  return letters[severityOf(state)]!;
+}
+
+export function stateOfLetter(letter: string): InstanceState {
+  return instanceStates[letters.indexOf(letter)] ?? 'gone';
+}

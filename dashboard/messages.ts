@@ -1,0 +1,242 @@
+// What the dashboard's page receives: types that the server and the page share. Times are
+// milliseconds since the Unix epoch, on the clock of the server.
+
+import type { JournalEntry } from '../registry/model/journal-entry.ts';
+import type { ChainLink } from '../registry/model/verdict.ts';
+import type { Condition } from './condition.ts';
+import type { InstanceState } from './instance-state.ts';
+
+/** A page always hears something within this time, if the connection and the server are alive. */
+export const pulseMs = 1_500;
+
+/** The worst instance of a service, for the sentence at the top of the page. */
+export interface RowProblem {
+  readonly id: string;
+  readonly node: string;
+  readonly state: InstanceState;
+  /** Why, in one line; may be empty. */
+  readonly text: string;
+  readonly since?: number;
+}
+
+/** From this time on, a service was in this condition. */
+export type ConditionChange = readonly [atMs: number, condition: Condition];
+
+/** A service in the overview. The three lists are parallel. */
+export interface ServiceRow {
+  /** Unique: its DNS label. */
+  readonly label: string;
+  readonly name: string;
+  /** How many instances are answered, and how many there are; the lists may be shorter. */
+  readonly answered: number;
+  readonly total: number;
+  readonly ids: readonly string[];
+  readonly nodes: readonly string[];
+  /** One letter for each instance (`letterOf`). */
+  readonly states: string;
+  readonly tags: readonly string[];
+  readonly changed?: number;
+  readonly problem?: RowProblem;
+  /** The last hour, in parts of half a minute; absent if its condition did not change. */
+  readonly strip?: readonly ConditionChange[];
+  /** When it began to fail and recover again and again; absent if it does not. */
+  readonly flapsSince?: number;
+}
+
+export interface NodeRow {
+  readonly name: string;
+  readonly address: string;
+  /** When its lease expired; absent while it is alive. */
+  readonly gone?: number;
+}
+
+/** How much happened, for the time slider. */
+export interface Timeline {
+  /** The start of the first part. */
+  readonly startMs: number;
+  readonly partMs: number;
+  /** Numbers of events, and of those that took an instance out of the answers unwanted. */
+  readonly events: readonly number[];
+  readonly failures: readonly number[];
+}
+
+export interface MemberFacts {
+  /** Hexadecimal. */
+  readonly id: string;
+  readonly name: string;
+  /** `member`: it answers, but tells only root more. */
+  readonly role: 'leader' | 'follower' | 'learner' | 'member' | 'silent';
+  readonly url: string;
+  /** Entries of the log that it has not applied yet, compared with the member that has most. */
+  readonly lag?: number;
+  readonly bytes?: number;
+  readonly bytesInUse?: number;
+  readonly quotaBytes?: number;
+  /** Why it does not answer. */
+  readonly problem?: string;
+  /** When it stopped answering; absent if it was silent before the first page was opened. */
+  readonly silentSince?: number;
+}
+
+export interface ClusterFacts {
+  readonly at: number;
+  readonly members: readonly MemberFacts[];
+  /** Name of the leader; empty without one. */
+  readonly leader: string;
+  /** `NOSPACE`, `CORRUPT`, with the member. */
+  readonly alarms: readonly string[];
+  /** How many more voting members may fail before writes stop; negative if they have stopped. */
+  readonly spare: number;
+  /** Why the members cannot be read at the moment. */
+  readonly problem?: string;
+}
+
+/** The values of client flags, or `CA_FILE` and such for the user to replace. */
+export interface CommandAccess {
+  readonly cacert?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly user?: string;
+  readonly passwordFile?: string;
+}
+
+/** The first event of a stream. */
+export interface Hello {
+  readonly version: string;
+  readonly role: 'agent' | 'server';
+  readonly name: string;
+  /** How an agent reaches the cluster, comma-separated; absent on a core node. */
+  readonly endpoints?: string;
+  /** What commands need besides the endpoints: certificates and a user. */
+  readonly access?: CommandAccess;
+  /** How a user calls `rollcall` in a terminal, if not by this name. */
+  readonly command?: string;
+  /** All keys may be read, not only those of the registry. */
+  readonly showsAllKeys: boolean;
+  /** The client of this page may change something. */
+  readonly mayWrite: boolean;
+}
+
+/** The other events: what has changed since the last one. */
+export interface Update {
+  readonly at: number;
+  readonly revision: number;
+  readonly freshness: 'loading' | 'live' | 'stale' | 'expired';
+  /** For how long the cluster has been unavailable, in milliseconds. */
+  readonly lostForMs: number;
+  readonly problem?: string;
+  /** The lists replace everything that the page knows. */
+  readonly isFull: boolean;
+  readonly services: readonly ServiceRow[];
+  /** Labels. */
+  readonly goneServices: readonly string[];
+  readonly nodes: readonly NodeRow[];
+  readonly goneNodes: readonly string[];
+  readonly unreadable: number;
+  /** No process keeps the registry, so nothing is written to the journal. */
+  readonly isUnkept?: true;
+  readonly cluster?: ClusterFacts;
+  /** Sent when the journal has new entries. */
+  readonly timeline?: Timeline;
+}
+
+export interface InstanceDetails {
+  readonly id: string;
+  /** The last part of its key. */
+  readonly slot: string;
+  readonly node: string;
+  readonly place: string;
+  readonly state: InstanceState;
+  readonly since?: number;
+  /** All of its node is in maintenance, not only this instance. */
+  readonly isNodeInMaintenance: boolean;
+  /** Nobody renews its registration, so it can be changed from anywhere. */
+  readonly isPermanent: boolean;
+  /** Why it is not answered, in one line; empty if it is. */
+  readonly problem: string;
+  readonly tags: readonly string[];
+  readonly meta: Readonly<Record<string, string>>;
+  readonly chain: readonly ChainLink[];
+  /** Who changed it last, and why. */
+  readonly lastChange?: JournalEntry;
+}
+
+/** Who may still return a drained instance, and for how long clients may use older answers. */
+export interface DrainState {
+  readonly confirmed: number;
+  /** Names of DNS responders and proxies. */
+  readonly missing: readonly string[];
+  readonly ttlSeconds: number;
+}
+
+export interface DnsAnswer {
+  /** To type on a host with a DNS responder; `PORT` stands for its port if that is not known. */
+  readonly command: string;
+  /** One for each record. */
+  readonly lines: readonly string[];
+  /** How many records were left out. */
+  readonly more: number;
+}
+
+export interface ServiceDetails {
+  readonly name: string;
+  readonly total: number;
+  /** Worst first; may be fewer than `total`. */
+  readonly instances: readonly InstanceDetails[];
+  /** Those that disappeared in the last day, latest first. */
+  readonly gone: readonly JournalEntry[];
+  /** Absent if all instances have disappeared. */
+  readonly dns?: DnsAnswer;
+  /** The command that shows the same. */
+  readonly command: string;
+}
+
+/** One level of the tree of keys. Keys are bytes: `key` is base64url, `name` its text. */
+export interface KeyLevel {
+  readonly entries: readonly KeyEntry[];
+  /** Where the next part of this level starts; absent at its end. */
+  readonly next?: string;
+}
+
+export interface KeyEntry {
+  readonly name: string;
+  readonly key: string;
+  /** Other keys start with it. */
+  readonly isFolder: boolean;
+}
+
+export interface KeyValueText {
+  readonly revision: number;
+  /** How often the key has been written since it was created. */
+  readonly version: number;
+  /** Text, or a hexadecimal dump of a value that is not text. */
+  readonly value: string;
+  readonly isText: boolean;
+  /** The size of the whole value; `value` may be shorter. */
+  readonly bytes: number;
+}
+
+export interface KeyDetails extends KeyValueText {
+  readonly name: string;
+  readonly createRevision: number;
+  readonly lease?: LeaseDetails;
+  /** Newest first, as far as the history goes back. */
+  readonly earlier: readonly KeyValueText[];
+}
+
+export interface LeaseDetails {
+  /** Hexadecimal. */
+  readonly id: string;
+  /** Seconds; absent if they could not be read. */
+  readonly ttl?: number;
+  readonly grantedTtl?: number;
+  /** Names of the keys that end with it. */
+  readonly keys: readonly string[];
+  readonly keysTotal: number;
+}
+
+/** The registry as it was at a time that the journal covers. */
+export interface Past {
+  readonly at: number;
+  readonly services: readonly ServiceRow[];
+}

@@ -1,0 +1,108 @@
+// Everything about one service, for the page that shows it: its instances with the reason why each
+// is answered or not, those that disappeared, and the DNS answer.
+
+import type { Call } from '../common/api/call.ts';
+import { RangeRequest } from '../common/api/generated/messages.ts';
+import type { Service } from '../common/api/generated/service.ts';
+import { prefixRange } from '../common/client/prefix-range.ts';
+import { formatHostPort } from '../common/config/host-port.ts';
+import type { DnsNeighbor } from '../common/runtime/role.ts';
+import { shellWord } from '../common/shell-word.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import { type ExplainedInstance, explain } from '../registry/journal/explanation.ts';
+import type { JournalEntry } from '../registry/model/journal-entry.ts';
+import { servicePrefix } from '../registry/model/key-layout.ts';
+import { nodeMaintenanceId, problemOf } from '../registry/model/verdict.ts';
+import { dnsAnswer } from './dns-answer.ts';
+import { type InstanceState, isUnchecked, severityOf, stateOf } from './instance-state.ts';
+import type { InstanceDetails, ServiceDetails } from './messages.ts';
+
+/** If there are more, the worst are shown. */
+const instancesMax = 200;
+const goneMax = 50;
+
+export interface DetailsQuestion {
+  readonly catalog: Catalog;
+  /** Those about the service. */
+  readonly entries: readonly JournalEntry[];
+  readonly label: string;
+  readonly dns: DnsNeighbor | undefined;
+  readonly nowMs: number;
+  /** By the last part of their keys; absent where unknown. */
+  readonly leases: ReadonlyMap<string, bigint>;
+}
+
+/** Returns undefined if nothing is known about the service. */
+export function serviceDetails(question: DetailsQuestion): ServiceDetails | undefined {
+  const { catalog, dns, entries, label, leases, nowMs } = question;
+  const entry = catalog.service(label);
+  const known = entry === undefined ? [] : [...entry.whole().members()];
+  const { instances, gone } = explain({
+    service: entry?.name ?? label,
+    instances: known.map((member) => ({
+      instance: member.instance,
+      leaseId: leases.get(member.instance.slot),
+      isUnchecked: isUnchecked(member),
+    })),
+    entries,
+    serviceNames: [],
+    nowMs,
+  });
+  if (instances.length + gone.length === 0) return undefined;
+  const name = entry?.name ?? gone[0]!.service;
+  const unchecked = new Set(known.filter(isUnchecked).map(({ instance }) => instance));
+  const stateIn = ({ instance }: ExplainedInstance): InstanceState =>
+    unchecked.has(instance) ? 'unchecked' : stateOf(instance);
+  const severity = (explained: ExplainedInstance): number => severityOf(stateIn(explained));
+  const worstFirst = instances.toSorted((a, b) => severity(b) - severity(a) || (a.slot < b.slot ? -1 : 1));
+  return {
+    name,
+    total: instances.length,
+    instances: worstFirst.slice(0, instancesMax).map((explained) => ({
+      ...instanceDetails(explained),
+      state: stateIn(explained),
+      isPermanent: leases.get(explained.slot) === 0n,
+    })),
+    gone: gone.slice(0, goneMax).map(({ end }) => end),
+    ...(entry === undefined ? {} : { dns: dnsAnswer(entry, dns) }),
+    command: `rollcall explain ${shellWord(name)}`,
+  };
+}
+
+function instanceDetails(explained: ExplainedInstance): Omit<InstanceDetails, 'state' | 'isPermanent'> {
+  const { id, slot, node, instance, verdict, sinceMs: since, lastChange } = explained;
+  const { address, port, meta, tags } = instance;
+  return {
+    id,
+    slot,
+    node,
+    place: port === 0 ? address : formatHostPort({ host: address, port }),
+    ...(since === undefined ? {} : { since }),
+    isNodeInMaintenance: instance.checks.some((check) => check.id === nodeMaintenanceId && check.status !== 'passing'),
+    problem: problemOf(verdict) ?? '',
+    tags,
+    meta,
+    chain: verdict.chain,
+    ...(lastChange === undefined ? {} : { lastChange }),
+  };
+}
+
+/**
+ * The leases of the instances of a service, by the last part of their keys. The catalog does not
+ * have them. Empty while the cluster does not answer.
+ */
+export async function leasesOf(
+  service: Pick<Service, 'range'>,
+  name: string,
+  call: Call,
+): Promise<ReadonlyMap<string, bigint>> {
+  const prefix = servicePrefix(name);
+  // With values: etcd 3.7 leaves the lease out of keys-only reads.
+  const request = RangeRequest.create({ ...prefixRange(prefix), serializable: true, limit: 1_000 });
+  try {
+    const { kvs } = await service.range(request, call);
+    return new Map(kvs.map(({ key, lease }) => [key.toString().slice(prefix.length), lease]));
+  } catch {
+    return new Map();
+  }
+}

@@ -1,0 +1,119 @@
+// One line of the overview: a service with its instances in the catalog, and those that expired.
+
+import { type Instance, isServing } from '../registry/model/instance.ts';
+import type { JournalEntry } from '../registry/model/journal-entry.ts';
+import { nodeNameOf } from '../registry/model/node.ts';
+import { problemOf, verdictOf } from '../registry/model/verdict.ts';
+import { type InstanceState, letterOf, severityOf, stateOf } from './instance-state.ts';
+import type { ConditionChange, RowProblem, ServiceRow } from './messages.ts';
+
+/** More instances of one service are only counted. The worst are among those shown. */
+export const instancesShownMax = 500;
+const tagsShownMax = 12;
+
+export interface ServiceFacts {
+  readonly label: string;
+  readonly name: string;
+  readonly instances: readonly Instance[];
+  /** The slots of those whose checks have no result yet. */
+  readonly unchecked?: ReadonlySet<string>;
+  readonly expired: readonly JournalEntry[];
+  readonly strip: readonly ConditionChange[];
+  readonly flapsSince?: number | undefined;
+}
+
+/** An instance as the overview needs it, whatever it was read from. */
+export interface Judged {
+  readonly id: string;
+  readonly slot: string;
+  readonly node: string;
+  readonly state: InstanceState;
+  readonly isServing: boolean;
+  readonly since: number | undefined;
+  readonly problem: () => string;
+}
+
+export function serviceRow({
+  label,
+  name,
+  instances,
+  unchecked,
+  expired,
+  strip,
+  flapsSince,
+}: ServiceFacts): ServiceRow {
+  const judged = instances.map((instance) => judgedInstance(instance, unchecked?.has(instance.slot) === true));
+  const row = judgedRow(label, name, [...judged, ...expired.map(judgedEntry)]);
+  return {
+    ...row,
+    tags: tagsOf(instances),
+    ...(strip.length === 0 ? {} : { strip }),
+    ...(flapsSince === undefined ? {} : { flapsSince }),
+  };
+}
+
+/** The row without tags and history. */
+export function judgedRow(label: string, name: string, judged: readonly Judged[]): ServiceRow {
+  const shown = shownOf(judged);
+  const [first, ...others] = judged;
+  const worst = others.reduce((known, next) => (isWorse(next, known) ? next : known), first);
+  const changed = judged.reduce((latest, { since = 0 }) => Math.max(latest, since), 0);
+  return {
+    label,
+    name,
+    answered: judged.filter(({ isServing }) => isServing).length,
+    total: judged.length,
+    ids: shown.map(({ id }) => id),
+    nodes: shown.map(({ node }) => node),
+    states: shown.map(({ state }) => letterOf(state)).join(''),
+    tags: [],
+    ...(changed === 0 ? {} : { changed }),
+    ...(worst === undefined || worst.state === 'passing' ? {} : { problem: rowProblem(worst) }),
+  };
+}
+
+function judgedInstance(instance: Instance, isUnchecked: boolean): Judged {
+  const { id, slot } = instance;
+  const since = instance.hold?.sinceMs ?? instance.since;
+  const problem = (): string => problemOf(verdictOf(instance, { isUnchecked })) ?? '';
+  return {
+    id,
+    slot,
+    since,
+    problem,
+    node: nodeNameOf(instance),
+    state: isUnchecked ? 'unchecked' : stateOf(instance),
+    isServing: isServing(instance),
+  };
+}
+
+/** An instance that disappeared. */
+export function judgedEntry({ name, slot, node, atMs, cause }: JournalEntry): Judged {
+  return { id: name, slot, node, state: 'gone', isServing: false, since: atMs, problem: () => cause };
+}
+
+/** In the order of their keys, so that a mark keeps its place when its state changes. */
+function shownOf(judged: readonly Judged[]): readonly Judged[] {
+  const worstFirst = (a: Judged, b: Judged): number => severityOf(b.state) - severityOf(a.state);
+  const kept = judged.length <= instancesShownMax ? judged : judged.toSorted(worstFirst).slice(0, instancesShownMax);
+  return kept.toSorted((a, b) => (a.slot < b.slot ? -1 : 1));
+}
+
+function isWorse(next: Judged, known: Judged | undefined): boolean {
+  if (known === undefined) return true;
+  const difference = severityOf(next.state) - severityOf(known.state);
+  // Among equals, the one that has been so for longest.
+  return difference > 0 || (difference === 0 && (next.since ?? Infinity) < (known.since ?? Infinity));
+}
+
+function rowProblem({ id, node, state, since, problem }: Judged): RowProblem {
+  return { id, node, state, text: problem(), ...(since === undefined ? {} : { since }) };
+}
+
+function tagsOf(instances: readonly Instance[]): string[] {
+  const tags = new Set<string>();
+  for (const instance of instances) {
+    for (const tag of instance.tags) if (tags.size < tagsShownMax) tags.add(tag);
+  }
+  return [...tags].sort();
+}

@@ -1,0 +1,412 @@
+// The registry in memory: services with their instances, nodes, and the entries that could not be
+// read. One mirror per key layout feeds it (a snapshot, then changes), and it answers lookups by
+// DNS label without a request to the cluster. It has no sockets, clocks or policy: instance.ts
+// decides which instances may be returned, the caller how answers look.
+
+import type { Event, KeyValue } from '../../common/api/generated/messages.ts';
+import { dnsLabel, namesBelow, serviceOctetsMax } from '../model/dns-label.ts';
+import { DrainedInstances } from '../model/drained-instances.ts';
+import type { KeyLayout, Reading } from '../model/key-layout.ts';
+import { formatNode, type Node, nodeNameOf } from '../model/node.ts';
+import { AddressIndex, type Occupant } from './address-index.ts';
+import { CatalogChanges } from './catalog-changes.ts';
+import { hasSameDefinition } from './catalog-parts.ts';
+import { HostNames } from './host-names.ts';
+import type { Member, Revisions, Versioned } from './selection.ts';
+import { ServiceEntry } from './service-entry.ts';
+import { SilentInstances } from './silent-instances.ts';
+
+/** An entry in the store that is not valid. It is reported to operators but not used in answers. */
+export interface UnreadableEntry {
+  readonly key: string;
+  readonly problem: string;
+  readonly modRevision: number;
+}
+
+export interface RecordedNode extends Node, Revisions {}
+
+/** An instance or a node as the catalog has it, so that another process can restore it. */
+export interface CatalogEntry extends Revisions {
+  /** In latin1. */
+  readonly key: string;
+  readonly reading: Extract<Reading, { readonly kind: 'instance' | 'node' }>;
+}
+
+/** The entry in the catalog for a stored key. */
+type Held =
+  | { readonly layout: KeyLayout; readonly kind: 'instance'; readonly entry: ServiceEntry; readonly member: Member }
+  | { readonly layout: KeyLayout; readonly kind: 'node'; readonly label: string; readonly node: RecordedNode }
+  | { readonly layout: KeyLayout; readonly kind: 'problem' };
+
+const deleteEvent = 1;
+
+export class Catalog implements Versioned {
+  /** When its parts changed last, and who waits for that. */
+  readonly changes = new CatalogChanges();
+  /** Undefined if no layout holds instances whose leases expired. */
+  readonly silent: SilentInstances | undefined;
+  readonly #holding: KeyLayout | undefined;
+  /** Undefined without our own layout. */
+  readonly drains: DrainedInstances | undefined;
+  /** All host names that instances and nodes have as their address. */
+  readonly hostNames = new HostNames();
+  readonly #layouts: readonly KeyLayout[];
+  readonly #onUnreadable: (entry: UnreadableEntry) => void;
+  /** The latest revision of each layout that has been loaded. */
+  readonly #loaded = new Map<KeyLayout, number>();
+  /** By key. Keys are bytes, so the map uses their latin1 form, which is exact; texts use UTF-8. */
+  readonly #held = new Map<string, Held>();
+  readonly #services = new Map<string, ServiceEntry>();
+  readonly #nodes = new Map<string, RecordedNode>();
+  /** Numbers of nodes with dots in their names, by the names above theirs: `.example.com`. */
+  readonly #aboveNodes = new Map<string, number>();
+  readonly #unreadable = new Map<string, UnreadableEntry>();
+  #addresses: AddressIndex | undefined;
+
+  /** `onUnreadable` is called once for every unreadable value, and again only after a new write. */
+  constructor(layouts: readonly KeyLayout[], onUnreadable: (entry: UnreadableEntry) => void = () => {}) {
+    this.#layouts = layouts;
+    this.#onUnreadable = onUnreadable;
+    const own = layouts.find(({ holdsExpired }) => holdsExpired !== undefined);
+    if (own !== undefined) this.drains = new DrainedInstances(own.prefix);
+    this.#holding = layouts.find(({ holdsExpired }) => holdsExpired);
+    if (this.#holding !== undefined) this.silent = new SilentInstances(this.#holding.prefix);
+  }
+
+  get layouts(): readonly KeyLayout[] {
+    return this.#layouts;
+  }
+
+  /** Increases with every change in the catalog. */
+  get version(): number {
+    return this.changes.version;
+  }
+
+  /** The latest store revision seen. */
+  get revision(): number {
+    return this.changes.revision;
+  }
+
+  /** Whether every layout has been loaded. Before that, a missing entry means nothing. */
+  get complete(): boolean {
+    return this.#loaded.size === this.#layouts.length;
+  }
+
+  /** Looks up a service by its DNS label, or by its own name if that is a label of 63 octets. */
+  service(label: string): ServiceEntry | undefined {
+    return this.#services.get(label.length > serviceOctetsMax ? dnsLabel(label, serviceOctetsMax) : label);
+  }
+
+  services(): Iterable<ServiceEntry> {
+    return this.#services.values();
+  }
+
+  /** The greatest store revision that touched this service, deletions included. */
+  serviceRevision(label: string): number {
+    return this.#services.get(label)?.revision ?? this.changes.ofAbsentService(label);
+  }
+
+  /** The same, but for the health of its instances. */
+  definitionRevision(label: string): number {
+    return this.#services.get(label)?.definitionRevision ?? this.changes.ofAbsentService(label);
+  }
+
+  /** Looks up a node by its DNS label. */
+  node(label: string): RecordedNode | undefined {
+    return this.#nodes.get(label);
+  }
+
+  /** Looks up a node by its DNS label, or by its own name if that has dots. */
+  nodeNamed(name: string): RecordedNode | undefined {
+    const node = this.#nodes.get(dnsLabel(name));
+    return node !== undefined && namesBelow(node.name).includes(name) ? node : undefined;
+  }
+
+  /** Whether the names of any nodes end with `.name`. */
+  hasNodeBelow(name: string): boolean {
+    return (this.#aboveNodes.get(`.${name}`) ?? 0) > 0;
+  }
+
+  nodes(): Iterable<RecordedNode> {
+    return this.#nodes.values();
+  }
+
+  /** The nodes and instances at an IP address, given as 4 or 16 octets. */
+  at(address: Buffer): Iterable<Occupant> {
+    if (this.#addresses === undefined) {
+      this.#addresses = new AddressIndex();
+      for (const held of this.#held.values()) if (held.kind !== 'problem') this.#addresses.add(held);
+    }
+    return this.#addresses.at(address);
+  }
+
+  unreadable(): Iterable<UnreadableEntry> {
+    return this.#unreadable.values();
+  }
+
+  get unreadableCount(): number {
+    return this.#unreadable.size;
+  }
+
+  /** Replaces all entries of `layout` with the contents of the store at `revision`. */
+  load(layout: KeyLayout, stored: readonly KeyValue[], revision: number): void {
+    const keyValues = layout === this.#holding ? this.silent!.contents(stored) : stored;
+    const present = new Set(keyValues.map(({ key }) => key.toString('latin1')));
+    const hasRestarted = revision < (this.#loaded.get(layout) ?? 0);
+    if (layout.holdsExpired !== undefined) this.drains?.clear();
+    for (const [key, held] of this.#held) {
+      if (held.layout === layout && !present.has(key)) this.#remove(key, held, revision);
+    }
+    for (const keyValue of keyValues) this.#put(layout, keyValue);
+    this.#filled(layout, revision, hasRestarted);
+  }
+
+  /** Instances and nodes as they are at this moment; later changes do not affect the result. */
+  entries(): Iterable<CatalogEntry> {
+    return entriesOf([...this.#held]);
+  }
+
+  /** Fills the layouts that have not been loaded with the entries of an earlier process. */
+  restore(entries: readonly CatalogEntry[], revision: number): void {
+    for (const layout of this.#layouts.filter((each) => !this.#loaded.has(each))) {
+      const prefix = Buffer.from(layout.prefix).toString('latin1');
+      for (const { key, reading, createRevision, modRevision } of entries) {
+        if (!key.startsWith(prefix)) continue;
+        if (reading.kind === 'instance') this.silent?.restore(key, reading.instance.hold);
+        this.#store(layout, { key: Buffer.from(key, 'latin1'), createRevision, modRevision }, reading);
+      }
+      this.#filled(layout, revision, false);
+    }
+  }
+
+  /** All entries of the layout have been replaced. */
+  #filled(layout: KeyLayout, revision: number, hasRestarted: boolean): void {
+    for (const entry of hasRestarted ? this.#services.values() : []) {
+      entry.revision = revision;
+      entry.definitionRevision = revision;
+    }
+    this.#loaded.set(layout, revision);
+    this.changes.loaded(revision, hasRestarted);
+  }
+
+  /** Applies changes in order. */
+  apply(layout: KeyLayout, events: readonly Event[], revision: number): void {
+    this.#apply(layout, layout === this.#holding ? this.silent!.changes(events) : events, revision);
+  }
+
+  /** Drops the instances whose leases expired and about which nobody has decided. */
+  dropUndecided(): void {
+    if (this.#holding !== undefined) this.#apply(this.#holding, this.silent!.giveUp(), this.revision);
+  }
+
+  #apply(layout: KeyLayout, events: readonly Event[], revision: number): void {
+    for (const { type, kv } of events) {
+      if (kv === undefined) continue;
+      if (type === deleteEvent) this.#delete(layout, kv);
+      else this.#put(layout, kv);
+    }
+    this.#loaded.set(layout, revision);
+    this.changes.applied(revision);
+  }
+
+  #touch(entry: ServiceEntry, revision: number): void {
+    entry.revision = Math.max(entry.revision, revision);
+    this.changes.touchService(entry.label, revision);
+  }
+
+  #define(entry: ServiceEntry, revision: number): void {
+    entry.definitionRevision = Math.max(entry.definitionRevision, revision);
+    this.changes.touchPart('definitions', revision);
+  }
+
+  /** Clients see a node with its instances. All instances are searched, but nodes rarely move. */
+  #touchServicesOn(name: string, revision: number): void {
+    const isHere = ({ instance }: Member): boolean => nodeNameOf(instance).toLowerCase() === name.toLowerCase();
+    for (const entry of this.#services.values()) {
+      if (![...entry.whole().members()].some(isHere)) continue;
+      this.#touch(entry, revision);
+      entry.definitionRevision = Math.max(entry.definitionRevision, revision);
+    }
+  }
+
+  #touchNode(held: Held | undefined, revision: number): void {
+    if (held === undefined || held.kind === 'problem') return;
+    this.changes.touchNode(() => (held.kind === 'node' ? held.node.name : nodeNameOf(held.member.instance)), revision);
+  }
+
+  #put(layout: KeyLayout, keyValue: KeyValue): void {
+    const { key, value } = keyValue;
+    if (this.drains?.isMark(key)) this.#mark(layout, keyValue, value);
+    else this.#store(layout, keyValue, layout.read(key.toString(), value));
+  }
+
+  /** Somebody has drained an instance, or taken that back: then `value` is undefined. */
+  #mark(layout: KeyLayout, { key, modRevision }: KeyValue, value: Buffer | undefined): void {
+    const marked = this.drains?.change(key, value, (name) => {
+      const held = this.#held.get(name);
+      return held?.kind === 'instance' ? held.member.instance : undefined;
+    });
+    if (marked?.instance === undefined) return;
+    const held = this.#held.get(marked.key.toString('latin1'));
+    const createRevision = held?.kind === 'instance' ? held.member.createRevision : modRevision;
+    const revisions = { key: marked.key, createRevision, modRevision };
+    this.#store(layout, revisions, { kind: 'instance', instance: marked.instance });
+  }
+
+  #store(layout: KeyLayout, revisions: Pick<KeyValue, 'key'> & Revisions, stored: Reading): void {
+    const { key: octets, modRevision } = revisions;
+    const key = octets.toString('latin1');
+    const registered = this.#withHold(key, stored);
+    const reading = this.drains?.seen(key, registered) ?? registered;
+    const before = this.#held.get(key);
+    const next = this.#hold(layout, before, reading, revisions);
+    if (next?.kind === 'instance') this.#touch(next.entry, modRevision);
+    if (next?.kind === 'instance' && !isSameDefinition(before, next)) this.#define(next.entry, modRevision);
+    if (next?.kind === 'node' && !isSameNode(before, next)) this.changes.touchPart('nodes', modRevision);
+    if (next?.kind === 'node' && hasMoved(before, next)) this.#touchServicesOn(next.node.name, modRevision);
+    this.#touchNode(before, modRevision);
+    this.#touchNode(next, modRevision);
+    if (before !== undefined && !isSamePlace(before, next)) this.#release(key, before, modRevision);
+    if (next !== undefined) this.#count(next, 1);
+    if (before !== undefined) this.#count(before, -1);
+    if (next === undefined) this.#held.delete(key);
+    else this.#held.set(key, next);
+    if (reading.kind !== 'problem') return;
+    const known = this.#unreadable.get(key);
+    const entry = { key: octets.toString(), problem: reading.problem, modRevision };
+    this.#unreadable.set(key, entry);
+    if (known?.modRevision !== modRevision) this.#onUnreadable(entry);
+  }
+
+  #withHold(key: string, reading: Reading): Reading {
+    const hold = reading.kind === 'instance' ? this.silent?.holdOf(key) : undefined;
+    return hold === undefined || reading.kind !== 'instance'
+      ? reading
+      : { kind: 'instance', instance: { ...reading.instance, hold } };
+  }
+
+  #hold(layout: KeyLayout, before: Held | undefined, reading: Reading, revisions: Revisions): Held | undefined {
+    switch (reading.kind) {
+      case 'instance': {
+        const entry = this.#entryFor(reading.instance.service);
+        const replaced = before?.kind === 'instance' && before.entry === entry ? before.member : undefined;
+        return { layout, kind: 'instance', entry, member: entry.put(replaced, reading.instance, revisions) };
+      }
+      case 'node': {
+        const label = dnsLabel(reading.node.name);
+        const { createRevision, modRevision } = revisions;
+        const node: RecordedNode = { ...reading.node, createRevision, modRevision };
+        this.#nodes.set(label, node);
+        return { layout, kind: 'node', label, node };
+      }
+      case 'problem':
+        return { layout, kind: 'problem' };
+      case 'other':
+        return undefined;
+    }
+  }
+
+  #entryFor(name: string): ServiceEntry {
+    const label = dnsLabel(name, serviceOctetsMax);
+    let entry = this.#services.get(label);
+    if (entry === undefined) {
+      entry = new ServiceEntry(label, name);
+      // Until everything is loaded, a missing service means nothing.
+      if (this.complete) entry.revision = entry.definitionRevision = this.changes.ofAbsentService(label);
+      this.#services.set(label, entry);
+    }
+    return entry;
+  }
+
+  #delete(layout: KeyLayout, keyValue: KeyValue): void {
+    const { key: octets, modRevision } = keyValue;
+    if (this.drains?.isMark(octets)) {
+      this.#mark(layout, keyValue, undefined);
+      return;
+    }
+    const key = octets.toString('latin1');
+    this.drains?.seen(key, undefined);
+    const held = this.#held.get(key);
+    if (held !== undefined) this.#remove(key, held, modRevision);
+  }
+
+  #remove(key: string, held: Held, revision: number): void {
+    this.#touchNode(held, revision);
+    this.#release(key, held, revision);
+    this.#count(held, -1);
+    this.#held.delete(key);
+  }
+
+  #count(held: Held, by: 1 | -1): void {
+    if (held.kind === 'problem') return;
+    if (by === 1) this.#addresses?.add(held);
+    else this.#addresses?.remove(held);
+    if (held.kind === 'node') {
+      this.hostNames.count(held.node.address, by);
+      this.#countAbove(held.node.name, by);
+      return;
+    }
+    this.hostNames.count(held.member.instance.address, by);
+  }
+
+  #countAbove(node: string, by: 1 | -1): void {
+    for (const name of namesBelow(node)) {
+      if (!name.startsWith('.')) continue;
+      const count = (this.#aboveNodes.get(name) ?? 0) + by;
+      if (count === 0) this.#aboveNodes.delete(name);
+      else this.#aboveNodes.set(name, count);
+    }
+  }
+
+  #release(key: string, held: Held, revision: number): void {
+    if (held.kind === 'instance') {
+      const { entry } = held;
+      entry.delete(held.member);
+      this.#touch(entry, revision);
+      this.#define(entry, revision);
+      if (entry.size > 0) return;
+      this.#services.delete(entry.label);
+      this.changes.serviceLeft(entry.label, entry.revision);
+    } else if (held.kind === 'node') {
+      this.changes.touchPart('nodes', revision);
+      // Unless another key with the same label has replaced it.
+      if (this.#nodes.get(held.label) === held.node) this.#nodes.delete(held.label);
+    } else {
+      this.#unreadable.delete(key);
+    }
+  }
+}
+
+function* entriesOf(all: readonly (readonly [string, Held])[]): Generator<CatalogEntry> {
+  for (const [key, held] of all) {
+    if (held.kind === 'problem') continue;
+    const { createRevision, modRevision } = held.kind === 'node' ? held.node : held.member;
+    const reading: CatalogEntry['reading'] =
+      held.kind === 'node' ? { kind: 'node', node: held.node } : { kind: 'instance', instance: held.member.instance };
+    yield { key, createRevision, modRevision, reading };
+  }
+}
+
+function isSamePlace(before: Held, next: Held | undefined): boolean {
+  if (next === undefined || before.kind !== next.kind) return false;
+  if (before.kind === 'instance') return next.kind === 'instance' && before.entry === next.entry;
+  return before.kind === 'problem' || (next.kind === 'node' && before.label === next.label);
+}
+
+function isSameDefinition(before: Held | undefined, next: Held & { readonly kind: 'instance' }): boolean {
+  if (before?.kind !== 'instance' || before.entry !== next.entry) return false;
+  return hasSameDefinition(before.member.instance, next.member.instance);
+}
+
+/** Whether the place of a known node has changed, and not only its checks. */
+function hasMoved(before: Held | undefined, next: Held & { readonly kind: 'node' }): boolean {
+  if (before?.kind !== 'node') return false;
+  const [old, now] = [before.node, next.node].map(({ name, address, meta, external }) =>
+    JSON.stringify([name, address, meta, external]),
+  );
+  return old !== now;
+}
+
+function isSameNode(before: Held | undefined, next: Held & { readonly kind: 'node' }): boolean {
+  return before?.kind === 'node' && formatNode(before.node) === formatNode(next.node);
+}

@@ -1,0 +1,68 @@
+// The text of a saved copy of the registry: first a header in JSON, then a line for each instance
+// and node. The value is in the form in which agents store it, which every version reads, so a copy
+// is still good after an upgrade. In front of it is the rest, also in JSON, and a tab:
+//
+//     {"key":"/rollcall/services/web/web-1","created":5,"modified":9,…}<tab>{"service":"web",…}
+
+import type { SavedTime } from '../../common/runtime/data-home.ts';
+import { formatInstance, type Hold } from '../model/instance.ts';
+import { parseInstanceValue } from '../model/instance-value.ts';
+import { formatNode, parseNodeValue } from '../model/node.ts';
+import type { CatalogEntry } from './catalog.ts';
+
+/** Increases when older versions could misread a copy. */
+export const copyFormat = 1;
+
+export interface CopyHeader {
+  readonly format: number;
+  /** In hex; empty if unknown. */
+  readonly clusterId: string;
+  /** Where the cluster was found. */
+  readonly endpoints: readonly string[];
+  /** Those of the key layouts. */
+  readonly prefixes: readonly string[];
+  readonly revision: number;
+  readonly savedAt: SavedTime;
+  /** How long before `savedAt` the registry was last in sync with the cluster. */
+  readonly ageMs: number;
+}
+
+/** A service and a slot for an instance, a name for a node. */
+interface LineStart {
+  readonly key: string;
+  readonly created: number;
+  readonly modified: number;
+  readonly name?: string;
+  readonly service?: string;
+  readonly slot?: string;
+  /** What the value of an instance lacks. */
+  readonly hold?: Hold | undefined;
+  readonly ttlSeconds?: number | undefined;
+}
+
+/** A line without its end. */
+export function formatEntry({ key, createRevision, modRevision, reading }: CatalogEntry): string {
+  const start: LineStart = { key, created: createRevision, modified: modRevision };
+  if (reading.kind === 'node') {
+    return `${JSON.stringify({ ...start, name: reading.node.name })}\t${formatNode(reading.node)}`;
+  }
+  const { service, slot, hold, ttlSeconds } = reading.instance;
+  return `${JSON.stringify({ ...start, service, slot, hold, ttlSeconds })}\t${formatInstance(reading.instance)}`;
+}
+
+/** Undefined if this version cannot read the entry. */
+export function parseEntry(line: string): CatalogEntry | undefined {
+  const tab = line.indexOf('\t');
+  const start = JSON.parse(line.slice(0, tab)) as LineStart;
+  const { key, created, modified, name, service = '', slot = '', hold, ttlSeconds } = start;
+  const value = line.slice(tab + 1);
+  const revisions = { key, createRevision: created, modRevision: modified };
+  if (name !== undefined) {
+    const parsed = parseNodeValue(value, name);
+    return 'problem' in parsed ? undefined : { ...revisions, reading: { kind: 'node', node: parsed.node } };
+  }
+  const parsed = parseInstanceValue(value, { service, id: slot });
+  if ('problem' in parsed) return undefined;
+  const more = { ...(hold === undefined ? {} : { hold }), ...(ttlSeconds === undefined ? {} : { ttlSeconds }) };
+  return { ...revisions, reading: { kind: 'instance', instance: { ...parsed.instance, ...more } } };
+}

@@ -1,0 +1,281 @@
+// Adapter: keeps a copy of the registry in a file, so that a process that starts while the cluster
+// is unavailable has something to answer from. This file decides when the copy is saved, how old it
+// is, and whether it may be used; copy-format.ts has its text.
+//
+// The copy is compressed, because that shows damage as well: a part of it is no valid file.
+
+import { createReadStream } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { promisify } from 'node:util';
+import { constants, createGzip, gunzip } from 'node:zlib';
+import type { Service } from '../../common/api/generated/service.ts';
+import type { ClusterClient } from '../../common/client/cluster-client.ts';
+import { parseEndpoint } from '../../common/client/endpoint-address.ts';
+import type { RoleClientValues } from '../../common/client/role-client.ts';
+import type { Logger } from '../../common/log.ts';
+import { atMost } from '../../common/runtime/at-most.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { type DataHome, dataHome, msSince, timeToSave } from '../../common/runtime/data-home.ts';
+import { ensureDirectory, replaceFile } from '../../common/runtime/durable-files.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { CatalogEntry } from './catalog.ts';
+import type { CatalogFeed } from './catalog-feed.ts';
+import { type CopyHeader, copyFormat, formatEntry, parseEntry } from './copy-format.ts';
+import type { RegistryValues } from './registry-options.ts';
+
+const fileName = 'registry.gz';
+/** The pause between two saves grows with the copy, so that it takes a small part of the time. */
+const pauseMinMs = 10_000;
+const savedBytesPerSecond = 200_000;
+/** The pause after the start, and if the cluster is lost, because the copy may soon be needed. */
+const shortPauseMs = 2_000;
+/**
+ * How often to save without a change, so that the next process knows until when the copy was
+ * current. More often if copies soon become too old.
+ */
+const refreshMaxMs = 600_000;
+const refreshesPerLife = 10;
+/** As many as take about half a millisecond. Queries are answered in between. */
+const entriesPerTurn = 50;
+/** The format is the first field of the text. */
+const formatBytesMax = 1024;
+const copyBytesMax = 1024 ** 3;
+/** How long a stopping process waits for the disk. */
+const closeMsMax = 1_000;
+
+export interface RegistryCopyOptions {
+  /** `dataDir`: empty for no copy. `staleFor`: how old a copy may be. */
+  readonly values: Pick<RoleClientValues, 'endpoints' | 'discoverySrv'> & Pick<RegistryValues, 'dataDir' | 'staleFor'>;
+  readonly service: Service & Partial<Pick<ClusterClient, 'clusterId' | 'endpointStatus'>>;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** The registry as an earlier process knew it. */
+export interface RestoredRegistry {
+  readonly entries: readonly CatalogEntry[];
+  readonly revision: number;
+  /** How long ago it was last in sync with the cluster. */
+  readonly ageMs: number;
+}
+
+type FollowedRegistry = Pick<CatalogFeed, 'catalog' | 'lostForMs'>;
+
+/** Never rejects: without a usable directory there is no copy, and the log says so. */
+export async function openRegistryCopy(options: RegistryCopyOptions): Promise<RegistryCopy | undefined> {
+  const { values, log } = options;
+  const { dataDir, staleFor } = values;
+  if (dataDir === '' || staleFor === 0) return undefined;
+  const path = join(dataDir, fileName);
+  const format = await formatOf(path);
+  if (format > copyFormat) {
+    const text = `the saved copy of the registry has format ${format}, and this rollcall knows only format ${copyFormat}`;
+    log.warn(`${text}: it is neither used nor replaced until you delete it`, { path, ...consequence });
+    return undefined;
+  }
+  let isWritable = true;
+  try {
+    await ensureDirectory(dataDir);
+  } catch (error) {
+    isWritable = false;
+    log.warn(`cannot save copies of the registry: ${messageOf(error)}`, consequence);
+  }
+  const home = await dataHome(dataDir).catch(() => undefined);
+  return home === undefined ? undefined : new RegistryCopy(options, home, isWritable);
+}
+
+/** Reads only the beginning of the file. 0 if there is no file, or no format in it. */
+async function formatOf(path: string): Promise<number> {
+  try {
+    const start = Buffer.concat(await createReadStream(path, { end: formatBytesMax }).toArray());
+    const text = await promisify(gunzip)(start, { finishFlush: constants.Z_SYNC_FLUSH });
+    return Number(/^\{"format":(\d+)/.exec(text.toString('latin1', 0, 40))?.[1] ?? 0);
+  } catch {
+    return 0;
+  }
+}
+
+const consequence = {
+  consequence: 'after a restart while the cluster is unavailable, this process has no answers, or old ones',
+};
+
+export class RegistryCopy {
+  readonly #options: RegistryCopyOptions;
+  readonly #home: DataHome;
+  readonly #path: string;
+  #registry: FollowedRegistry | undefined;
+  #timer: Timer | undefined;
+  #saving: Promise<void> | undefined;
+  /** Whether the log already says that saving fails. */
+  #isFailing: boolean;
+  /** What the file has: a version of the catalog, and when it was saved; at first, the start. */
+  #savedVersion: number | undefined;
+  #savedAtMs: number;
+  #savedBytes = 0;
+  #isClosed = false;
+
+  constructor(options: RegistryCopyOptions, home: DataHome, isWritable: boolean) {
+    this.#options = options;
+    this.#home = home;
+    this.#path = join(options.values.dataDir, fileName);
+    this.#isFailing = !isWritable;
+    this.#savedAtMs = options.clock.monotonicMs();
+  }
+
+  /** Undefined if there is no copy, or none that may be used. Then the log has the reason. */
+  async read(prefixes: readonly string[]): Promise<RestoredRegistry | undefined> {
+    const { clock, log } = this.#options;
+    try {
+      const compressed = await readFile(this.#path);
+      const bytes = await promisify(gunzip)(compressed, { maxOutputLength: copyBytesMax });
+      const lines = linesOf(bytes);
+      const header = JSON.parse(lines.next().value ?? '') as CopyHeader;
+      const ageMs = header.ageMs + msSince(header.savedAt, this.#home, clock);
+      const problem = this.#problemOf(header, prefixes, ageMs);
+      if (problem !== undefined) throw new Error(problem);
+      const entries: CatalogEntry[] = [];
+      let count = 0;
+      for (const line of lines) {
+        const entry = parseEntry(line);
+        if (entry !== undefined) entries.push(entry);
+        if (++count % entriesPerTurn === 0) await this.#nextTurn();
+      }
+      return { entries, revision: header.revision, ageMs };
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+      log.warn('ignoring the saved copy of the registry', { path: this.#path, reason: messageOf(error) });
+      return undefined;
+    }
+  }
+
+  /** From now on, saves this registry whenever it has changed. If called again, does so soon. */
+  keep(registry: FollowedRegistry): void {
+    if (this.#isClosed || this.#saving !== undefined) return;
+    this.#registry = registry;
+    this.#timer?.cancel();
+    this.#saveAfter(Math.max(0, this.#savedAtMs + shortPauseMs - this.#options.clock.monotonicMs()));
+  }
+
+  /** Saves once more. Never rejects. */
+  async close(): Promise<void> {
+    const registry = this.#registry;
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    if (registry === undefined) return;
+    const last = (this.#saving ?? Promise.resolve()).then(() => this.#save(registry));
+    await atMost(this.#options.clock, closeMsMax, last);
+  }
+
+  #problemOf({ format, ...saved }: CopyHeader, prefixes: readonly string[], ageMs: number): string | undefined {
+    const { service, values } = this.#options;
+    const { staleFor } = values;
+    if (format !== copyFormat) return 'another version of Rollcall has written it';
+    if (!this.#names().some((name) => saved.endpoints.includes(name)))
+      return `it is of the cluster at ${saved.endpoints.join(', ')}, which the settings do not name`;
+    const clusterId = service.clusterId?.toString(16) ?? saved.clusterId;
+    if (saved.clusterId !== '' && saved.clusterId !== clusterId)
+      return `it is of the cluster ${saved.clusterId}, but the endpoints belong to the cluster ${clusterId}`;
+    const missing = prefixes.find((prefix) => !saved.prefixes.includes(prefix));
+    if (missing !== undefined) return `it has no keys below ${missing}`;
+    if (ageMs >= staleFor) return `it was last current ${Math.round(ageMs / 1000)} s ago, longer than --stale-for`;
+    return undefined;
+  }
+
+  /** How the settings name the cluster. A change over to TLS does not change that. */
+  #names(): readonly string[] {
+    const { discoverySrv, endpoints } = this.#options.values;
+    return discoverySrv === '' ? endpoints.map(placeOf) : [discoverySrv];
+  }
+
+  #saveAfter(delayMs: number): void {
+    const { clock } = this.#options;
+    this.#timer = clock.after(delayMs, () => {
+      const registry = this.#registry!;
+      this.#saving = (this.#isDue(registry) ? this.#save(registry) : Promise.resolve()).then(() => {
+        this.#saving = undefined;
+        if (this.#isClosed) return;
+        this.#saveAfter(Math.max(pauseMinMs, (this.#savedBytes / savedBytesPerSecond) * 1000));
+      });
+    });
+  }
+
+  #isDue({ catalog }: FollowedRegistry): boolean {
+    const { clock, values } = this.#options;
+    const refreshMs = Math.min(refreshMaxMs, values.staleFor / refreshesPerLife);
+    return catalog.version !== this.#savedVersion || clock.monotonicMs() - this.#savedAtMs >= refreshMs;
+  }
+
+  /** A failure is logged once, until saving succeeds again. The last copy then stays as it is. */
+  async #save(registry: FollowedRegistry): Promise<void> {
+    const { clock, log } = this.#options;
+    const { version } = registry.catalog;
+    const savedAtMs = clock.monotonicMs();
+    try {
+      const compressed: Buffer[] = [];
+      await pipeline(
+        this.#textOf(registry),
+        createGzip({ level: constants.Z_BEST_SPEED }),
+        async (chunks: AsyncIterable<Buffer>) => {
+          for await (const chunk of chunks) compressed.push(chunk);
+        },
+      );
+      await replaceFile(this.#path, Buffer.concat(compressed));
+      this.#savedVersion = version;
+      this.#savedAtMs = savedAtMs;
+      if (this.#isFailing) log.info('saving copies of the registry again', { path: this.#path });
+      this.#isFailing = false;
+    } catch (error) {
+      if (!this.#isFailing) log.warn(`cannot save a copy of the registry: ${messageOf(error)}`, consequence);
+      this.#isFailing = true;
+    }
+  }
+
+  async *#textOf({ catalog, lostForMs }: FollowedRegistry): AsyncGenerator<string> {
+    const { clock, service } = this.#options;
+    const learned = service.endpointStatus?.().map(({ endpoint }) => placeOf(endpoint)) ?? [];
+    const header: CopyHeader = {
+      format: copyFormat,
+      clusterId: service.clusterId?.toString(16) ?? '',
+      endpoints: [...new Set([...this.#names(), ...learned])],
+      prefixes: catalog.layouts.map(({ prefix }) => prefix),
+      revision: catalog.revision,
+      savedAt: timeToSave(this.#home, clock),
+      ageMs: lostForMs,
+    };
+    const entries = catalog.entries();
+    let text = `${JSON.stringify(header)}\n`;
+    let count = 0;
+    this.#savedBytes = 0;
+    for (const entry of entries) {
+      text += `${formatEntry(entry)}\n`;
+      if (++count % entriesPerTurn !== 0) continue;
+      this.#savedBytes += text.length;
+      yield text;
+      text = '';
+      await this.#nextTurn();
+    }
+    yield text;
+  }
+
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#options.clock.atTurnEnd(resolve));
+  }
+}
+
+/** An endpoint without its scheme. */
+function placeOf(endpoint: string): string {
+  const { path, authority } = parseEndpoint(endpoint);
+  return path ?? authority;
+}
+
+function* linesOf(bytes: Buffer): Generator<string, undefined> {
+  for (let start = 0; start < bytes.length; ) {
+    const end = bytes.indexOf(10, start);
+    yield bytes.toString('utf8', start, end === -1 ? bytes.length : end);
+    if (end === -1) return undefined;
+    start = end + 1;
+  }
+  return undefined;
+}

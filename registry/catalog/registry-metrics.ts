@@ -1,0 +1,26 @@
+// What every process that reads the registry reports about it.
+
+import type { MetricsRegistry } from '../../common/operations/metrics.ts';
+import type { CatalogFeed } from './catalog-feed.ts';
+
+export function registerRegistryMetrics(
+  metrics: MetricsRegistry,
+  registry: Pick<CatalogFeed, 'catalog' | 'lostForMs'>,
+): void {
+  const { silent } = registry.catalog;
+  metrics.reads({
+    name: 'rollcall_registry_age_seconds',
+    help: 'How long ago the registry was last in sync with the cluster; 0 while it is.',
+    read: () => registry.lostForMs / 1000,
+  });
+  metrics.reads({
+    name: 'rollcall_registry_held_instances',
+    help: 'Instances that are returned although their leases expired, because they still accept connections.',
+    read: () => silent?.heldCount ?? 0,
+  });
+  metrics.reads({
+    name: 'rollcall_registry_has_keeper',
+    help: 'Whether a process decides which instances are held; without one, they are dropped after some seconds.',
+    read: () => (silent?.hasKeeper ? 1 : 0),
+  });
+}

@@ -1,0 +1,86 @@
+// Options that say where the registry is in the store, where a copy of it is saved, and how long
+// its last known state may be used. Every role with a catalog spreads these rows into its own
+// table, so that they mean the same everywhere.
+
+import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { UsageError } from '../../common/runtime/role.ts';
+import { quoted } from '../model/dns-label.ts';
+import { grpcNamingLayout, skydnsLayout } from '../model/foreign-layouts.ts';
+import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
+
+const section = 'Registry';
+
+/** 24 days, because timers have 31 bits of milliseconds. */
+const staleForMsMax = 24 * 86_400_000;
+
+/** The option that turns holding off: for a reader, or for the instances of an agent. */
+export function dropExpired(help: string) {
+  return { kind: 'boolean', default: false, section, help } as const;
+}
+
+export const registryOptions = defineOptions({
+  prefix: {
+    kind: 'string',
+    default: '/rollcall/',
+    placeholder: 'KEY',
+    section,
+    help: 'key prefix of the registry',
+  },
+  'skydns-prefix': {
+    kind: 'string',
+    default: '',
+    placeholder: 'KEY',
+    section,
+    help: 'also read services of SkyDNS, CoreDNS or external-dns under this prefix, for example /skydns/local/',
+  },
+  'grpc-prefix': {
+    kind: 'string',
+    default: '',
+    placeholder: 'KEY',
+    section,
+    help: 'also read services of gRPC naming (etcd clientv3/naming) under this prefix',
+  },
+  'drop-expired': dropExpired(
+    'return no instance whose agent went silent, although many of its service did at once and it still accepts connections',
+  ),
+  'stale-for': {
+    kind: 'duration',
+    default: '24h',
+    section,
+    minMs: 0,
+    maxMs: staleForMsMax,
+    help: 'how long to answer from the last known state while the cluster is unavailable',
+  },
+  'data-dir': {
+    kind: 'string',
+    default: '',
+    placeholder: 'DIR',
+    section,
+    help: 'directory for a copy of the registry, to answer from after a restart while the cluster is unavailable',
+  },
+});
+
+export type RegistryValues = OptionValues<typeof registryOptions>;
+
+/** The layouts to read. Throws a UsageError if their prefixes overlap. */
+export function layoutsOf(values: Omit<RegistryValues, 'staleFor' | 'dataDir'>): KeyLayout[] {
+  const ownLayout = (prefix: string): KeyLayout => rollcallLayout(prefix, !values.dropExpired);
+  const wanted = [
+    { flag: 'prefix', prefix: values.prefix, create: ownLayout },
+    { flag: 'skydns-prefix', prefix: values.skydnsPrefix, create: skydnsLayout },
+    { flag: 'grpc-prefix', prefix: values.grpcPrefix, create: grpcNamingLayout },
+  ];
+  if (values.prefix === '') throw new UsageError('--prefix is empty; expected a key prefix such as /rollcall/');
+  const used = wanted.filter(({ prefix }) => prefix !== '').map((row) => ({ ...row, prefix: withSlash(row.prefix) }));
+  for (const [index, { flag, prefix }] of used.entries()) {
+    const other = used.slice(index + 1).find((row) => row.prefix.startsWith(prefix) || prefix.startsWith(row.prefix));
+    if (other === undefined) continue;
+    throw new UsageError(`--${flag} ${quoted(prefix)} and --${other.flag} ${quoted(other.prefix)} overlap`);
+  }
+  return used.map(({ prefix, create }) => create(prefix));
+}
+
+/** A prefix in the form that key layouts have. */
+export function withSlash(prefix: string): string {
+  return prefix.endsWith('/') ? prefix : `${prefix}/`;
+}

@@ -1,0 +1,183 @@
+// A set of instances that share a property, with totals that avoid looking at each instance. A
+// service may have thousands of instances and change a hundred times a second, so the cost of a
+// change must not depend on its size.
+
+import { type Instance, isServing } from '../model/instance.ts';
+
+/**
+ * Content that may change; equal versions mean equal content, so answers built from it can be
+ * cached.
+ */
+export interface Versioned {
+  readonly version: number;
+}
+
+/** The store revisions at which a key was created and last changed. */
+export interface Revisions {
+  readonly createRevision: number;
+  readonly modRevision: number;
+}
+
+/** An instance with values that are computed once, because choosing among thousands needs them. */
+export interface Member extends Revisions {
+  readonly instance: Instance;
+  /** A 32-bit hash of its slot, equal on every node that reads the same registry. */
+  readonly mark: number;
+  /** The family of its address; 0 for a host name. */
+  readonly family: 4 | 6 | 0;
+}
+
+/** Instances that share a property. If it is empty, the corresponding name does not exist. */
+export interface Selection extends Versioned {
+  readonly size: number;
+  members(): Iterable<Member>;
+  /** The instances that discovery may return, in any order. Valid until the next change. */
+  readonly serving: readonly Member[];
+  /**
+   * The `mark` of each instance in `serving`, contiguous in memory because choosing reads them all.
+   * The array may be longer than the list.
+   */
+  readonly marks: Int32Array;
+  readonly traits: Traits;
+}
+
+/** Counts the serving instances with unusual properties. */
+export class Traits {
+  /** Numbers of instances by `Member.family`. */
+  readonly families = { 4: 0, 6: 0, 0: 0 };
+  withoutPort = 0;
+  withTtl = 0;
+  #priority: number | undefined;
+  #otherPriorities = 0;
+
+  /** Whether their priorities may differ. */
+  get isTiered(): boolean {
+    return this.#otherPriorities > 0;
+  }
+
+  count({ instance, family }: Member, by: 1 | -1): void {
+    this.#priority ??= instance.priority;
+    this.families[family] += by;
+    if (instance.port === 0) this.withoutPort += by;
+    if (instance.ttlSeconds !== undefined) this.withTtl += by;
+    if (instance.priority !== this.#priority) this.#otherPriorities += by;
+  }
+}
+
+/**
+ * The list of serving instances is updated change by change up to this many unread changes; after
+ * that, it is rebuilt when needed.
+ */
+const unseenChangesMax = 64;
+
+export class Group implements Selection {
+  readonly traits = new Traits();
+  readonly #members = new Set<Member>();
+  #serving: ServingList | undefined;
+  #unseenChanges = 0;
+  version = 0;
+
+  get size(): number {
+    return this.#members.size;
+  }
+
+  members(): Iterable<Member> {
+    return this.#members;
+  }
+
+  get serving(): readonly Member[] {
+    return this.#list().members;
+  }
+
+  get marks(): Int32Array {
+    return this.#list().marks;
+  }
+
+  /** Removes `before` and adds `after`; either may be undefined. */
+  replace(before: Member | undefined, after: Member | undefined): void {
+    this.version++;
+    if (++this.#unseenChanges > unseenChangesMax) this.#serving = undefined;
+    if (before !== undefined) {
+      this.#members.delete(before);
+      if (isServing(before.instance)) {
+        this.traits.count(before, -1);
+        this.#serving?.remove(before);
+      }
+    }
+    if (after !== undefined) {
+      this.#members.add(after);
+      if (isServing(after.instance)) {
+        this.traits.count(after, 1);
+        this.#serving?.add(after);
+      }
+    }
+  }
+
+  #list(): ServingList {
+    this.#unseenChanges = 0;
+    this.#serving ??= new ServingList([...this.#members].filter(({ instance }) => isServing(instance)));
+    return this.#serving;
+  }
+}
+
+export function marksOf(members: readonly Member[]): Int32Array {
+  const marks = new Int32Array(members.length);
+  for (let index = 0; index < marks.length; index++) marks[index] = members[index]!.mark;
+  return marks;
+}
+
+class ServingList {
+  readonly members: Member[];
+  marks: Int32Array;
+
+  constructor(members: Member[]) {
+    this.members = members;
+    this.marks = marksOf(members);
+  }
+
+  add(member: Member): void {
+    const at = this.members.push(member) - 1;
+    if (at === this.marks.length) {
+      const marks = new Int32Array(2 * at + 1);
+      marks.set(this.marks);
+      this.marks = marks;
+    }
+    this.marks[at] = member.mark;
+  }
+
+  /** Moves the last member into its place. */
+  remove(member: Member): void {
+    let at = this.marks.indexOf(member.mark);
+    while (this.members[at] !== member) at = this.marks.indexOf(member.mark, at + 1);
+    const last = this.members.pop()!;
+    if (last === member) return;
+    this.members[at] = last;
+    this.marks[at] = last.mark;
+  }
+}
+
+export const emptySelection: Selection = new Group();
+
+/** The content of `group` with the version of `by`. */
+export function versioned(group: Group, by: Versioned): Selection {
+  return {
+    size: group.size,
+    members: () => group.members(),
+    serving: group.serving,
+    marks: group.marks,
+    traits: group.traits,
+    get version() {
+      return by.version;
+    },
+  };
+}
+
+/**
+ * A selection with these members of a larger one as they are now. It has the version of the larger
+ * one.
+ */
+export function partOf(whole: Versioned, members: Iterable<Member>): Selection {
+  const part = new Group();
+  for (const member of members) part.replace(undefined, member);
+  return versioned(part, whole);
+}

@@ -1,0 +1,220 @@
+// One service in the catalog: its instances, and the groups of them that have names of their own
+// (by tag, transport, protocol and id). Each kind of group is indexed on first use and then follows
+// every change.
+
+import { isIP } from 'node:net';
+import { dnsLabel, instanceLabel, namesBelow, slotMark } from '../model/dns-label.ts';
+import type { Instance } from '../model/instance.ts';
+import {
+  emptySelection,
+  Group,
+  type Member,
+  partOf,
+  type Revisions,
+  type Selection,
+  type Versioned,
+  versioned,
+} from './selection.ts';
+
+/** Transports that may occur in RFC 2782 names; every other protocol uses TCP. */
+const transports = new Set(['tcp', 'udp', 'sctp', 'dccp']);
+
+export function transportOf(instance: Instance): string {
+  return transports.has(instance.protocol) ? instance.protocol : 'tcp';
+}
+
+export class ServiceEntry implements Versioned {
+  /** Lower-case DNS label; unique in the catalog. */
+  readonly label: string;
+  /** The name in its original spelling, for display. */
+  readonly name: string;
+  /** The greatest store revision that touched it; kept by the catalog. */
+  revision = 0;
+  /** The same, but for the health of its instances. */
+  definitionRevision = 0;
+  readonly #whole = new Group();
+  #byTag: GroupIndex | undefined;
+  #byTransport: GroupIndex | undefined;
+  #bySpoken: GroupIndex | undefined;
+  #byId: IdIndex | undefined;
+
+  constructor(label: string, name: string) {
+    this.label = label;
+    this.name = name;
+  }
+
+  get version(): number {
+    return this.#whole.version;
+  }
+
+  get size(): number {
+    return this.#whole.size;
+  }
+
+  /** Adds `instance`, replacing `before` if given. */
+  put(before: Member | undefined, instance: Instance, { createRevision, modRevision }: Revisions): Member {
+    const mark = before === undefined ? slotMark(instance.slot) : before.mark;
+    const family = isIP(instance.address) as Member['family'];
+    const member: Member = { instance, mark, family, createRevision, modRevision };
+    this.#replace(before, member);
+    return member;
+  }
+
+  delete(member: Member): void {
+    this.#replace(member, undefined);
+  }
+
+  /** Every instance of the service. */
+  whole(): Selection {
+    return this.#whole;
+  }
+
+  /** `name`: a tag as a single label (`v1-2`) or in its original form (`v1.2`). */
+  byTag(name: string): Selection {
+    this.#byTag ??= new GroupIndex(this.#whole.members(), ({ tags }) => tags.flatMap(namesBelow));
+    return this.#byTag.get(name);
+  }
+
+  /** Whether any tags end with `.name`, so that there are names below this one. */
+  hasTagBelow(name: string): boolean {
+    return this.byTag(`.${name}`).size > 0;
+  }
+
+  /** `transport`: `tcp`, `udp`, `sctp` or `dccp`. */
+  byTransport(transport: string): Selection {
+    return this.#transports().get(transport);
+  }
+
+  /** Instances with this protocol or tag, each as a single label, and this transport. */
+  bySpoken(label: string, transport: string): Selection {
+    this.#bySpoken ??= new GroupIndex(this.#whole.members(), (instance) =>
+      [instance.protocol, ...instance.tags].map((each) => `${dnsLabel(each)}.${transportOf(instance)}`),
+    );
+    return this.#bySpoken.get(`${label}.${transport}`);
+  }
+
+  /**
+   * `label`: an `instanceLabel`, which names one instance and takes precedence, because SRV records
+   * point to it; otherwise an id as a DNS label, which may have one instance on every node.
+   */
+  byId(label: string): Selection {
+    this.#byId ??= new IdIndex(this.#whole.members());
+    const index = this.#byId;
+    const find = () => index.get(label) ?? index.get(`.${label}`);
+    const found = find();
+    if (found === undefined) return emptySelection;
+    // After an SRV response, clients query each instance. Changes of other instances must not
+    // invalidate these answers.
+    const own = {
+      get version() {
+        if (find() !== found) return Number.NaN; // not equal to any version
+        return found instanceof Group ? found.version : 0;
+      },
+    };
+    return found instanceof Group ? versioned(found, own) : partOf(own, [found]);
+  }
+
+  transports(): Iterable<string> {
+    return this.#transports().names();
+  }
+
+  #transports(): GroupIndex {
+    this.#byTransport ??= new GroupIndex(this.#whole.members(), (instance) => [transportOf(instance)]);
+    return this.#byTransport;
+  }
+
+  #replace(before: Member | undefined, after: Member | undefined): void {
+    this.#whole.replace(before, after);
+    this.#byTag?.replace(before, after);
+    this.#byTransport?.replace(before, after);
+    this.#bySpoken?.replace(before, after);
+    this.#byId?.replace(before, after);
+  }
+}
+
+/**
+ * Groups by name. A group that loses its last member is removed and gets a new version, so that
+ * nothing cached from it is used.
+ */
+class GroupIndex {
+  readonly #groups = new Map<string, Group>();
+  readonly #namesOf: (instance: Instance) => readonly string[];
+
+  constructor(members: Iterable<Member>, namesOf: (instance: Instance) => readonly string[]) {
+    this.#namesOf = namesOf;
+    for (const member of members) this.replace(undefined, member);
+  }
+
+  get(name: string): Selection {
+    return this.#groups.get(name) ?? emptySelection;
+  }
+
+  names(): Iterable<string> {
+    return this.#groups.keys();
+  }
+
+  replace(before: Member | undefined, after: Member | undefined): void {
+    const left = new Set(before === undefined ? [] : this.#namesOf(before.instance));
+    for (const name of new Set(after === undefined ? [] : this.#namesOf(after.instance))) {
+      let group = this.#groups.get(name);
+      if (group === undefined) {
+        group = new Group();
+        this.#groups.set(name, group);
+      }
+      group.replace(left.delete(name) ? before : undefined, after);
+    }
+    for (const name of left) {
+      const group = this.#groups.get(name);
+      group?.replace(before, undefined);
+      if (group?.size === 0) this.#groups.delete(name);
+    }
+  }
+}
+
+/**
+ * Finds instances by their `instanceLabel`, and by their id as a label with a dot in front. There
+ * are more of these names than instances, so a name with a single instance has no group. It gets
+ * one with the second instance, and keeps it.
+ */
+class IdIndex {
+  readonly #places = new Map<string, Member | Group>();
+
+  constructor(members: Iterable<Member>) {
+    for (const member of members) this.replace(undefined, member);
+  }
+
+  get(name: string): Member | Group | undefined {
+    return this.#places.get(name);
+  }
+
+  replace(before: Member | undefined, after: Member | undefined): void {
+    if (before !== undefined) for (const name of idNames(before.instance)) this.#remove(name, before);
+    if (after !== undefined) for (const name of idNames(after.instance)) this.#add(name, after);
+  }
+
+  #remove(name: string, member: Member): void {
+    const place = this.#places.get(name);
+    if (place instanceof Group) place.replace(member, undefined);
+    if (place === member || (place instanceof Group && place.size === 0)) this.#places.delete(name);
+  }
+
+  #add(name: string, member: Member): void {
+    const place = this.#places.get(name);
+    if (place instanceof Group) {
+      place.replace(undefined, member);
+    } else if (place === undefined) {
+      this.#places.set(name, member);
+    } else {
+      const group = new Group();
+      group.replace(undefined, place);
+      group.replace(undefined, member);
+      this.#places.set(name, group);
+    }
+  }
+}
+
+function idNames(instance: Instance): readonly string[] {
+  const own = instanceLabel(instance);
+  const label = dnsLabel(instance.id);
+  return own === label ? [own] : [own, `.${label}`];
+}

@@ -1,0 +1,25 @@
+// The keeper with all its tasks. Every agent, DNS node and proxy creates one and is a candidate.
+
+import { journalTask } from './journal/journal-task.ts';
+import type { KeeperTask } from './keeper/change-stream.ts';
+import { ForgetDrains } from './keeper/forget-drains.ts';
+import { HoldInstances } from './keeper/hold-instances.ts';
+import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
+import { failsCheck } from './keeper/repeat-check.ts';
+import { tcpReach } from './keeper/tcp-reach.ts';
+import { defaultPrefix } from './model/key-layout.ts';
+
+export function createKeeper(options: Omit<KeeperOptions, 'tasks'>): Keeper {
+  const { prefix = defaultPrefix } = options;
+  const tasks: readonly KeeperTask[] = [
+    new HoldInstances({
+      ...options,
+      prefix,
+      reach: tcpReach,
+      failsCheck: (address, check) => failsCheck(address, check, options.clock),
+    }),
+    new ForgetDrains({ ...options, prefix }),
+    journalTask({ ...options, prefix, reach: tcpReach }),
+  ];
+  return new Keeper({ ...options, tasks });
+}

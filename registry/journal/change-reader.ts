@@ -1,0 +1,296 @@
+// Turns the changes of the registry into entries of the journal. Pure; it remembers only who holds
+// which lease, because that says who wrote a record. A change that leaves every answer as it was
+// (a new lease after a restart, the text of a check) is no entry.
+
+import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import { type ChangeNote, notesPrefix, parseNote } from '../model/change-note.ts';
+import { keyOfDrained } from '../model/drained-instances.ts';
+import { type HeldRecord, heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
+import { holderText } from '../model/holder-text.ts';
+import type { Instance } from '../model/instance.ts';
+import { idOfSlot, nodeOfSlot } from '../model/instance-slot.ts';
+import { parseInstanceValue } from '../model/instance-value.ts';
+import {
+  type JournalEntry,
+  journalEntry,
+  keeperName,
+  type RecordedState,
+  recordedState,
+  stateWord,
+} from '../model/journal-entry.ts';
+import { leasesPrefix } from '../model/keeper-keys.ts';
+import { defaultPrefix, instanceKey, parseKey } from '../model/key-layout.ts';
+import { type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
+import { changesOf, type RegistryChange } from '../model/registry-change.ts';
+import { hasNoResult, problemOf, verdictOf } from '../model/verdict.ts';
+import { narrowed } from './change-times.ts';
+
+/** Leases whose holders have given them up; their instances are deleted right afterwards. */
+const endedLeasesMax = 1_000;
+
+/** Between the clocks of two keepers. */
+const clockToleranceMs = 2_000;
+
+/** When the changes happened: at one moment, or at an unknown one between two. */
+export interface ChangeTime {
+  readonly firstMs: number;
+  readonly atMs: number;
+}
+
+export class ChangeReader {
+  readonly #prefix: string;
+  readonly #holders = new Map<bigint, LeaseRecord>();
+  readonly #ended = new Map<bigint, LeaseRecord>();
+  /** Instances that are held, by their keys, without those that have been registered again. */
+  readonly #held = new Map<string, RecordedState | undefined>();
+  /** Keys of the instances that somebody has drained. */
+  readonly #drained = new Set<string>();
+
+  /** `known`: the keys below `registryPrefix` that existed before the first events. */
+  constructor(prefix: string = defaultPrefix, known: readonly KeyValue[] = []) {
+    this.#prefix = prefix;
+    for (const kv of known) this.#know(kv);
+  }
+
+  #know({ key, value, lease }: KeyValue): void {
+    const name = key.toString();
+    const held = keyOfHeld(name, this.#prefix);
+    if (held !== undefined) this.#held.set(held, stateOf(heldInstance(held, value, this.#prefix)?.instance));
+    const drained = keyOfDrained(name, this.#prefix);
+    if (drained !== undefined) this.#drained.add(drained);
+    if (!name.startsWith(leasesPrefix(this.#prefix))) return;
+    const record = parseLeaseRecord(value);
+    if (record !== undefined) this.#holders.set(lease, record);
+  }
+
+  /**
+   * The entries for whole revisions of events with previous values, in their order. `timeOf`: when
+   * the change at a revision happened.
+   */
+  read(events: readonly Event[], timeOf: (revision: number) => ChangeTime): JournalEntry[] {
+    const notes = new Map<number, ChangeNote>();
+    const marked: JournalEntry[] = [];
+    for (const { type, kv, prevKv } of events) {
+      const key = kv?.key.toString() ?? '';
+      if (kv === undefined || !key.startsWith(this.#prefix)) continue;
+      if (key.startsWith(notesPrefix(this.#prefix))) {
+        const note = type === EventEventType.PUT ? parseNote(kv.value) : undefined;
+        if (note !== undefined) notes.set(kv.modRevision, note);
+      } else if (key.startsWith(leasesPrefix(this.#prefix))) {
+        if (type === EventEventType.PUT) this.#know(kv);
+        else if (prevKv !== undefined) this.#end(prevKv);
+      }
+    }
+    /** The records of held instances that are registered again, with their states before. */
+    const returned = new Map<KeyValue, RecordedState | undefined>();
+    // Only now is the note of each change known.
+    for (const event of events) {
+      const { type, kv } = event;
+      if (kv === undefined) continue;
+      const key = kv.key.toString();
+      const note = notes.get(kv.modRevision);
+      const time = timeOf(kv.modRevision);
+      if (type === EventEventType.PUT && this.#held.has(key)) {
+        returned.set(kv, this.#held.get(key));
+        this.#held.delete(key);
+      }
+      if (key.startsWith(heldPrefix(undefined, this.#prefix))) {
+        marked.push(...this.#heldEntries(key, event, time).map((entry) => withNote(entry, note)));
+      }
+      const drained = keyOfDrained(key, this.#prefix);
+      if (drained === undefined) continue;
+      const entry = this.#drainEntry(drained, type === EventEventType.PUT, note);
+      if (entry !== undefined) marked.push(journalEntry({ ...time, ...entry, revision: kv.modRevision }));
+    }
+    const changed = changesOf(events, this.#prefix).flatMap((change) => {
+      const entry = this.#entryOf(change, notes.get(change.revision), timeOf(change.revision));
+      if (entry === undefined) return [];
+      const { after } = change;
+      return after !== undefined && returned.has(after) ? returnedEntry(entry, returned.get(after)) : entry;
+    });
+    return marked.length === 0 ? changed : [...changed, ...marked].sort((a, b) => a.revision - b.revision);
+  }
+
+  #end(record: KeyValue): void {
+    const holder = this.#holders.get(record.lease) ?? parseLeaseRecord(record.value);
+    this.#holders.delete(record.lease);
+    if (holder === undefined) return;
+    this.#ended.set(record.lease, holder);
+    if (this.#ended.size > endedLeasesMax) this.#ended.delete(this.#ended.keys().next().value!);
+  }
+
+  #entryOf(change: RegistryChange, note: ChangeNote | undefined, time: ChangeTime): JournalEntry | undefined {
+    const facts = change.subject.kind === 'node' ? this.#nodeFacts(change) : this.#instanceFacts(change, time);
+    if (facts === undefined) return undefined;
+    return withNote(journalEntry({ ...time, revision: change.revision, ...facts }), note);
+  }
+
+  #nodeFacts(change: RegistryChange): Facts | undefined {
+    const { cause, subject, after } = change;
+    if (subject.kind !== 'node' || cause === 'changed') return undefined;
+    const facts = { kind: 'node', name: subject.name, node: subject.name, event: cause } as const;
+    return { ...facts, ...(after === undefined ? this.#endReason(change) : { actor: this.#holderOf(after) }) };
+  }
+
+  #instanceFacts(change: RegistryChange, time: ChangeTime): Facts | undefined {
+    const { cause, subject, before, after } = change;
+    if (subject.kind !== 'instance') return undefined;
+    const was = before === undefined ? undefined : instanceOf(before, subject);
+    const is = after === undefined ? undefined : instanceOf(after, subject);
+    const some = is?.instance ?? was?.instance;
+    const since = is?.instance?.since;
+    const identity = {
+      ...narrowed(time, since, before !== undefined && since !== was?.instance?.since),
+      kind: 'instance',
+      service: subject.service,
+      name: some?.id ?? subject.id,
+      slot: subject.id,
+      node: some?.node || some?.address || '',
+      before: this.#stateOf(was?.instance, before),
+      after: this.#stateOf(is?.instance, after),
+    } as const;
+    if (after === undefined) {
+      const event = cause === 'expired' ? 'expired' : 'deregistered';
+      return { ...identity, event, ...this.#endReason(change) };
+    }
+    const known = is?.instance === undefined ? undefined : problemOf(verdictOf(is.instance));
+    const evidence = is?.problem ?? (identity.after?.isUnchecked ? 'its checks have no result yet' : known);
+    const actor = this.#holderOf(after);
+    if (before === undefined) return { ...identity, event: 'registered', cause: evidence ?? '', actor };
+    const taken = this.#takenFrom(before, after);
+    if (taken !== undefined) return { ...identity, event: 'taken-over', cause: taken, actor };
+    const isSame =
+      stateWord(identity.before) === stateWord(identity.after) &&
+      identity.before?.isServing === identity.after?.isServing &&
+      identity.before?.isMaintenance === identity.after?.isMaintenance;
+    if (isSame) return undefined;
+    const event = identity.after?.status === 'draining' ? 'draining' : 'status';
+    return { ...identity, event, cause: evidence ?? 'its checks pass', actor };
+  }
+
+  #endReason({ cause, before, lease }: RegistryChange): Pick<Facts, 'cause' | 'actor'> {
+    if (cause === 'expired') {
+      const silence =
+        lease === undefined ? '' : `: nothing was heard from ${holderText(lease)} for ${lease.ttlSeconds}s`;
+      return { cause: `its lease expired${silence}` };
+    }
+    const ended = before === undefined ? undefined : this.#ended.get(before.lease);
+    if (ended === undefined) return { cause: 'its key was deleted' };
+    return { cause: 'the process that registered it stopped', actor: holderText(ended) };
+  }
+
+  /** Why another process counts as the new owner; undefined if it is the same one, restarted. */
+  #takenFrom(before: KeyValue, after: KeyValue): string | undefined {
+    if (before.lease === after.lease) return undefined;
+    if (after.lease === 0n) return 'it was overwritten without a lease';
+    const [from, to] = [before, after].map(({ lease }) => this.#holders.get(lease) ?? this.#ended.get(lease));
+    if (from === undefined || to === undefined || holderText(from) === holderText(to)) return undefined;
+    return `it belonged to ${holderText(from)}`;
+  }
+
+  #holderOf({ lease }: KeyValue): string {
+    const holder = this.#holders.get(lease) ?? this.#ended.get(lease);
+    return holder === undefined ? '' : holderText(holder);
+  }
+
+  #stateOf(instance: Instance | undefined, record: KeyValue | undefined): RecordedState | undefined {
+    const isDrained =
+      instance !== undefined && this.#drained.has(instanceKey(instance.service, instance.slot, this.#prefix));
+    if (isDrained) return drainedState;
+    // Later, a process may report a failure without any text.
+    const isNew = record !== undefined && record.createRevision === record.modRevision;
+    return isNew && instance !== undefined && hasNoResult(instance) ? uncheckedState : stateOf(instance);
+  }
+
+  /** `key`: that of the instance. The record does not change, so its status is not known here. */
+  #drainEntry(key: string, isDrained: boolean, note: ChangeNote | undefined): Facts | undefined {
+    const place = parseKey(key, this.#prefix);
+    if (place.kind !== 'instance' || this.#drained.has(key) === isDrained) return undefined;
+    if (isDrained) this.#drained.add(key);
+    else this.#drained.delete(key);
+    // The keeper removes the marks of instances that are gone, which is no event.
+    if (!isDrained && note === undefined) return undefined;
+    const { service, id: slot } = place;
+    const identity = { service, slot, name: idOfSlot(slot), node: nodeOfSlot(slot) ?? '' };
+    const { by: actor, why: cause } = note ?? { by: '', why: '' };
+    const [before, after] = isDrained ? [servingState, drainedState] : [drainedState, servingState];
+    return { kind: 'instance', event: isDrained ? 'draining' : 'status', ...identity, before, after, cause, actor };
+  }
+
+  /** The keeper decides about an instance whose lease has expired. */
+  #heldEntries(key: string, { type, kv, prevKv }: Event, time: ChangeTime): JournalEntry[] {
+    const isHeld = type === EventEventType.PUT;
+    const instanceKey = keyOfHeld(key, this.#prefix) ?? '';
+    const found = heldInstance(instanceKey, (isHeld ? kv : prevKv)?.value, this.#prefix);
+    const state = stateOf(found?.instance);
+    if (isHeld) this.#held.set(instanceKey, state);
+    else if (!this.#held.delete(instanceKey)) return []; // its agent is back, which is an entry already
+    // A later write only renews the hold.
+    if (found === undefined || (isHeld && prevKv !== undefined)) return [];
+    const { instance, record, service, slot } = found;
+    const isOver = time.atMs + clockToleranceMs >= record.untilMs;
+    const end = isOver ? 'its agent did not return in time' : 'the record of its hold was deleted';
+    return [
+      journalEntry({
+        ...time,
+        kind: 'instance',
+        event: isHeld ? 'held' : 'released',
+        service,
+        slot,
+        name: instance?.id ?? slot,
+        node: instance?.node ?? '',
+        ...(isHeld ? { after: state } : { before: state }),
+        cause: isHeld ? record.reason : end,
+        actor: isHeld || isOver ? keeperName : '',
+        revision: kv?.modRevision ?? 0,
+      }),
+    ];
+  }
+}
+
+/** The agent of a held instance has registered it again: it was in the answers all the time. */
+function returnedEntry(entry: JournalEntry, before: RecordedState | undefined): JournalEntry {
+  const cause = ['its agent is back', entry.cause].filter((text) => text !== '').join('; ');
+  return journalEntry({ ...entry, event: 'released', before, cause });
+}
+
+/** What the author of the change says is more precise. */
+function withNote(entry: JournalEntry, { by, why }: ChangeNote = { by: '', why: '' }): JournalEntry {
+  return journalEntry({ ...entry, actor: by || entry.actor, cause: why || entry.cause });
+}
+
+type Facts = Pick<JournalEntry, 'event' | 'kind' | 'name'> & Partial<JournalEntry>;
+
+const servingState = { status: 'passing', isServing: true } as const;
+const drainedState = { status: 'draining', isServing: false } as const;
+const uncheckedState = { status: 'critical', isServing: false, isUnchecked: true } as const;
+
+interface HeldInstance {
+  readonly service: string;
+  readonly slot: string;
+  readonly instance: Instance | undefined;
+  readonly record: HeldRecord;
+}
+
+/** `key`: that of the instance. Undefined if the record cannot be read. */
+function heldInstance(key: string, value: Buffer | undefined, prefix: string): HeldInstance | undefined {
+  const place = parseKey(key, prefix);
+  const record = value === undefined ? undefined : parseHeldRecord(value);
+  if (place.kind !== 'instance' || record === undefined) return undefined;
+  const { instance } = instanceOf({ value: Buffer.from(record.value) }, place);
+  return { service: place.service, slot: place.id, instance, record };
+}
+
+interface ReadInstance {
+  readonly instance?: Instance;
+  /** Why it cannot be read. */
+  readonly problem?: string;
+}
+
+function instanceOf({ value }: Pick<KeyValue, 'value'>, place: { service: string; id: string }): ReadInstance {
+  return parseInstanceValue(value, place);
+}
+
+function stateOf(instance: Instance | undefined): RecordedState | undefined {
+  return instance === undefined ? undefined : recordedState(instance);
+}

@@ -1,0 +1,144 @@
+// Questions that the journal answers: what happened to a service, which instances disappeared, and
+// how the registry was at a given time. Pure functions over entries in any order and the instances
+// of now, so that client commands, agent and core node give the same answers.
+
+import type { Instance } from '../model/instance.ts';
+import { hasEnded, type JournalEntry, type RecordedState, recordedState, subjectOf } from '../model/journal-entry.ts';
+import { nodeNameOf } from '../model/node.ts';
+
+export interface EntryFilter {
+  readonly service?: string | undefined;
+  /** The id of an instance, or the name of a node or member. */
+  readonly name?: string | undefined;
+  /** The node that it runs on, or is. */
+  readonly node?: string | undefined;
+  /** Entries of this time and later ones, in wall-clock ms. */
+  readonly sinceMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+}
+
+/** The entries that match, oldest first. */
+export function selectEntries(entries: Iterable<JournalEntry>, filter: EntryFilter): JournalEntry[] {
+  const { service, name, node, sinceMs = 0, untilMs = Number.POSITIVE_INFINITY } = filter;
+  return inOrder(entries).filter(
+    (entry) =>
+      entry.atMs >= sinceMs &&
+      entry.firstMs <= untilMs &&
+      (service === undefined || isSameName(entry.service, service)) &&
+      (name === undefined || entry.name === name || entry.slot === name) &&
+      (node === undefined || entry.node === node || (entry.kind === 'node' && entry.name === node)),
+  );
+}
+
+/** Names of services differ in more than their case, as in DNS. */
+function isSameName(a: string, b: string): boolean {
+  return a.toLowerCase() === b.toLowerCase();
+}
+
+/** Oldest first. Entries of the same time are in the order of their revisions. */
+function inOrder(entries: Iterable<JournalEntry>): JournalEntry[] {
+  return [...entries].sort((a, b) => a.atMs - b.atMs || a.revision - b.revision);
+}
+
+export interface GoneInstance {
+  readonly service: string;
+  readonly id: string;
+  readonly node: string;
+  /** The entry that says when, why and by whom. */
+  readonly end: JournalEntry;
+}
+
+/**
+ * The instances that ended at or after `sinceMs` and are not among `present`, latest first. An
+ * instance that is registered again, perhaps at another address, is not gone.
+ */
+export function goneInstances(
+  entries: Iterable<JournalEntry>,
+  present: Iterable<Partial<Instance> & Pick<Instance, 'service' | 'id' | 'node' | 'address'>>,
+  sinceMs: number,
+): GoneInstance[] {
+  const here = new Set([...present].map((instance) => nameOf(instance.service, instance.id, nodeNameOf(instance))));
+  const last = new Map<string, JournalEntry>();
+  for (const entry of inOrder(entries)) {
+    if (entry.kind === 'instance') last.set(nameOf(entry.service, entry.name, entry.node), entry);
+  }
+  return [...last]
+    .filter(([name, entry]) => hasEnded(entry) && entry.atMs >= sinceMs && !here.has(name))
+    .map(([, end]) => ({ service: end.service, id: end.name, node: end.node, end }))
+    .sort((a, b) => b.end.atMs - a.end.atMs);
+}
+
+function nameOf(service: string, id: string, node: string): string {
+  return JSON.stringify([service.toLowerCase(), id, node]);
+}
+
+export interface PastInstance extends RecordedState {
+  readonly service: string;
+  readonly id: string;
+  readonly slot: string;
+  readonly node: string;
+  /** Its agent was silent, but it was answered nevertheless. */
+  readonly isHeld: boolean;
+  /** What is known about its problem at that time; empty if nothing. */
+  readonly cause: string;
+}
+
+/**
+ * The instances at `atMs`: those of now, without what happened since. So the journal must reach
+ * back to that time, but not to the registration of each instance.
+ */
+export function instancesAt(
+  entries: Iterable<JournalEntry>,
+  present: Iterable<Instance>,
+  atMs: number,
+): PastInstance[] {
+  const states = new Map<string, PastInstance>();
+  for (const instance of present) {
+    const { service, id, slot } = instance;
+    const place = { service, id, slot, node: nodeNameOf(instance), isHeld: instance.hold !== undefined };
+    states.set(placeOf(service, slot), { ...place, ...recordedState(instance), cause: '' });
+  }
+  /** Instances whose last entry before `atMs` has been seen. */
+  const settled = new Set<string>();
+  const ordered = inOrder(entries).filter(({ kind }) => kind === 'instance');
+  for (const entry of ordered.reverse()) {
+    const place = placeOf(entry.service, entry.slot);
+    if (entry.atMs > atMs) {
+      // An entry for many changes is undone as a whole.
+      if (entry.before === undefined) states.delete(place);
+      else {
+        const isHeld = entry.event === 'released';
+        states.set(place, { ...identityOf(entry), ...entry.before, isHeld, cause: '' });
+      }
+    } else {
+      const state = states.get(place);
+      const isUnchecked = !settled.has(place) && entry.after?.isUnchecked === true;
+      settled.add(place);
+      if (state?.cause !== '' || state.isServing) continue;
+      states.set(place, { ...state, ...(isUnchecked ? { isUnchecked } : {}), cause: entry.cause });
+    }
+  }
+  return [...states.values()].sort((a, b) => compare(a.service, b.service) || compare(a.id, b.id));
+}
+
+function identityOf({
+  service,
+  name: id,
+  slot,
+  node,
+}: JournalEntry): Pick<PastInstance, 'service' | 'id' | 'slot' | 'node'> {
+  return { service, id, slot, node };
+}
+
+function placeOf(service: string, slot: string): string {
+  return JSON.stringify([service, slot]);
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+/** The last entry about each instance, node and member. */
+export function lastEntries(entries: Iterable<JournalEntry>): Map<string, JournalEntry> {
+  return new Map(inOrder(entries).map((entry) => [subjectOf(entry), entry]));
+}

@@ -1,0 +1,119 @@
+// Reads and writes the stored batches of the journal for the keeper. Every write belongs to its
+// term: once another process is the keeper, nothing is written any more.
+
+import * as m from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { KeyRange } from '../../common/client/prefix-range.ts';
+import { requireLeader } from '../../common/client/watcher.ts';
+import type { Term } from '../keeper/election.ts';
+import type { JournalEntry } from '../model/journal-entry.ts';
+import {
+  batchesBetween,
+  batchesSince,
+  batchKey,
+  batchTime,
+  formatBatch,
+  type JournalBatch,
+  parseBatch,
+} from './journal-batch.ts';
+import type { BatchSize } from './journal-retention.ts';
+
+const callTimeoutMs = 5_000;
+const pageKeys = 200;
+/** About 60 KiB. */
+export const batchEntriesMax = 250;
+
+interface StoredBatch extends JournalBatch {
+  readonly writtenMs: number;
+}
+
+interface StoreContent {
+  readonly kvs: readonly m.KeyValue[];
+  readonly revision: number;
+}
+
+export class JournalStore {
+  readonly #service: Service;
+  readonly #prefix: string;
+  readonly #term: Term;
+
+  constructor(service: Service, prefix: string, term: Term) {
+    this.#service = service;
+    this.#prefix = prefix;
+    this.#term = term;
+  }
+
+  /** Calls `visit` for each batch from `sinceMs` up to `untilMs`, oldest first. */
+  async eachBatch(visit: (batch: StoredBatch) => void, sinceMs = 0, untilMs?: number): Promise<void> {
+    const range =
+      untilMs === undefined ? batchesSince(sinceMs, this.#prefix) : batchesBetween(sinceMs, untilMs + 1, this.#prefix);
+    await this.#eachPage(range, ({ key, value }) => {
+      const writtenMs = batchTime(key.toString(), this.#prefix);
+      if (writtenMs !== undefined) visit({ writtenMs, ...parseBatch(value) });
+    });
+  }
+
+  /** Everything in the range, at one revision. */
+  async read(range: KeyRange): Promise<StoreContent> {
+    const kvs: m.KeyValue[] = [];
+    const revision = await this.#eachPage(range, (kv) => kvs.push(kv));
+    return { kvs, revision };
+  }
+
+  /** Resolves with whether the batch was written, and the one at `replacedMs` deleted. */
+  async write(writtenMs: number, batch: JournalBatch, replacedMs?: number): Promise<boolean> {
+    const replaced = replacedMs === undefined ? [] : [this.#delete(replacedMs, replacedMs + 1)];
+    return (await this.#term.write([this.#put(writtenMs, batch), ...replaced])) !== undefined;
+  }
+
+  /** Deletes the batches from `fromMs` up to, but not including `toMs`. */
+  async forget(fromMs: number, toMs: number): Promise<boolean> {
+    return (await this.#term.write([this.#delete(fromMs, toMs)])) !== undefined;
+  }
+
+  /**
+   * Replaces the batches with these times by fewer entries. They go into the last ones, so that no
+   * key is written twice. Resolves with what they are then.
+   */
+  async replace(times: readonly number[], entries: readonly JournalEntry[]): Promise<BatchSize[]> {
+    const kept = times.slice(times.length - Math.ceil(entries.length / batchEntriesMax));
+    const batches = kept.map((writtenMs, index) => ({
+      writtenMs,
+      through: 0,
+      entries: entries.slice(index * batchEntriesMax, (index + 1) * batchEntriesMax),
+    }));
+    const operations = batches.map((batch) => this.#put(batch.writtenMs, batch));
+    const [firstMs = 0] = times;
+    const firstKeptMs = kept[0] ?? times.at(-1)! + 1;
+    if (firstKeptMs > firstMs) operations.push(this.#delete(firstMs, firstKeptMs));
+    await this.#term.write(operations);
+    return batches.map((batch) => ({ writtenMs: batch.writtenMs, entries: batch.entries.length }));
+  }
+
+  #put(writtenMs: number, batch: JournalBatch): m.RequestOp {
+    const key = Buffer.from(batchKey(writtenMs, this.#prefix));
+    return m.RequestOp.create({ requestPut: m.PutRequest.create({ key, value: Buffer.from(formatBatch(batch)) }) });
+  }
+
+  #delete(fromMs: number, toMs: number): m.RequestOp {
+    const range = batchesBetween(fromMs, toMs, this.#prefix);
+    return m.RequestOp.create({ requestDeleteRange: m.DeleteRangeRequest.create(range) });
+  }
+
+  /** Resolves with the revision at which everything was read. */
+  async #eachPage({ key: first, rangeEnd }: KeyRange, visit: (kv: m.KeyValue) => void): Promise<number> {
+    let key = first;
+    let revision = 0;
+    for (;;) {
+      const request = m.RangeRequest.create({ key, rangeEnd, limit: pageKeys, revision });
+      const call = outgoingCall({ metadata: requireLeader, timeoutMs: callTimeoutMs });
+      const page = await this.#service.range(request, call);
+      revision ||= page.header?.revision ?? 0;
+      for (const kv of page.kvs) visit(kv);
+      const last = page.kvs.at(-1);
+      if (!page.more || last === undefined) return revision;
+      key = Buffer.concat([last.key, Buffer.of(0)]);
+    }
+  }
+}

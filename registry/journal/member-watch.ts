@@ -1,0 +1,107 @@
+// Looks after the members of the cluster for the journal: reads the list, and tries the client port
+// of each. It costs two cheap reads every few seconds, from one process.
+
+import { type Member, MemberListRequest, StatusRequest } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { parseEndpoint } from '../../common/client/endpoint-address.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
+import { type OutgoingCall, outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Reach } from '../keeper/tcp-reach.ts';
+import type { JournalEntry } from '../model/journal-entry.ts';
+import { type KnownMembers, memberChanges } from './member-changes.ts';
+
+const periodMs = 10_000;
+const callTimeoutMs = 5_000;
+/** A member counts as silent after this many failed connections in a row. */
+const failuresMax = 2;
+
+export interface MemberWatchOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly reach: (host: string, port: number) => Promise<Reach>;
+  readonly onEntries: (entries: readonly JournalEntry[]) => void;
+}
+
+export class MemberWatch {
+  readonly #options: MemberWatchOptions;
+  readonly #failures = new Map<string, number>();
+  /** When the first of these failures was, in wall-clock ms. */
+  readonly #silentSince = new Map<string, number>();
+  #known: KnownMembers | undefined;
+  #timer: Timer | undefined;
+  #isStarted = false;
+  #isClosed = false;
+
+  constructor(options: MemberWatchOptions) {
+    this.#options = options;
+  }
+
+  get known(): KnownMembers | undefined {
+    return this.#known;
+  }
+
+  /** `known`: what the last keeper knew. Does nothing if it has started. */
+  start(known: KnownMembers | undefined): void {
+    if (this.#isStarted) return;
+    this.#isStarted = true;
+    this.#known = known;
+    void this.#look();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  async #look(): Promise<void> {
+    const { clock, onEntries } = this.#options;
+    try {
+      const seen = await this.#see();
+      if (this.#isClosed) return;
+      const entries = memberChanges(this.#known, seen, clock.wallMs(), this.#silentSince);
+      this.#known = seen;
+      if (entries.length > 0) onEntries(entries);
+    } catch {
+      // Without a leader or a connection, the next look finds out what happened.
+    }
+    if (!this.#isClosed) this.#timer = clock.after(periodMs, () => void this.#look());
+  }
+
+  async #see(): Promise<KnownMembers> {
+    const { service } = this.#options;
+    const call = () => outgoingCall({ timeoutMs: callTimeoutMs });
+    const { members } = await service.memberList(MemberListRequest.create({ linearizable: true }), call());
+    const leader = await this.#leader(call());
+    // A member without a name has not started yet.
+    const started = members.filter(({ name }) => name !== '');
+    const reachable = await Promise.all(started.map(async (member) => [member.name, await this.#isReachable(member)]));
+    return {
+      reachable: Object.fromEntries(reachable) as Record<string, boolean>,
+      leader: members.find(({ id }) => id === leader)?.name ?? this.#known?.leader ?? '',
+    };
+  }
+
+  /** Undefined if only root may know. */
+  async #leader(call: OutgoingCall): Promise<bigint | undefined> {
+    try {
+      return (await this.#options.service.status(StatusRequest.create(), call)).leader;
+    } catch (error) {
+      if (isDenied(error)) return undefined;
+      throw error;
+    }
+  }
+
+  async #isReachable({ name, clientUrls }: Member): Promise<boolean> {
+    const [url] = clientUrls;
+    const { host, port, path } = url === undefined ? { host: '', port: 0, path: '' } : parseEndpoint(url);
+    if (path !== undefined) return true;
+    const reach = await this.#options.reach(host, port);
+    const known = this.#known?.reachable[name] ?? true;
+    if (reach === 'unknown') return known;
+    const failures = reach === 'dead' ? (this.#failures.get(name) ?? 0) + 1 : 0;
+    this.#failures.set(name, failures);
+    if (failures === 1) this.#silentSince.set(name, this.#options.clock.wallMs());
+    return failures === 0 || (known && failures < failuresMax);
+  }
+}

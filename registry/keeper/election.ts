@@ -1,0 +1,226 @@
+// Elects one process among all agents, DNS nodes and proxies: the one that has the keeper's key. A
+// thousand candidates cost the cluster next to nothing. While there is a keeper, each of them reads
+// one key a minute. A process that follows the registry learns of a vacancy from its watch (`see`).
+// Then every candidate waits for a random moment, and the first to write the key wins.
+
+import { isApiError } from '../../common/api/errors.ts';
+import * as m from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
+import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { requireLeader } from '../../common/client/watcher.ts';
+import { type Logger, silentLogger } from '../../common/log.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import { keeperKey } from '../model/keeper-keys.ts';
+import { defaultPrefix } from '../model/key-layout.ts';
+
+/** Short, because the registry has no keeper for that long after a crash. */
+const leaseTtlSeconds = 3;
+const lookPeriodMs = 60_000;
+/** How long candidates wait at most, so that a thousand do not write at once. */
+const headStartMaxMs = 400;
+const retryMs = 2_000;
+const callTimeoutMs = 3_000;
+
+/** The time in which this process is the keeper. */
+export interface Term {
+  /** Whether it still lasts, as far as this process knows. */
+  readonly isOver: boolean;
+  /** The store revision at which it began. */
+  readonly revision: number;
+  /**
+   * Carries out all writes, or none if another process has become the keeper. Resolves with their
+   * responses, or with undefined.
+   */
+  write(operations: readonly m.RequestOp[]): Promise<readonly m.ResponseOp[] | undefined>;
+}
+
+export interface ElectionOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  /** Who this process is, for operators: `dns on host-a`. */
+  readonly name: string;
+  readonly prefix?: string;
+  readonly onElected: (term: Term) => void;
+  /** The term is over: another process may have been elected. */
+  readonly onLost: () => void;
+}
+
+export class Election {
+  readonly #options: ElectionOptions;
+  readonly #key: Buffer;
+  readonly #backoff: Backoff;
+  #timer: Timer | undefined;
+  #lease: LeaseKeeper | undefined;
+  #term: ElectedTerm | undefined;
+  #isDenied = false;
+  /** The key has been there for longer than its lease lasts without its holder. */
+  #hasSeenKeeper = false;
+  /** Operators have been warned that nobody else is the keeper either. */
+  #hasWarned = false;
+  #closed = false;
+
+  constructor(options: ElectionOptions) {
+    this.#options = options;
+    this.#key = Buffer.from(keeperKey(options.prefix ?? defaultPrefix));
+    this.#backoff = createBackoff({ minMs: retryMs, maxMs: lookPeriodMs, random: options.random });
+  }
+
+  get isKeeper(): boolean {
+    return this.#term !== undefined;
+  }
+
+  start(): void {
+    this.#lookAfter(this.#headStartMs());
+  }
+
+  /** What a watch of the registry shows: whether the key exists. */
+  see(exists: boolean): void {
+    if (this.#closed || this.#lease !== undefined || this.#isDenied) return;
+    this.#lookAfter(exists ? this.#periodMs() : this.#headStartMs());
+  }
+
+  /** Resigns, so that another process can take over at once. */
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#timer?.cancel();
+    const lease = this.#lease;
+    this.#end();
+    await lease?.revoke(callTimeoutMs).catch(() => {}); // otherwise, it expires
+  }
+
+  #headStartMs(): number {
+    return this.#options.random.below(headStartMaxMs);
+  }
+
+  #periodMs(): number {
+    return lookPeriodMs * (0.5 + this.#options.random.next());
+  }
+
+  #lookAfter(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.after(delayMs, () => void this.#look());
+  }
+
+  async #look(): Promise<void> {
+    try {
+      const request = m.RangeRequest.create({ key: this.#key, keysOnly: true });
+      const { kvs } = await this.#options.service.range(request, call());
+      if (this.#closed || this.#lease !== undefined) return;
+      this.#backoff.reset();
+      if (kvs.length > 0) {
+        this.#hasWarned = false;
+        // The keeper may have been this process before a crash.
+        this.#lookAfter(this.#hasSeenKeeper ? this.#periodMs() : leaseTtlSeconds * 1500 + this.#headStartMs());
+        this.#hasSeenKeeper = true;
+      } else this.#campaign();
+    } catch {
+      // Other parts of this process report that the cluster is unavailable.
+      if (!this.#closed) this.#lookAfter(this.#backoff.nextMs());
+    }
+  }
+
+  #campaign(): void {
+    const { clock, random, service } = this.#options;
+    this.#lease = createLeaseKeeper(service, {
+      clock,
+      random,
+      log: silentLogger,
+      ttlSeconds: leaseTtlSeconds,
+      onGranted: (leaseId) => void this.#write(leaseId),
+      onLost: () => this.#giveUp(),
+    });
+  }
+
+  async #write(leaseId: bigint): Promise<void> {
+    const { clock, log, name, onElected, service } = this.#options;
+    const value = Buffer.from(JSON.stringify({ name, since: clock.wallMs() }));
+    const put = m.PutRequest.create({ key: this.#key, value, lease: leaseId });
+    const request = m.TxnRequest.create({
+      compare: [this.#createdAt(0)],
+      success: [m.RequestOp.create({ requestPut: put })],
+    });
+    try {
+      const { header, succeeded } = await service.txn(request, call());
+      if (this.#closed || this.#lease?.leaseId !== leaseId) return;
+      if (!succeeded) {
+        this.#giveUp();
+        return;
+      }
+      this.#isDenied = false;
+      this.#term = new ElectedTerm(service, this.#createdAt(header?.revision ?? 0));
+      log.info('this process is now the keeper of the registry');
+      onElected(this.#term);
+    } catch (error) {
+      if (this.#closed) return;
+      if (isApiError(error, 'permissionDenied')) this.#denied(messageOf(error));
+      this.#giveUp();
+    }
+  }
+
+  /** An agent may not be the keeper if users have least privilege. Somebody else should be. */
+  #denied(reason: string): void {
+    const { log } = this.#options;
+    if (!this.#isDenied) log.info('this process cannot be the keeper of the registry', { reason });
+    else if (!this.#hasWarned) {
+      this.#hasWarned = true;
+      log.warn(
+        'no process keeps the registry: there is no journal, and instances of silent agents are dropped; ' +
+          'start "rollcall dns" or a proxy with a user of "rollcall auth setup"',
+      );
+    }
+    this.#isDenied = true;
+  }
+
+  #createdAt(createRevision: number): m.Compare {
+    const { EQUAL } = m.CompareCompareResult;
+    const { CREATE } = m.CompareCompareTarget;
+    return m.Compare.create({ key: this.#key, target: CREATE, result: EQUAL, createRevision });
+  }
+
+  #giveUp(): void {
+    const lease = this.#lease;
+    this.#end();
+    void lease?.revoke(callTimeoutMs).catch(() => {}); // otherwise, it expires
+    if (!this.#closed) this.#lookAfter(this.#isDenied ? this.#periodMs() : retryMs);
+  }
+
+  #end(): void {
+    this.#lease = undefined;
+    if (this.#term === undefined) return;
+    this.#term.isOver = true;
+    this.#term = undefined;
+    this.#options.log.info('this process is no longer the keeper of the registry');
+    this.#options.onLost();
+  }
+}
+
+class ElectedTerm implements Term {
+  readonly #service: Service;
+  readonly #isKeeper: m.Compare;
+  readonly revision: number;
+  isOver = false;
+
+  constructor(service: Service, isKeeper: m.Compare) {
+    this.#service = service;
+    this.#isKeeper = isKeeper;
+    this.revision = isKeeper.createRevision ?? 0;
+  }
+
+  async write(operations: readonly m.RequestOp[]): Promise<readonly m.ResponseOp[] | undefined> {
+    if (this.isOver) return undefined;
+    const request = m.TxnRequest.create({ compare: [this.#isKeeper], success: [...operations] });
+    const { succeeded, responses } = await this.#service.txn(request, call());
+    return succeeded ? responses : undefined;
+  }
+}
+
+function call(): ReturnType<typeof outgoingCall> {
+  return outgoingCall({ metadata: requireLeader, timeoutMs: callTimeoutMs });
+}

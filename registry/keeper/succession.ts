@@ -1,0 +1,187 @@
+// Decides which holds end because of what others register. Pure. A hold ends if another
+// registration claims its address, or if successors have taken its place. An instance that went
+// silent in the same outage and returns does neither: it only takes its own place again.
+//
+// Worked example: web-1, web-2 and web-3 are held. web-1 returns -> two are missing. web-4 begins
+// to serve -> nothing says which of the two it replaces. web-5 begins to serve -> both holds end.
+
+import { addressOctets } from '../../common/host/address-octets.ts';
+import { type Instance, isServing } from '../model/instance.ts';
+
+/** More are forgotten, the oldest first, or not counted. */
+const rememberedMax = 50_000;
+
+/** An instance that is held, or about to be. */
+export interface Silent {
+  readonly instance: Instance;
+  /** What happened after this revision may have happened while its agent was silent. */
+  readonly heardRevision: number;
+}
+
+/** A change of the instance with this key. A side is undefined if it is absent or unreadable. */
+export interface InstanceChange {
+  readonly key: string;
+  readonly service: string;
+  readonly before: Instance | undefined;
+  readonly after: Instance | undefined;
+}
+
+/** The tags of an instance that serves; undefined if it does not. */
+type Role = readonly string[] | undefined;
+
+/** An instance whose lease has expired. */
+interface Departure {
+  readonly service: string;
+  readonly place: string | undefined;
+  readonly role: Role;
+  revision: number;
+  isBack: boolean;
+}
+
+/** An instance that has changed while its service has holds. */
+interface Arrival {
+  readonly roleBefore: Role;
+  readonly instance: Instance;
+}
+
+/** Keys are always those of instances. */
+interface HeldService {
+  readonly holds: Map<string, Silent>;
+  readonly arrivals: Map<string, Arrival>;
+}
+
+export class Succession {
+  readonly #departures = new Map<string, Departure>();
+  readonly #services = new Map<string, HeldService>();
+  readonly #holdsAt = new Map<string, Map<string, Silent>>();
+  /** What is still to be looked at: the new occupants of held addresses, and changed services. */
+  readonly #occupants = new Map<string, string>();
+  readonly #changed = new Set<HeldService>();
+
+  get hasHolds(): boolean {
+    return this.#services.size > 0;
+  }
+
+  /** Its lease expired at this revision. */
+  expired(key: string, instance: Instance, revision: number): void {
+    const { service } = instance;
+    this.#departures.delete(key);
+    this.#departures.set(key, { service, place: placeOf(instance), role: roleOf(instance), revision, isBack: false });
+    if (this.#departures.size > rememberedMax) this.#departures.delete(this.#departures.keys().next().value!);
+  }
+
+  /** A record of a hold shows that its lease expired, perhaps in the term of another keeper. */
+  wasHeld(key: string, instance: Instance, revision: number): void {
+    if (!this.#departures.has(key)) this.expired(key, instance, revision);
+  }
+
+  hold(key: string, silent: Silent): void {
+    const { service } = silent.instance;
+    if (!this.#services.has(service)) this.#services.set(service, { holds: new Map(), arrivals: new Map() });
+    this.#services.get(service)!.holds.set(key, silent);
+    const place = placeOf(silent.instance);
+    if (place !== undefined) this.#holdsAt.set(place, (this.#holdsAt.get(place) ?? new Map()).set(key, silent));
+  }
+
+  release(key: string, instance: Instance): void {
+    const holds = this.#services.get(instance.service)?.holds;
+    if (holds?.delete(key) && holds.size === 0) this.#services.delete(instance.service);
+    const place = placeOf(instance) ?? '';
+    const atPlace = this.#holdsAt.get(place);
+    if (atPlace?.delete(key) && atPlace.size === 0) this.#holdsAt.delete(place);
+  }
+
+  /** It is registered. Must be called for every such change, before its hold is released. */
+  returned(key: string, revision: number): void {
+    const departure = this.#departures.get(key);
+    if (departure === undefined) return;
+    departure.isBack = true;
+    // It was in the answers until now, beside those that went silent after it.
+    if (this.#services.get(departure.service)?.holds.has(key)) departure.revision = revision;
+  }
+
+  /** Needed only while there are holds. */
+  see({ key, service, before, after }: InstanceChange): void {
+    const place = after && placeOf(after);
+    if (place === undefined) this.#occupants.delete(key);
+    else if (this.#holdsAt.has(place) && place !== (before && placeOf(before))) this.#occupants.set(key, place);
+    const held = this.#services.get(service);
+    if (held === undefined) return;
+    const { roleBefore } = held.arrivals.get(key) ?? { roleBefore: before && roleOf(before) };
+    held.arrivals.delete(key);
+    if (after === undefined || held.arrivals.size >= rememberedMax) return;
+    held.arrivals.set(key, { roleBefore, instance: after });
+    this.#changed.add(held);
+  }
+
+  /** Whether the instance with this key, which is registered at the address of `silent`, is new. */
+  isNewBeside(key: string, { instance, heardRevision }: Silent): boolean {
+    const departure = this.#departures.get(key);
+    return departure === undefined || departure.revision <= heardRevision || departure.place !== placeOf(instance);
+  }
+
+  /** The holds that the changes since the last call have ended. */
+  takeEnded(): { readonly claimed: readonly string[]; readonly succeeded: readonly string[] } {
+    const claimed = new Set<string>();
+    for (const [occupant, place] of this.#occupants) {
+      for (const [key, silent] of this.#holdsAt.get(place) ?? []) {
+        if (key !== occupant && this.isNewBeside(occupant, silent)) claimed.add(key);
+      }
+    }
+    const succeeded = new Set([...this.#changed].flatMap((held) => this.#succeeded(held)));
+    this.#occupants.clear();
+    this.#changed.clear();
+    return { claimed: [...claimed], succeeded: [...succeeded].filter((key) => !claimed.has(key)) };
+  }
+
+  #succeeded({ holds, arrivals }: HeldService): string[] {
+    let beginning = Number.POSITIVE_INFINITY;
+    for (const { heardRevision } of holds.values()) beginning = Math.min(beginning, heardRevision);
+    const newcomers = [...arrivals].flatMap(([key, { instance, roleBefore }]) => {
+      const departure = this.#departures.get(key);
+      const before =
+        roleBefore ?? (departure !== undefined && departure.revision > beginning ? departure.role : undefined);
+      return isServing(instance) && !covers(before, instance.tags) ? [{ instance, before }] : [];
+    });
+    if (newcomers.length === 0 || holds.size === 0) return [];
+    const { service } = newcomers[0]!.instance;
+    const missing = new Map<string, number>();
+    for (const [key, departure] of this.#departures) {
+      const { isBack, revision, role } = departure;
+      const isMissing = holds.has(key) || (!isBack && revision > beginning && !arrivals.has(key));
+      if (departure.service !== service || role === undefined || !isMissing) continue;
+      missing.set(nameOf(role), (missing.get(nameOf(role)) ?? 0) + 1);
+    }
+    const successors = new Map<string, readonly Instance[]>();
+    return [...holds].flatMap(([key, { instance: held }]) => {
+      const role = nameOf(held.tags);
+      const found =
+        successors.get(role) ??
+        newcomers
+          .filter(({ instance, before }) => covers(instance.tags, held.tags) && !covers(before, held.tags))
+          .map(({ instance }) => instance);
+      successors.set(role, found);
+      const hasMoved = held.node !== '' && found.some(({ id, node }) => id === held.id && node === held.node);
+      return hasMoved || found.length >= (missing.get(role) ?? 1) ? [key] : [];
+    });
+  }
+}
+
+/** The same text for instances that clients reach at the same socket; undefined without a port. */
+export function placeOf({ address, port, protocol }: Instance): string | undefined {
+  if (port === 0) return undefined;
+  return `${protocol === 'udp' ? 'udp' : 'tcp'} ${addressOctets(address)?.toString('hex') ?? address.toLowerCase()} ${port}`;
+}
+
+function roleOf(instance: Instance): Role {
+  return isServing(instance) ? instance.tags : undefined;
+}
+
+/** Whether clients that ask for any of these tags, or for none, get an instance with this role. */
+function covers(role: Role, tags: readonly string[]): boolean {
+  return role !== undefined && tags.every((tag) => role.includes(tag));
+}
+
+function nameOf(tags: readonly string[]): string {
+  return JSON.stringify(tags.toSorted());
+}

@@ -1,0 +1,43 @@
+// A note says who changed the registry, and why, where the change itself cannot: a deletion has no
+// value. It is written in the same transaction, so it has the revision of the change, by which the
+// keeper finds it. Each writer has one key, which the next note replaces: notes take no space.
+//
+//     /rollcall/registry/notes/host-a   {"by":"agent on host-a","why":"removed from web.yaml"}
+
+import { PutRequest, RequestOp } from '../../common/api/generated/messages.ts';
+import { registryPrefix } from './keeper-keys.ts';
+
+export interface ChangeNote {
+  /** `agent on host-a`, `alice on host-b`. */
+  readonly by: string;
+  readonly why: string;
+}
+
+const textCharsMax = 300;
+
+export function notesPrefix(prefix?: string): string {
+  return `${registryPrefix(prefix)}notes/`;
+}
+
+/** `writer` is the name of a host, so that an agent may write only its own. */
+export function noteKey(writer: string, prefix?: string): string {
+  return `${notesPrefix(prefix)}${writer.replaceAll('/', '-')}`;
+}
+
+/** The operation to add to the transaction of the change. */
+export function noteOperation(writer: string, { by, why }: ChangeNote, prefix?: string): RequestOp {
+  const value = JSON.stringify({ by: by.slice(0, textCharsMax), why: why.slice(0, textCharsMax) });
+  return RequestOp.create({
+    requestPut: PutRequest.create({ key: Buffer.from(noteKey(writer, prefix)), value: Buffer.from(value) }),
+  });
+}
+
+/** Undefined if the value is not a note. */
+export function parseNote(value: Buffer): ChangeNote | undefined {
+  try {
+    const { by, why } = JSON.parse(value.toString()) as Partial<Record<string, unknown>>;
+    return { by: typeof by === 'string' ? by : '', why: typeof why === 'string' ? why : '' };
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,81 @@
+// Refuses reads and writes of keys while the cluster has a newer format (key-format.ts). Every part
+// that uses the registry or Consul's KV gets its client from here. Leases are still renewed, so
+// what was registered stays. Calls that the proxy forwards for etcd clients do not come this way.
+
+import type { Call, MaybePromise } from '../../common/api/call.ts';
+import { RangeRequest } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { Logger } from '../../common/log.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { formatKey, formatRefusal, type NewerKeyFormat } from './key-format.ts';
+
+/** A call after this time reads the format again, without waiting for it. */
+const knownForMs = 10_000;
+/** The same for a user who may not read the key: each attempt is a line in the audit log. */
+const deniedForMs = 600_000;
+const timeoutMs = 5_000;
+
+export interface FormatGuardOptions {
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** The prefix of the registry; default `/rollcall/`. */
+  readonly prefix?: string;
+}
+
+/** The same client, whose calls of keys reject with NewerKeyFormat. */
+export function withFormatGuard<Client extends Service>(client: Client, options: FormatGuardOptions): Client {
+  const guard = new FormatGuard(client, options);
+  const guarded: Pick<Service, 'range' | 'put' | 'deleteRange' | 'txn'> = {
+    range: (request, call) => guard.run(call, () => client.range(request, call)),
+    put: (request, call) => guard.run(call, () => client.put(request, call)),
+    deleteRange: (request, call) => guard.run(call, () => client.deleteRange(request, call)),
+    txn: (request, call) => guard.run(call, () => client.txn(request, call)),
+  };
+  // Descriptors keep the getters of the client alive.
+  return Object.assign(Object.defineProperties({}, Object.getOwnPropertyDescriptors(client)) as Client, guarded);
+}
+
+class FormatGuard {
+  readonly #service: Service;
+  readonly #options: FormatGuardOptions;
+  #refusal: NewerKeyFormat | undefined;
+  /** When to read the format again, on the monotonic clock; undefined until it has been read. */
+  #dueMs: number | undefined;
+
+  constructor(service: Service, options: FormatGuardOptions) {
+    this.#service = service;
+    this.#options = options;
+  }
+
+  run<T>(call: Call, send: () => MaybePromise<T>): MaybePromise<T> {
+    // Each of these calls asks with its own deadline, and fails as it would have failed anyway.
+    if (this.#dueMs === undefined || this.#refusal !== undefined) {
+      return this.#read(call).then(() => (this.#refusal === undefined ? send() : Promise.reject(this.#refusal)));
+    }
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs >= this.#dueMs) {
+      this.#dueMs = nowMs + knownForMs;
+      // Other calls report that the cluster is unavailable.
+      this.#read(outgoingCall({ timeoutMs })).catch(() => {});
+    }
+    return send();
+  }
+
+  async #read(call: Call): Promise<void> {
+    const { clock, log, prefix } = this.#options;
+    const request = RangeRequest.create({ key: Buffer.from(formatKey(prefix)), serializable: true });
+    try {
+      const [row] = (await this.#service.range(request, call)).kvs;
+      const refusal = row === undefined ? undefined : formatRefusal(row);
+      if (refusal !== undefined && this.#refusal === undefined) log.error(refusal.message);
+      this.#refusal = refusal;
+      this.#dueMs = clock.monotonicMs() + knownForMs;
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+      // A role that an operator made for one service may not include the key.
+      this.#dueMs = clock.monotonicMs() + deniedForMs;
+    }
+  }
+}

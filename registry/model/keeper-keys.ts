@@ -1,0 +1,29 @@
+// The keys with which the parts of Rollcall coordinate the registry: who the keeper is, how far it
+// has come, which leases have instances, which instances are held, and what agents must remember.
+
+import { defaultPrefix } from './key-layout.ts';
+
+/** `/rollcall/registry/`, the prefix of all keys that are neither nodes nor instances. */
+export function registryPrefix(prefix: string = defaultPrefix): string {
+  return `${prefix}registry/`;
+}
+
+/** Exists while there is a keeper, under its lease. */
+export function keeperKey(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}keeper`;
+}
+
+/** The revision up to which the keeper has dealt with all changes. Outlives the keeper. */
+export function progressKey(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}progress`;
+}
+
+/** The prefix of the records of leases (lease-record.ts). */
+export function leasesPrefix(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}leases/`;
+}
+
+/** What the agent of this node cannot keep on its disk. Outlives its lease. */
+export function agentMemoryKey(node: string, prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}agents/${node}`;
+}

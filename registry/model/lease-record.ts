@@ -1,0 +1,52 @@
+// A record for each lease that has instances: who holds it, and for how long it lives. The record
+// belongs to the lease, and that is its purpose: if the lease expires, record and instances vanish
+// in the same revision. A deregistration deletes instances alone, and a process that gives up its
+// lease deletes the record first. So every reader can distinguish silence from a goodbye, on any
+// etcd. Agents of version 0.1 write no record, so their instances count as deregistered.
+
+import { leasesPrefix } from './keeper-keys.ts';
+import { defaultPrefix } from './key-layout.ts';
+
+export interface LeaseRecord {
+  readonly node: string;
+  /** `agent`, `run` or `register`. */
+  readonly holder: string;
+  readonly ttlSeconds: number;
+  /** When the lease was granted, in ms since the epoch. */
+  readonly since: number;
+  /** Its instances are dropped as soon as it expires. */
+  readonly dropExpired?: boolean | undefined;
+}
+
+/** `/rollcall/registry/leases/host-a~694d8f0a`. The node comes first, for permissions. */
+export function leaseRecordKey(node: string, leaseId: bigint, prefix: string = defaultPrefix): string {
+  return `${leaseRecordsOf(node, prefix)}${leaseId.toString(16)}`;
+}
+
+/** The prefix of the records of a node's leases. */
+export function leaseRecordsOf(node: string, prefix: string = defaultPrefix): string {
+  return `${leasesPrefix(prefix)}${node}~`;
+}
+
+export function formatLeaseRecord({ node, holder, ttlSeconds, since, dropExpired }: LeaseRecord): string {
+  return JSON.stringify({ node, holder, ttlSeconds, since, ...(dropExpired ? { dropExpired } : {}) });
+}
+
+/** Undefined if the value is not a record. */
+export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
+  try {
+    const { node, holder, ttlSeconds, since, dropExpired } = JSON.parse(value.toString()) as Partial<
+      Record<string, unknown>
+    >;
+    if (typeof node !== 'string' || typeof ttlSeconds !== 'number' || !(ttlSeconds > 0)) return undefined;
+    return {
+      node,
+      ttlSeconds,
+      holder: typeof holder === 'string' ? holder : '',
+      since: typeof since === 'number' ? since : 0,
+      ...(dropExpired === true ? { dropExpired } : {}),
+    };
+  } catch {
+    return undefined;
+  }
+}

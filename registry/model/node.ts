@@ -1,0 +1,100 @@
+// A node (machine, VM, pod) that agents register under `<prefix>nodes/<name>`: its name, address
+// and free-form metadata. The value is a JSON object or a plain IP address; an invalid value is
+// returned as a problem, not thrown.
+
+import { isIP } from 'node:net';
+import { unmappedAddress } from '../../common/host/address-octets.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { quoted } from './dns-label.ts';
+import { type Instance, type InstanceCheck, instanceBytesMax } from './instance.ts';
+import { parseInstanceValue } from './instance-value.ts';
+
+export interface Node {
+  readonly name: string;
+  /** IPv4 or IPv6 address without brackets, or a host name. */
+  readonly address: string;
+  readonly meta: Readonly<Record<string, string>>;
+  /** Checks of the node itself. They are also in the record of each instance on it. */
+  readonly checks?: readonly InstanceCheck[];
+  /** What its agent asks operators to correct: definition files, the clock of the host. */
+  readonly problems?: readonly string[];
+  /**
+   * Registered through Consul's catalog API and not by an agent, so nothing shows whether it is
+   * alive, and it stays until somebody deregisters it.
+   */
+  readonly external?: ExternalNode;
+}
+
+/** What Consul's clients said about the node. */
+export interface ExternalNode {
+  /** A UUID, or empty. */
+  readonly id: string;
+  readonly taggedAddresses?: Readonly<Record<string, string>>;
+}
+
+/** Instances without a node, from other systems, count as on one with the name of their address. */
+export function nodeNameOf({ node, address }: Pick<Instance, 'node' | 'address'>): string {
+  return node || address;
+}
+
+export type ParsedNode = { readonly node: Node } | { readonly problem: string };
+
+const problemsMax = 10;
+const problemCharsMax = 200;
+
+export function formatNode({ name, address, meta, checks = [], problems = [], external }: Node): string {
+  const lists = { ...(checks.length === 0 ? {} : { checks }), ...problemsField(problems) };
+  return JSON.stringify({ name, address, meta, ...lists, external });
+}
+
+function problemsField(value: unknown): Pick<Node, 'problems'> {
+  const texts = (Array.isArray(value) ? value : []).filter((each: unknown) => typeof each === 'string');
+  if (texts.length === 0) return {};
+  return { problems: texts.slice(0, problemsMax).map((text) => text.slice(0, problemCharsMax)) };
+}
+
+/** Parses a node's value; `name` comes from the key. Unknown fields are ignored. */
+export function parseNodeValue(value: string | Buffer, name: string): ParsedNode {
+  if (value.length > instanceBytesMax)
+    return { problem: `value has ${value.length} bytes, more than ${instanceBytesMax}` };
+  const text = value.toString().trim();
+  if (isIP(text) !== 0) return { node: { name, address: unmappedAddress(text), meta: {} } };
+  if (text === '' || !text.startsWith('{'))
+    return { problem: `${quoted(text)} is neither a JSON object nor an IP address` };
+  let fields: unknown;
+  try {
+    fields = JSON.parse(text);
+  } catch (error) {
+    return { problem: `value is not valid JSON: ${messageOf(error)}` };
+  }
+  // The other fields follow the rules for instances; the port only satisfies the parser.
+  const { address, meta, checks, external, problems } = fields as Readonly<Record<string, unknown>>;
+  const like = JSON.stringify({ address, meta, checks, port: 1 });
+  const parsed = parseInstanceValue(like, { service: 'node', id: name });
+  if ('problem' in parsed) return parsed;
+  const { instance } = parsed;
+  return {
+    node: {
+      name,
+      address: instance.address,
+      meta: instance.meta,
+      ...(instance.checks.length === 0 ? {} : { checks: instance.checks }),
+      ...problemsField(problems),
+      ...externalField(external),
+    },
+  };
+}
+
+/** Only Consul's clients see the details, so those that cannot be read count as absent. */
+function externalField(value: unknown): Pick<Node, 'external'> {
+  if (typeof value !== 'object' || value === null) return {};
+  const { id, taggedAddresses } = value as Readonly<Record<string, unknown>>;
+  const hasAddresses = typeof taggedAddresses === 'object' && taggedAddresses !== null;
+  const addresses = Object.entries(hasAddresses ? taggedAddresses : {}).filter(([, each]) => typeof each === 'string');
+  return {
+    external: {
+      id: typeof id === 'string' ? id : '',
+      ...(hasAddresses ? { taggedAddresses: Object.fromEntries(addresses) } : {}),
+    },
+  };
+}

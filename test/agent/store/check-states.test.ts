@@ -1,0 +1,113 @@
+import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import type { RememberedCheck } from '../../../agent/checks/check-memory.ts';
+import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
+import { openCheckStates } from '../../../agent/store/check-states.ts';
+import { DataFiles } from '../../../agent/store/data-files.ts';
+import { silentLogger } from '../../../common/log.ts';
+import { realDisk } from '../../../common/runtime/real-disk.ts';
+import { eventually } from '../../harness/eventually.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
+
+const yaml = 'service: jobs\nid: jobs-1\nport: 1\nchecks: [{ ttl: 90s }, { tcp: ":1" }]\n';
+const [ttl, tcp] = parseDefinitions('x', yaml, { node: 'a' }).services[0]!.checks;
+
+function reported(status: 'passing' | 'critical'): RememberedCheck {
+  const memory = { status, summary: 'ok', output: 'ok', streak: 0, silence: { leftMs: 80_000, paceMs: 0, excused: 0 } };
+  return { service: 'jobs-1', check: ttl!.id, memory };
+}
+
+const jobs = { service: 'jobs-1', status: 'passing', since: 1_600_000_000_000 } as const;
+
+async function host(t: ExecutionContext) {
+  const dataDir = await mkdtemp(join(tmpdir(), 'rollcall-checks-'));
+  t.teardown(() => rm(dataDir, { recursive: true, force: true }));
+  const clock = new SimulatedClock();
+  let [uptimeMs, wallMs] = [5_000, 1_700_000_000_000];
+  const files = new DataFiles({ disk: realDisk, directory: dataDir, clock, log: silentLogger });
+  const open = (id = 'home') =>
+    openCheckStates({
+      files,
+      home: { id, uptimeMs: () => uptimeMs },
+      clock: Object.assign(Object.create(clock) as SimulatedClock, { ...bound(clock), wallMs: () => wallMs }),
+      log: silentLogger,
+    });
+  const passes = (ms: number, wallJumpMs = 0): void => {
+    uptimeMs += ms;
+    wallMs += ms + wallJumpMs;
+  };
+  return { dataDir, clock, open, passes };
+}
+
+/** The methods of a class with private fields work on the original only. */
+function bound(clock: SimulatedClock) {
+  return {
+    monotonicMs: () => clock.monotonicMs(),
+    after: clock.after.bind(clock),
+    every: clock.every.bind(clock),
+    atTurnEnd: clock.atTurnEnd.bind(clock),
+  };
+}
+
+test('states come back after a restart, whatever the wall clock did meanwhile', async (t) => {
+  const { open, passes } = await host(t);
+  const first = await open();
+  first.begin(() => ({ checks: [reported('passing')], services: [jobs] }));
+  await first.close();
+  passes(20_000, -3_600_000);
+  const second = await open();
+  t.is(second.recall('jobs-1', ttl!)?.silence?.leftMs, 60_000);
+  t.is(second.recall('jobs-1', tcp!), undefined);
+  t.is(second.recall('jobs-2', ttl!), undefined);
+  t.deepEqual(second.recallService('jobs-1'), jobs);
+  second.begin(() => ({ checks: [], services: [] }));
+  t.is(second.recall('jobs-1', ttl!), undefined, 'what is registered later is new');
+  await second.close();
+  passes(0, 86_400_000);
+  t.is((await open('another boot')).recall('jobs-1', ttl!), undefined);
+});
+
+test('a change is saved at once, and a thousand changes a second cost a few saves', async (t) => {
+  const { clock, dataDir, open } = await host(t);
+  const states = await open();
+  let checks = [reported('critical')];
+  let collected = 0;
+  states.begin(() => {
+    collected++;
+    return { checks, services: [] };
+  });
+  const saved = (): Promise<string> => readFile(join(dataDir, 'checks.json'), 'utf8').catch(() => '');
+  await clock.runFor(0);
+  await eventually('the first save', async () => (await saved()).includes('critical'));
+  await clock.settle();
+  checks = [reported('passing')];
+  states.changed();
+  // The pause before the next save begins when the first one is on disk.
+  await eventually('the next save', async () => {
+    await clock.runFor(200);
+    return (await saved()).includes('passing');
+  });
+  collected = 0;
+  for (let change = 0; change < 1_000; change++) {
+    states.changed();
+    await clock.runFor(1);
+  }
+  t.true(collected <= 5, `${collected} saves`);
+  await states.close();
+  t.is(clock.pendingTimers, 0);
+});
+
+test('a broken file, and one that cannot be written, are as good as none', async (t) => {
+  const { dataDir, open } = await host(t);
+  for (const text of ['', '{', 'null', '{"checks":[{}]}', '{"checks":[],"services":[{}]}']) {
+    await writeFile(join(dataDir, 'checks.json'), text);
+    t.is((await open()).recall('jobs-1', ttl!), undefined, text);
+  }
+  const states = await open();
+  states.begin(() => ({ checks: [reported('passing')], services: [jobs] }));
+  await rm(dataDir, { recursive: true });
+  await states.close();
+  await t.throwsAsync(stat(dataDir), { code: 'ENOENT' });
+});

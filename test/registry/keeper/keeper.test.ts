@@ -1,0 +1,128 @@
+import test from 'ava';
+import { apiError } from '../../../common/api/errors.ts';
+import { type Logger, silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import type { ChangeBatch } from '../../../registry/keeper/change-stream.ts';
+import { Keeper } from '../../../registry/keeper/keeper.ts';
+import { keeperKey } from '../../../registry/model/keeper-keys.ts';
+import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { RecordingLogger } from '../../harness/recording-logger.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
+
+const web = '/rollcall/services/web/host-a~web-1~1';
+
+function cluster() {
+  const clock = new SimulatedClock();
+  const etcd = new ModelEtcd(clock);
+  const seen: string[] = [];
+  let candidates = 0;
+  const candidate = (service = etcd.service, log: Logger = silentLogger) => {
+    const name = `k${++candidates}`;
+    const task = {
+      name: 'test',
+      async handle({ changes, followsGap }: ChangeBatch) {
+        if (followsGap) seen.push(`${name}: gap`);
+        for (const { cause, revision } of changes) seen.push(`${name}: ${cause} @${revision}`);
+      },
+    };
+    const random = seededRandom(candidates);
+    const keeper = new Keeper({ service, clock, random, log, name, tasks: [task] });
+    keeper.start();
+    return keeper;
+  };
+  return { clock, etcd, seen, candidate };
+}
+
+test('one of many candidates is elected, and the others cost next to nothing', async (t) => {
+  const { clock, etcd, candidate } = cluster();
+  const keepers = Array.from({ length: 100 }, () => candidate());
+  await clock.runFor(2_000);
+  t.is(keepers.filter((keeper) => keeper.isKeeper).length, 1);
+  etcd.calls.length = 0;
+  await clock.runFor(600_000);
+  t.true(etcd.calls.length < 1_500, `${etcd.calls.length} calls of 100 candidates in 10 minutes`);
+  t.is(etcd.leases.size, 1);
+  await Promise.all(keepers.map((keeper) => clock.outcome(keeper.close())));
+  t.is(clock.pendingTimers, 0);
+});
+
+test('the next keeper continues where the last one stopped, and misses nothing in between', async (t) => {
+  const { clock, etcd, seen, candidate } = cluster();
+  const first = candidate();
+  await clock.runFor(1_000);
+  const registered = etcd.put(web, '10.0.0.1:80');
+  await clock.runFor(1_000);
+  t.deepEqual(seen, ['k1: gap', `k1: registered @${registered}`]);
+  await clock.outcome(first.close());
+  seen.length = 0;
+  const changed = etcd.put(web, '10.0.0.1:81');
+  const deleted = etcd.delete(web);
+  const second = candidate();
+  await clock.runFor(2_000);
+  t.deepEqual(seen.slice(-2), [`k2: changed @${changed}`, `k2: deregistered @${deleted}`]);
+  t.false(seen.includes('k2: gap'));
+  await clock.outcome(second.close());
+});
+
+test('an expired lease is dealt with once: its revision is saved', async (t) => {
+  const { clock, etcd, seen, candidate } = cluster();
+  const keeper = candidate();
+  await clock.runFor(1_000);
+  etcd.grant(5n, 15);
+  const record = formatLeaseRecord({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
+  etcd.put(leaseRecordKey('host-a', 5n), record, 5n);
+  etcd.put(web, '10.0.0.1:80', 5n);
+  await clock.runFor(20_000);
+  etcd.put('other', 'a call lets the model notice the time');
+  await clock.runFor(1_000);
+  const expired = etcd.history.find(({ kv, type }) => type === 1 && kv?.key.toString() === web)?.kv?.modRevision;
+  t.is(seen.at(-1), `k1: expired @${expired}`);
+  t.is(etcd.values['/rollcall/registry/progress'], String(expired));
+  await clock.outcome(keeper.close());
+});
+
+test('a process whose lease is lost is no longer the keeper, and another one is elected', async (t) => {
+  const { clock, etcd, candidate } = cluster();
+  const first = candidate();
+  await clock.runFor(1_000);
+  const second = candidate();
+  await clock.runFor(1_000);
+  t.deepEqual([first.isKeeper, second.isKeeper], [true, false]);
+  etcd.leases.clear();
+  await clock.runFor(1_500);
+  t.false(first.isKeeper);
+  second.see(false);
+  await clock.runFor(3_000);
+  t.is([first, second].filter((keeper) => keeper.isKeeper).length, 1);
+  await Promise.all([clock.outcome(first.close()), clock.outcome(second.close())]);
+});
+
+test('a process that was killed is the keeper again as soon as its old lease has expired', async (t) => {
+  const { clock, etcd, candidate } = cluster();
+  etcd.grant(5n, 3);
+  etcd.put(keeperKey(), '{}', 5n);
+  const restarted = candidate();
+  await clock.runFor(6_000);
+  t.true(restarted.isKeeper);
+  await clock.outcome(restarted.close());
+});
+
+test('a candidate without permission leaves it to others', async (t) => {
+  const { clock, etcd, candidate } = cluster();
+  const log = new RecordingLogger();
+  const txn = async (): Promise<never> => {
+    throw apiError('permissionDenied');
+  };
+  const denied = candidate({ ...etcd.service, txn }, log);
+  await clock.runFor(5_000);
+  t.false(denied.isKeeper);
+  t.is(etcd.leases.size, 0);
+  const calls = etcd.calls.length;
+  await clock.runFor(60_000);
+  t.true(etcd.calls.length - calls < 10);
+  // There are no others.
+  await clock.runFor(600_000);
+  t.is(log.lines.filter(({ level, message }) => level === 'warn' && /no process keeps/.test(message)).length, 1);
+  await clock.outcome(denied.close());
+});

@@ -1,0 +1,100 @@
+import test from 'ava';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { Catalog } from '../../../registry/catalog/catalog.ts';
+import { CatalogFeed } from '../../../registry/catalog/catalog-feed.ts';
+import { type OpenTraffic, parseReaderRecord, ReaderPresence } from '../../../registry/catalog/reader-presence.ts';
+import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
+
+const web = '/rollcall/services/web/web-1';
+const mark = '/rollcall/registry/drained/web/web-1';
+
+function reading(openTraffic: () => OpenTraffic[] = () => []) {
+  const clock = new SimulatedClock();
+  const etcd = new ModelEtcd(clock);
+  const catalog = new Catalog([rollcallLayout()]);
+  const options = { service: etcd.service, clock, random: seededRandom(1), log: silentLogger };
+  const presence = new ReaderPresence({
+    ...options,
+    name: 'dns on a',
+    ttlSeconds: 5,
+    revision: () => catalog.revision,
+    openTraffic,
+  });
+  const feed = new CatalogFeed({ ...options, catalog, presence, staleForMs: 1_000 });
+  const statuses = () => [...(catalog.service('web')?.whole().members() ?? [])].map(({ instance }) => instance.status);
+  const start = async () => {
+    feed.start();
+    presence.start();
+    await clock.runFor(100);
+  };
+  const close = async () => {
+    feed.close();
+    await clock.outcome(presence.close());
+  };
+  return { clock, etcd, statuses, start, close };
+}
+
+test('a drained instance is not returned until that is taken back, whatever its agent writes', async (t) => {
+  const { clock, etcd, statuses, start, close } = reading();
+  etcd.put(web, '10.0.0.1:80');
+  await start();
+  for (const [change, expected] of [
+    [() => etcd.put(mark, '{"since":5}'), ['draining']],
+    [() => etcd.put(web, '10.0.0.1:81'), ['draining']],
+    [() => etcd.delete(web), []],
+    [() => etcd.put(web, '10.0.0.1:82'), ['draining']],
+    [() => etcd.delete(mark), ['passing']],
+  ] as const) {
+    change();
+    await clock.runFor(10);
+    t.deepEqual(statuses(), expected);
+  }
+  await close();
+  t.is(clock.pendingTimers, 0);
+});
+
+test('marks that exist before the reader starts count, and each reader confirms new ones', async (t) => {
+  const { clock, etcd, statuses, start, close } = reading();
+  etcd.put(web, '10.0.0.1:80');
+  etcd.put(mark, '{"since":5}');
+  await start();
+  t.deepEqual(statuses(), ['draining']);
+  const record = () => {
+    const row = [...etcd.rows].find(([key]) => key.startsWith('/rollcall/answering/dns-on-a~'));
+    return row === undefined ? undefined : parseReaderRecord(row[1].value);
+  };
+  const other = '/rollcall/registry/drained/web/web-2';
+  etcd.put(other, '{"since":5}');
+  await clock.runFor(10);
+  t.like(record(), { name: 'dns on a', ttlSeconds: 5 });
+  t.true(record()!.revision >= etcd.rows.get(other)!.modRevision);
+  const quiet = etcd.revision;
+  etcd.put(web, '10.0.0.1:81');
+  await clock.runFor(60_000);
+  t.is(etcd.revision, quiet + 1, 'nothing else is confirmed');
+  await close();
+  t.is(record(), undefined);
+});
+
+test('a reader writes its open traffic only when that changes, and stops when none is left', async (t) => {
+  let open: OpenTraffic[] = [];
+  const { clock, etcd, start, close } = reading(() => open);
+  await start();
+  const writesAfter = async (connections: number): Promise<number> => {
+    const before = etcd.revision;
+    open = connections === 0 ? [] : [{ service: 'web', slot: 'web-1', requests: 0, connections }];
+    await clock.runFor(60_000);
+    return etcd.revision - before;
+  };
+  t.is(await writesAfter(2), 0, 'nobody has drained anything');
+  etcd.put(mark, '{"since":5}');
+  await clock.runFor(10);
+  const writes: number[] = [];
+  for (const connections of [2, 1, 1, 0, 5]) writes.push(await writesAfter(connections));
+  t.deepEqual(writes, [0, 1, 0, 1, 0]);
+  await close();
+  t.is(clock.pendingTimers, 0);
+});
