@@ -5,21 +5,20 @@ import type { KeeperTask } from './keeper/change-stream.ts';
 import { ForgetDrains } from './keeper/forget-drains.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
+import type { Probes } from './keeper/probe-queue.ts';
 import { failsCheck } from './keeper/repeat-check.ts';
 import { tcpReach } from './keeper/tcp-reach.ts';
 import { defaultPrefix } from './model/key-layout.ts';
 
-export function createKeeper(options: Omit<KeeperOptions, 'tasks'>): Keeper {
+export function createKeeper(
+  options: Omit<KeeperOptions, 'tasks'>,
+  probes: Probes = { reach: tcpReach, failsCheck: (address, check) => failsCheck(address, check, options.clock) },
+): Keeper {
   const { prefix = defaultPrefix } = options;
   const tasks: readonly KeeperTask[] = [
-    new HoldInstances({
-      ...options,
-      prefix,
-      reach: tcpReach,
-      failsCheck: (address, check) => failsCheck(address, check, options.clock),
-    }),
+    new HoldInstances({ ...options, ...probes, prefix }),
     new ForgetDrains({ ...options, prefix }),
-    journalTask({ ...options, prefix, reach: tcpReach }),
+    journalTask({ ...options, prefix, reach: probes.reach }),
   ];
   return new Keeper({ ...options, tasks });
 }

@@ -4,14 +4,14 @@
 import { createHash } from 'node:crypto';
 import type { LogFields, Logger } from '../../common/log.ts';
 
-const keptMax = 50;
-
 export class Journal {
   private readonly hash = createHash('sha256');
   private readonly kept: string[] = [];
   private readonly nowMs: () => number;
+  private readonly keptMax: number;
 
-  constructor(nowMs: () => number) {
+  constructor(nowMs: () => number, keptMax = 50) {
+    this.keptMax = keptMax;
     this.nowMs = nowMs;
   }
 
@@ -19,7 +19,7 @@ export class Journal {
   note(line: string): void {
     const timed = `${this.nowMs().toFixed(3)} ${line}`;
     this.hash.update(timed);
-    if (this.kept.push(timed) > keptMax) this.kept.shift();
+    if (this.kept.push(timed) > this.keptMax) this.kept.shift();
   }
 
   /** An event that is too frequent to be shown. */

@@ -32,14 +32,14 @@ export class SimNetwork {
   options: NetworkOptions;
   private readonly timeline: Timeline;
   private readonly random: Random;
-  private readonly journal: Journal;
+  private readonly journal: Pick<Journal, 'note' | 'count'>;
   private readonly stations = new Map<bigint, Station>();
   /** Directed links that deliver nothing, `from>to`. */
   private readonly cuts = new Set<string>();
   /** Since when each directed link has been working. */
   private readonly wholeSince = new Map<string, number>();
 
-  constructor(options: NetworkOptions, timeline: Timeline, random: Random, journal: Journal) {
+  constructor(options: NetworkOptions, timeline: Timeline, random: Random, journal: Pick<Journal, 'note' | 'count'>) {
     this.options = options;
     this.timeline = timeline;
     this.random = random;

@@ -26,6 +26,8 @@ export interface ProxyConnectionOptions {
   readonly caller: Caller;
   /** The process of the proxy. */
   readonly proxy: SimProcess;
+  /** Messages in both directions wait while this is paused. */
+  readonly link?: SimProcess;
   readonly member: SimServer | undefined;
 }
 
@@ -125,17 +127,25 @@ export class ProxyConnection implements GrpcClient {
   #toServer(task: () => void): void {
     const { timeline, caller } = this.#options;
     this.#toServerMs = Math.max(this.#toServerMs, timeline.nowMs + caller.delayMs());
-    timeline.at(this.#toServerMs, () => this.#server?.run(task));
+    timeline.at(this.#toServerMs, () => this.#pass(() => this.#server?.run(task)));
   }
 
   #toProxy(task: () => void): void {
     const { timeline, caller, proxy } = this.#options;
     this.#toProxyMs = Math.max(this.#toProxyMs, timeline.nowMs + caller.delayMs());
     timeline.at(this.#toProxyMs, () =>
-      proxy.run(() => {
-        if (this.state !== 'closed') task();
-      }),
+      this.#pass(() =>
+        proxy.run(() => {
+          if (this.state !== 'closed') task();
+        }),
+      ),
     );
+  }
+
+  #pass(task: () => void): void {
+    const { link } = this.#options;
+    if (link === undefined) task();
+    else link.run(task);
   }
 
   /**

@@ -1,19 +1,22 @@
-// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured]: runs seeds N, N+1,
-// …, with a proxy in front of the cluster, or with users, if asked. Prints what happened in them
-// and, for the first failure, the reason, the last events and the command that replays it.
+// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--edge]: runs seeds
+// N, N+1, …, with a proxy in front of the cluster, with users, or with agents and readers, if asked.
+// Prints what happened in them and, for the first failure, the reason, the last events and the
+// command that replays it.
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
+import { type EdgeOutcome, simulateEdge } from './edge/simulation.ts';
 import { proxiedWorld, securedWorld } from './options.ts';
 import { defaultSteps, type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
 const values = developerOptions(
-  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--keep-going]',
+  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--edge] [--keep-going]',
   {
     seed: { type: 'string', default: '1' },
     steps: { type: 'string', default: String(defaultSteps) },
     count: { type: 'string', default: '1' },
     proxied: { type: 'boolean', default: false },
     secured: { type: 'boolean', default: false },
+    edge: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
   },
 );
@@ -21,16 +24,13 @@ const seed = wholeNumber('seed', values.seed);
 const steps = wholeNumber('steps', values.steps);
 const count = wholeNumber('count', values.count);
 const world = { ...(values.proxied ? proxiedWorld : {}), ...(values.secured ? securedWorld : {}) };
-const flags = `${values.proxied ? ' --proxied' : ''}${values.secured ? ' --secured' : ''}`;
-const totals = {
-  runs: 0,
+const flags = values.edge
+  ? ' --edge'
+  : ` --steps ${steps}${values.proxied ? ' --proxied' : ''}${values.secured ? ' --secured' : ''}`;
+const coreTotals = {
   /** Number of runs with an election, and with a crash. */
   withElection: 0,
   withCrash: 0,
-  failures: 0,
-  events: 0,
-  simulatedMs: 0,
-  acknowledged: 0,
   watchEvents: 0,
   elections: 0,
   crashes: 0,
@@ -43,19 +43,29 @@ const totals = {
   userChanges: 0,
   lateRefusals: 0,
 };
+const totals = {
+  runs: 0,
+  failures: 0,
+  events: 0,
+  simulatedMs: 0,
+  acknowledged: 0,
+  ...(values.edge ? { faults: 0 } : coreTotals),
+};
 
 function report(failure: SimulationFailure, failed: number): void {
   console.error(failure.last.join('\n'));
   console.error(`\n${failure.message}`);
   console.error((failure.cause as Error).stack);
-  console.error(`replay: npm run simulate -- --seed ${failed} --steps ${steps}${flags}\n`);
+  console.error(`replay: npm run simulate -- --seed ${failed}${flags}\n`);
 }
 
-function add(outcome: RunOutcome): void {
-  if (outcome.elections > 0) totals.withElection++;
-  if (outcome.crashes > 0) totals.withCrash++;
+function add(outcome: RunOutcome | EdgeOutcome): void {
+  if ('elections' in outcome && 'withElection' in totals) {
+    if (outcome.elections > 0) totals.withElection++;
+    if (outcome.crashes > 0) totals.withCrash++;
+  }
   for (const name of Object.keys(totals) as (keyof typeof totals)[]) {
-    if (name in outcome) totals[name] += outcome[name as keyof RunOutcome] as number;
+    if (name in outcome) totals[name] += outcome[name as keyof typeof outcome] as number;
   }
 }
 
@@ -63,7 +73,7 @@ const beganMs = performance.now();
 for (let next = seed; next < seed + count; next++) {
   totals.runs++;
   try {
-    const outcome = await simulate({ seed: next, steps, world });
+    const outcome = await (values.edge ? simulateEdge(next) : simulate({ seed: next, steps, world }));
     add(outcome);
     if (count === 1) console.log(JSON.stringify(outcome, null, 2));
   } catch (error) {

@@ -1,0 +1,34 @@
+// A few seeds of the simulated edge, and the planted bugs: each must break its own invariant.
+
+import test from 'ava';
+import { plant } from '../../harness/mutation.ts';
+import { SimulationFailure } from '../simulation.ts';
+import { edgeMutations } from './mutations.ts';
+import { simulateEdge } from './simulation.ts';
+
+const seedsMax = 200;
+
+test.serial('agents and readers keep their promises under faults', async (t) => {
+  const outcomes = [];
+  for (let seed = 1; seed <= 12; seed++) outcomes.push(await simulateEdge(seed));
+  t.true(outcomes.some(({ acknowledged, faults }) => acknowledged > 10 && faults > 10));
+});
+
+test.serial('the same seed gives the same run', async (t) => {
+  t.deepEqual(await simulateEdge(13), await simulateEdge(13));
+});
+
+for (const mutation of edgeMutations) {
+  test.serial(`found out: ${mutation.title}`, async (t) => {
+    t.teardown(plant(mutation));
+    let found = '';
+    for (let seed = mutation.seed; seed < mutation.seed + seedsMax && !found.includes(mutation.breaks); seed++) {
+      found = await simulateEdge(seed).then(
+        () => '',
+        (error: Error) => (error instanceof SimulationFailure ? error.message : Promise.reject(error)),
+      );
+    }
+    t.log(found);
+    t.true(found.includes(mutation.breaks), `not found out by ${seedsMax} seeds`);
+  });
+}

@@ -1,0 +1,103 @@
+// Bugs that are planted on purpose, to show that each invariant of the edge can fail.
+
+import { DurableMap } from '../../../agent/store/durable-map.ts';
+import { PublishedKeys } from '../../../agent/sync/published-keys.ts';
+import { Registrar } from '../../../agent/sync/registrar.ts';
+import type { Event } from '../../../common/api/generated/messages.ts';
+import { Catalog } from '../../../registry/catalog/catalog.ts';
+import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
+import { ProbeQueue } from '../../../registry/keeper/probe-queue.ts';
+import { DrainedInstances } from '../../../registry/model/drained-instances.ts';
+import type { Inside, Method, Mutation } from '../../harness/mutation.ts';
+import { SimDisk } from './disk.ts';
+import { rules } from './invariants.ts';
+
+export interface EdgeMutation extends Mutation {
+  readonly breaks: string;
+  /** The search starts at this seed, which found the bug when it was planted. */
+  readonly seed: number;
+}
+
+const nothing = (): Method => () => {};
+
+export const edgeMutations: readonly EdgeMutation[] = [
+  {
+    title: 'the disk acknowledges writes that it drops',
+    breaks: rules.kept,
+    seed: 1,
+    target: SimDisk,
+    member: 'write',
+    mutate: nothing,
+  },
+  {
+    title: 'removals are not saved',
+    breaks: rules.gone,
+    seed: 1,
+    target: DurableMap,
+    member: 'set',
+    mutate: (original) =>
+      function (this: Inside, ...args: never[]) {
+        return args[1] === undefined ? Promise.resolve() : original.apply(this, args);
+      },
+  },
+  {
+    title: 'an agent that restarts revokes its lease',
+    breaks: rules.live,
+    seed: 1,
+    target: Registrar,
+    member: 'handOver',
+    mutate: () => Registrar.prototype.stop as unknown as Method,
+  },
+  {
+    title: 'readers do not wait for the keeper',
+    breaks: rules.live,
+    seed: 1,
+    target: SilentInstances,
+    member: 'changes',
+    mutate: (original) =>
+      function (this: Inside, ...args: never[]) {
+        return [...(original.apply(this, args) as Event[]), ...(this as unknown as SilentInstances).giveUp()];
+      },
+  },
+  {
+    title: 'held instances are not probed',
+    breaks: rules.dead,
+    seed: 1,
+    target: ProbeQueue,
+    member: 'add',
+    mutate: nothing,
+  },
+  {
+    title: 'readers confirm a drain that they ignore',
+    breaks: rules.drain,
+    seed: 1,
+    target: DrainedInstances,
+    member: 'seen',
+    mutate: () => (_key, reading) => reading,
+  },
+  {
+    title: 'readers miss changes of nodes',
+    breaks: rules.agree,
+    seed: 1,
+    target: Catalog,
+    member: 'apply',
+    mutate: (original) =>
+      function (this: Inside, ...[layout, events, revision]: never[]) {
+        const others = (events as unknown as Event[]).filter(({ kv }) => !kv?.key.includes('/nodes/'));
+        return original.call(this, layout!, others as never, revision!);
+      },
+  },
+  {
+    title: 'each audit writes the records again',
+    breaks: rules.idle,
+    seed: 1,
+    target: PublishedKeys,
+    member: 'audit',
+    mutate: () =>
+      async function (this: Inside) {
+        const keys = this as unknown as PublishedKeys;
+        keys.forget([...keys.all.keys()].filter((key) => key.includes('/nodes/')));
+        return false;
+      },
+  },
+];

@@ -1,0 +1,39 @@
+// A reader of the registry, put together as in the DNS responder and the proxy: catalog, feed, saved
+// copy, confirmation of drains, and a candidate for the keeper.
+
+import { Catalog } from '../../../registry/catalog/catalog.ts';
+import { CatalogFeed } from '../../../registry/catalog/catalog-feed.ts';
+import { ReaderPresence } from '../../../registry/catalog/reader-presence.ts';
+import { createKeeper } from '../../../registry/create-keeper.ts';
+import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { type Life, Machine } from './machine.ts';
+
+const staleForMs = 86_400_000;
+
+export class SimReader extends Machine {
+  /** That of the latest process. */
+  catalog = new Catalog([rollcallLayout()]);
+  /** Called after every change of the catalog. */
+  onChange: () => void = () => {};
+
+  /** Whether the invariants may expect this reader to know the service. */
+  follows(_service: string): boolean {
+    return true;
+  }
+
+  protected async open(life: Life) {
+    const catalog = new Catalog([rollcallLayout()]);
+    this.catalog = catalog;
+    const parts = { ...life, service: this.connect(life), name: this.name };
+    const keeper = createKeeper(parts, this.probes(life));
+    const presence = new ReaderPresence({ ...parts, ttlSeconds: 1, revision: () => catalog.revision });
+    const feed = new CatalogFeed({ ...parts, catalog, keeper, presence, staleForMs, onChange: () => this.onChange() });
+    feed.start();
+    keeper.start();
+    presence.start();
+    return async () => {
+      await Promise.all([keeper.close(), presence.close()]);
+      feed.close();
+    };
+  }
+}
