@@ -33,7 +33,9 @@ export function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFac
       clearTimeout(timer);
       socket.destroy();
       const clockMs = Date.parse(/\r\ndate: ([^\r]+)\r\n/i.exec(answer)?.[1] ?? '');
-      const etcdVersion = answer.includes('"rollcall"') ? undefined : /"etcdserver":"([^"]+)"[^}]*\}/.exec(answer)?.[1];
+      const etcdVersion = answer.includes('"rollcall"')
+        ? undefined
+        : /"etcdserver":"([\w.+-]{1,40})"/.exec(answer)?.[1];
       resolve({
         ...(Number.isNaN(clockMs) ? {} : { clockMs }),
         ...(certificateEndsMs === undefined ? {} : { certificateEndsMs }),

@@ -23,5 +23,7 @@ withEtcd('an audit of unchanged registrations writes nothing, and the dashboard 
   const [audits, puts] = [await count('audits'), await count('puts')];
   await eventually('the next audit', async () => (await count('audits')) > audits);
   t.deepEqual([await count('repairs'), await count('puts')], [0, puts]);
-  t.notRegex(await (await fetch(`${agent.http}/ui/data/service/web`)).text(), /has no lease/);
+  const details = await fetch(`${agent.http}/ui/data/service/web`);
+  t.is(details.status, 200);
+  t.notRegex(await details.text(), /has no lease/);
 });
