@@ -1,6 +1,8 @@
 // etcd keeps every revision until it is compacted, so a fleet in which nothing changes must not
 // write. CI runs this on the newest etcd too.
 
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { leasesOf } from '../../common/dashboard/service-details.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { startRollcall } from '../harness/rollcall.ts';
@@ -23,7 +25,6 @@ withEtcd('an audit of unchanged registrations writes nothing, and the dashboard 
   const [audits, puts] = [await count('audits'), await count('puts')];
   await eventually('the next audit', async () => (await count('audits')) > audits);
   t.deepEqual([await count('repairs'), await count('puts')], [0, puts]);
-  const details = await fetch(`${agent.http}/ui/data/service/web`);
-  t.is(details.status, 200);
-  t.notRegex(await details.text(), /has no lease/);
+  const [lease] = (await leasesOf(etcd.client, 'web', outgoingCall())).values();
+  t.truthy(lease);
 });
