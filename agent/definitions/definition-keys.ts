@@ -8,7 +8,7 @@ import {
   metaValueCharsMax,
   tagCharsMax,
   tagsMax,
-} from '../../common/registry/instance.ts';
+} from '../../registry/model/instance.ts';
 import { checkDefaults, checkRules, definitionLimits } from './service-definition.ts';
 
 export interface DefinitionKey {
@@ -65,6 +65,11 @@ export const serviceKeys = {
     example: '1',
     default: '1',
     help: 'instances with the lowest number are used first, 0 to 65535 (RFC 2782)',
+  },
+  drop_expired: {
+    example: 'true',
+    default: '`false`',
+    help: 'never [hold](#when-agents-go-silent) the instance when its agent goes silent; for services with a single writer',
   },
   checks: {
     example: '[{ http: /healthz }]',

@@ -6,7 +6,7 @@
 // everything back.
 
 import { formatDuration } from '../../common/config/units.ts';
-import type { Instance, InstanceCheck } from '../../common/registry/instance.ts';
+import type { Instance, InstanceCheck } from '../../registry/model/instance.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { maintenanceType } from '../maintenance.ts';
 import { isMapping } from './field-reader.ts';
@@ -59,6 +59,7 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, udpPorts }: Ev
     priority,
     ...(instance.taggedAddresses === undefined ? {} : { tagged_addresses: instance.taggedAddresses }),
     ...(enableTagOverride ? { enable_tag_override: true } : {}),
+    ...(instance.dropExpired ? { drop_expired: true } : {}),
     checks: [...reported, ...(port !== 0 ? [portCheck] : reported.length === 0 ? [deadline] : [])],
   };
 }

@@ -2,9 +2,9 @@
 // definition files, but the messages name flags.
 
 import { formatDuration } from '../../common/config/units.ts';
-import { dnsLabel } from '../../common/registry/dns-label.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { type FieldPath, FieldReader } from '../definitions/field-reader.ts';
+import { dnsLabel } from '../../registry/model/dns-label.ts';
+import { type FieldPath, FieldReader, shown } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
 import type { DefinitionDefaults, ServiceDefinition } from '../definitions/service-definition.ts';
 
@@ -16,6 +16,9 @@ export interface RunFlags {
   readonly tag: readonly string[];
   /** Each has the form `name=value`. */
   readonly meta: readonly string[];
+  readonly weight?: number;
+  readonly priority?: number;
+  readonly dropExpired?: boolean;
   /**
    * `http:/path`, `http://…`, `https://…`, `tcp`, `tcp:HOST:PORT`, `grpc`, `none`; empty for `tcp`,
    * or without a port for `none`.
@@ -55,6 +58,9 @@ export function runDefinition(flags: RunFlags, defaults: RunDefaults): ServiceDe
     ...(port === undefined ? {} : { port }),
     ...(id === '' ? {} : { id }),
     tags: flags.tag,
+    weight: flags.weight,
+    priority: flags.priority,
+    drop_expired: flags.dropExpired,
     meta: Object.fromEntries(flags.meta.map(readPair)),
     checks: check === undefined ? [] : [{ ...check, ...timing }],
   };
@@ -84,7 +90,9 @@ function checkTarget(given: string, port: number | undefined): Target | undefine
   }
   if (text === 'grpc' && port !== undefined) return { grpc: `:${port}` };
   if (text.startsWith('tcp:')) return { tcp: text.slice('tcp:'.length) };
-  throw new UsageError(`--check: expected http:/PATH, an http URL, tcp, tcp:HOST:PORT, grpc or none, got "${text}"`);
+  throw new UsageError(
+    `--check: expected http:/PATH, an http URL, tcp, tcp:HOST:PORT, grpc or none, got ${shown(text)}`,
+  );
 }
 
 function flagOf(path: FieldPath): string {

@@ -8,19 +8,19 @@ import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-k
 import type { OptionValues } from '../../common/config/option.ts';
 import { addressDecided, chosenAddress, followHostAddress, type HostAddress } from '../../common/host/host-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
-import { ownNodeName } from '../../common/host/own-node-name.ts';
 import { silentLogger } from '../../common/log.ts';
-import { formatInstance, type Instance } from '../../common/registry/instance.ts';
-import { instanceSlot } from '../../common/registry/instance-slot.ts';
-import { registrationProblem } from '../../common/registry/instance-value.ts';
-import { announceLease, sayGoodbye } from '../../common/registry/keeper/lease-announcement.ts';
-import { instanceKey } from '../../common/registry/key-layout.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
+import { formatInstance, type Instance } from '../../registry/model/instance.ts';
+import { instanceSlot } from '../../registry/model/instance-slot.ts';
+import { registrationProblem } from '../../registry/model/instance-value.ts';
+import { instanceKey } from '../../registry/model/key-layout.ts';
+import { announceLease, sayGoodbye } from '../../registry/model/lease-announcement.ts';
+import { ownNodeName } from '../../registry/model/own-node-name.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { hex16, parseInt64 } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, textFlag } from '../verb.ts';
+import { defineVerb, flag, textFlag } from '../verb.ts';
 import { serviceNameOf, usageError } from './arguments.ts';
 import { placeOf } from './place.ts';
 
@@ -52,6 +52,7 @@ const registerOptions = {
     section,
     help: 'how long the registration stays if this process is killed',
   },
+  'drop-expired': flag('never hold the instance when its lease expires; for services with a single writer'),
   lease: textFlag('', 'ID', 'register with this lease (hexadecimal) and exit'),
 } as const;
 
@@ -140,6 +141,7 @@ function instanceOf(
     status: 'passing',
     since: clock.wallMs(),
     checks: [],
+    ...(values.dropExpired ? { dropExpired: true } : {}),
   };
 }
 

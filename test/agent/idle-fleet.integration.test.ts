@@ -2,7 +2,7 @@
 // write. CI runs this on the newest etcd too.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { leasesOf } from '../../common/dashboard/service-details.ts';
+import { leasesOf } from '../../dashboard/service-details.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { startRollcall } from '../harness/rollcall.ts';

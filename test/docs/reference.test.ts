@@ -15,9 +15,9 @@ import {
   tlsKeys,
 } from '../../agent/definitions/definition-keys.ts';
 import { parseDefinitions } from '../../agent/definitions/parse-definitions.ts';
-import { formatInstance } from '../../common/registry/instance.ts';
-import { parseInstance } from '../../common/registry/key-layout.ts';
 import { referencePages } from '../../deploy/reference.ts';
+import { formatInstance } from '../../registry/model/instance.ts';
+import { parseInstance } from '../../registry/model/key-layout.ts';
 
 const root = join(import.meta.dirname, '..', '..', '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -58,7 +58,7 @@ test('the table of the stored value has the fields that are stored', (t) => {
   if ('problem' in parsed) return t.fail(parsed.problem);
   const stored = Object.keys(JSON.parse(formatInstance(parsed.instance)) as object);
   const documented = firstCells(read('docs/registration.md'), '## The stored value');
-  return t.deepEqual(documented.toSorted(), [...stored, 'localId'].toSorted());
+  return t.deepEqual(documented.toSorted(), [...stored, 'localId', 'dropExpired', 'holdChecks'].toSorted());
 });
 
 test("the page lists the agent's routes, all of them and no others", (t) => {

@@ -4,6 +4,7 @@
 import { agentTargets } from './agent-targets.ts';
 import { apiTargets } from './api-targets.ts';
 import { diskTargets } from './disk-targets.ts';
+import { proxyTargets } from './proxy-targets.ts';
 import type { FuzzTarget } from './target.ts';
 import { textTargets } from './text-targets.ts';
 import { wireTargets } from './wire-targets.ts';
@@ -13,5 +14,6 @@ export const fuzzTargets: readonly FuzzTarget[] = [
   ...wireTargets,
   ...diskTargets,
   ...agentTargets,
+  ...proxyTargets,
   ...textTargets,
 ];

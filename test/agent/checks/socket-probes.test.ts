@@ -16,6 +16,7 @@ import { healthMethods } from '../../../common/operations/grpc-health.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import type { Codec } from '../../../common/wire/protobuf/codec.ts';
 import { issueCertificate } from '../../../common/x509/issue-certificate.ts';
+import { failsCheck } from '../../../registry/keeper/repeat-check.ts';
 
 const host = '127.0.0.1';
 const { certificate: cert, key } = issueCertificate({
@@ -90,6 +91,12 @@ test('a gRPC probe asks for the server or for one of its services', async (t) =>
   t.is(await ask(''), `passing gRPC check ${host}:${port}: success`);
   t.is(await ask('orders'), `critical gRPC check ${host}:${port}/orders: NOT_SERVING`);
   t.is(await ask('nope'), `critical gRPC check ${host}:${port}/nope: unknown service`);
+});
+
+test('the keeper repeats a gRPC check of a held instance', async (t) => {
+  const port = await healthServer(t, { '': 1, orders: 2 });
+  t.false(await failsCheck(host, { kind: 'grpc', port, fall: 1, service: '' }, realClock));
+  t.true(await failsCheck(host, { kind: 'grpc', port, fall: 1, service: 'orders' }, realClock));
 });
 
 test('an H2PING probe needs a server that speaks HTTP/2 and a valid certificate', async (t) => {

@@ -1,0 +1,132 @@
+// One instance of a service in its common form: its fields, its limits, its stored form, and
+// whether discovery may return it. instance-value.ts parses stored values; key-layout.ts maps keys
+// to instances.
+
+import { type ConsulDetails, consulDetails } from './consul-details.ts';
+import { type HoldTerms, holdTerms } from './hold-terms.ts';
+
+export const checkStatuses = ['passing', 'warning', 'critical'] as const;
+export type CheckStatus = (typeof checkStatuses)[number];
+
+/** `draining`: still running but about to leave, so it should get no new work. */
+export const instanceStatuses = [...checkStatuses, 'draining'] as const;
+export type InstanceStatus = (typeof instanceStatuses)[number];
+
+export interface InstanceCheck {
+  readonly id: string;
+  readonly status: CheckStatus;
+  /** The latest output of the check, truncated to `checkOutputCharsMax`. */
+  readonly output: string;
+  /** A name for users; records of version 0.1 have none. */
+  readonly name?: string;
+  /** What it does: `http`, `tcp`, `ttl`. */
+  readonly type?: string;
+  /** When it got its present status, in ms since the Unix epoch; absent if unknown. */
+  readonly since?: number;
+  /** Free text from its definition. */
+  readonly notes?: string;
+  /** The time between two probes, and their timeout, as Consul's clients see them. */
+  readonly interval?: string;
+  readonly timeout?: string;
+  /** Within this time, the process must report to it again. */
+  readonly ttlMs?: number;
+  /** What a program without an agent should probe (Consul's ESM): the client's own object. */
+  readonly definition?: Readonly<Record<string, unknown>>;
+  /** It checks the node, and counts for every instance there. */
+  readonly ofNode?: true;
+}
+
+export interface Instance extends ConsulDetails, HoldTerms {
+  readonly service: string;
+  /** Unique on its node, as in Consul: two hosts may use the same id. */
+  readonly id: string;
+  /**
+   * The last part of its key, unique within the service (`instance-slot.ts`). Equals `id` unless a
+   * separate slot was generated.
+   */
+  readonly slot: string;
+  /** IPv4 or IPv6 address without brackets, or a host name without a trailing dot. */
+  readonly address: string;
+  /** 1 to 65535, or 0 if it has an address but does not listen. */
+  readonly port: number;
+  /** Lower case: `tcp`, `udp`, or an application protocol such as `http`, which counts as TCP. */
+  readonly protocol: string;
+  readonly tags: readonly string[];
+  readonly meta: Readonly<Record<string, string>>;
+  /** RFC 2782 weight, 0 to 65535: its share among instances of equal priority. */
+  readonly weight: number;
+  /** RFC 2782 priority, 0 to 65535: clients try lower values first. */
+  readonly priority: number;
+  readonly status: InstanceStatus;
+  /**
+   * When it got its present status, in ms since the Unix epoch on the clock of its host; absent if
+   * unknown. It changes only together with `status`.
+   */
+  readonly since?: number;
+  /** Name of the node on which it runs; empty if unknown. */
+  readonly node: string;
+  readonly checks: readonly InstanceCheck[];
+  /** Why it is returned although its lease has expired. Never stored with it. */
+  readonly hold?: Hold;
+  /** Upper limit for DNS TTLs, from layouts that have one (SkyDNS). */
+  readonly ttlSeconds?: number;
+}
+
+/**
+ * An instance that stays in the answers although its lease has expired. Times are wall-clock ms.
+ */
+export interface Hold {
+  readonly sinceMs: number;
+  readonly untilMs: number;
+  /** What shows that it still runs: `its port answers`. */
+  readonly reason: string;
+}
+
+export const instanceBytesMax = 64 * 1024;
+export const nameCharsMax = 255;
+/** The notes of a check. */
+export const notesCharsMax = 1024;
+export const tagsMax = 128;
+/** Traefik's and fabio's users write whole routing rules. */
+export const tagCharsMax = 2048;
+export const metaPairsMax = 64;
+export const metaKeyCharsMax = 128;
+export const metaValueCharsMax = 1024;
+export const checksMax = 64;
+export const checkOutputCharsMax = 4096;
+
+/**
+ * Whether the instance may get new work. This function alone decides what discovery returns: only
+ * instances that are `passing`.
+ */
+export function isServing(instance: Instance): boolean {
+  return instance.status === 'passing';
+}
+
+/**
+ * The stored form: JSON with the fields in a fixed order, so that equal instances have equal
+ * values. Version 0.1 refuses a record whose `id` differs from its key, so such an id is stored as
+ * `localId`, which 0.1 ignores.
+ */
+export function formatInstance(instance: Instance): string {
+  const { service, id, slot, address, port, protocol, tags, meta, weight, priority, status, since, node, checks } =
+    instance;
+  return JSON.stringify({
+    service,
+    id: slot,
+    ...(id === slot ? {} : { localId: id }),
+    address,
+    port,
+    protocol,
+    tags,
+    meta: Object.fromEntries(Object.entries(meta).sort(([a], [b]) => (a < b ? -1 : 1))),
+    weight,
+    priority,
+    status,
+    since,
+    node,
+    checks,
+    ...consulDetails(instance),
+    ...holdTerms(instance),
+  });
+}
