@@ -69,8 +69,8 @@ function partsOf({ status, error, message }: Refusal): { reason: string; headers
 export function refuse(request: ClientRequest, refusal: Refusal): void {
   const { reason, headers, body } = partsOf(refusal);
   const { status } = refusal;
-  // The client of a refused CONNECT may already be sending the other protocol.
-  if (status === 408 || request.head.method === 'CONNECT') request.isPersistent = false;
+  // The client of a refused CONNECT or upgrade may already be sending the other protocol.
+  if (status === 408 || request.head.method === 'CONNECT' || request.head.upgrade !== '') request.isPersistent = false;
   request.sendHead({ status, reason, headers, framing: body.length, isPersistent: true, upgrade: '' });
   if (request.head.method !== 'HEAD') request.sendData(body);
   request.sendEnd([]);

@@ -124,12 +124,13 @@ export class Attempt {
   /** The client waits. That may be normal, so the instance is only probed. */
   doubted(): void {
     const { thawed, clock, log } = this.#environment;
-    if (thawed === undefined || !this.load.doubt(clock.monotonicMs())) return;
-    void thawed(this).then(() => {
-      const frozenMs = Math.round(this.frozenMs);
-      if (frozenMs > 0) log.info('an instance was frozen', { ...this.#fields(), frozenMs });
-      this.load.reacted(clock.monotonicMs());
-    });
+    const { load } = this;
+    if (thawed !== undefined && load.doubt(clock.monotonicMs())) {
+      void thawed(this).then(() => load.reacted(clock.monotonicMs()));
+    } else if (load.isNewlyFrozen(clock.monotonicMs())) {
+      log.warn('an instance is frozen: using the others', this.#fields());
+      this.#record('no reaction to a probe');
+    }
   }
 
   /** How long the instance has been frozen; 0 if it is not. */

@@ -41,6 +41,7 @@ export class InstanceLoad {
   #pausedUntilMs = 0;
   /** Since when a probe waits for a reaction. */
   #probedAtMs: number | undefined;
+  #isFreezeKnown = false;
   #reactedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(instance: Instance) {
@@ -90,9 +91,17 @@ export class InstanceLoad {
     return probedAtMs === undefined;
   }
 
+  /** True once for each probe that finds it frozen. */
+  isNewlyFrozen(nowMs: number): boolean {
+    if (this.#isFreezeKnown) return false;
+    this.#isFreezeKnown = this.frozenForMs(nowMs) > 0;
+    return this.#isFreezeKnown;
+  }
+
   /** The probe has ended. */
   reacted(nowMs: number): void {
     this.#probedAtMs = undefined;
+    this.#isFreezeKnown = false;
     this.#reactedAtMs = nowMs;
   }
 }

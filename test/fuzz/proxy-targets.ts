@@ -9,9 +9,18 @@ import { readResponseHead } from '../../proxy/http/response-head.ts';
 import { cases } from '../proxy/http/differential/cases.ts';
 import { type FuzzTarget, target } from './target.ts';
 
-function seedsOf(texts: readonly unknown[]): Buffer[] {
+/** The short messages of the differential test that `read` accepts. */
+function httpTarget(name: string, texts: readonly unknown[], read: (input: Buffer) => void): FuzzTarget {
+  const isValid = (input: Buffer): boolean => {
+    try {
+      read(input);
+      return true;
+    } catch {
+      return false;
+    }
+  };
   const short = [...new Set(texts)].filter((text): text is string => typeof text === 'string' && text.length < 1_000);
-  return short.map((text) => Buffer.from(text, 'latin1'));
+  return target(name, () => short.map((text) => Buffer.from(text, 'latin1')).filter(isValid), read, MessageError);
 }
 
 function readRequest(input: Buffer): { head: RequestHead | undefined; used: number } {
@@ -49,12 +58,10 @@ function forwardResponse(input: Buffer): void {
   reader.read(input);
 }
 
+const requests = cases.map(({ request }) => request);
+const responses = cases.map(({ response }) => response.join(''));
+
 export const proxyTargets: readonly FuzzTarget[] = [
-  target('HTTP request to a service', () => seedsOf(cases.map(({ request }) => request)), forwardRequest, MessageError),
-  target(
-    'HTTP response of an instance',
-    () => seedsOf(cases.map(({ response }) => response.join(''))),
-    forwardResponse,
-    MessageError,
-  ),
+  httpTarget('HTTP request to a service', requests, forwardRequest),
+  httpTarget('HTTP response of an instance', responses, forwardResponse),
 ];

@@ -162,6 +162,22 @@ test('a request that breaks its instance reaches two at most, also on connection
   }
 });
 
+test('a canary gets its share while the other instance is busy', async (t) => {
+  const { port, serve } = await startPort(t);
+  const busy: (() => void)[] = [];
+  let canary = 0;
+  const stable = await httpInstance(t, (_request, response) => busy.push(() => response.end()));
+  serve(
+    { port: stable, weight: 9 },
+    { port: await httpInstance(t, (_, response) => response.end(`${++canary}`)), weight: 1 },
+  );
+  const answers = Array.from({ length: 50 }, () => ask(port));
+  await eventually('all requests', () => busy.length + canary === 50);
+  for (const answer of busy) answer();
+  await Promise.all(answers);
+  t.is(canary, 5);
+});
+
 test('an instance that answers with errors is avoided', async (t) => {
   const { port, serve } = await startPort(t, {}, new SimulatedClock());
   const answering = (status: number) => httpInstance(t, (_request, response) => response.writeHead(status).end());

@@ -164,6 +164,7 @@ test('a frozen instance gets no clients while there are others, and loses those 
   await registry.clock.runFor(10 * minuteMs);
   t.is(waiting.lines[0]!.problem, 'instance: frozen for 1m');
   t.is(quiet.failure, undefined);
+  t.is(registry.log.of('warn', 'an instance is frozen: using the others').length, 1);
   t.deepEqual(registry.ids(1), ['b']);
   registry.set({ 'web/a': {} });
   t.deepEqual(registry.ids(1), ['a'], 'the only one is used');
