@@ -11,19 +11,21 @@ import { Agent } from '../../agent/agent.ts';
 import { Refusal } from '../../agent/api/refusal.ts';
 import { probeResult } from '../../agent/checks/probe.ts';
 import { ProbeGate } from '../../agent/checks/probe-gate.ts';
-import { DataFiles } from '../../agent/persistence/data-files.ts';
-import { openRegistrationStore } from '../../agent/persistence/registration-store.ts';
 import { recoverRegistrations } from '../../agent/recover-registrations.ts';
-import { AgentMemory } from '../../agent/registration/agent-memory.ts';
-import type { LeaseEntry, LeaseJournal } from '../../agent/registration/lease-journal.ts';
-import { Registrar } from '../../agent/registration/registrar.ts';
+import { DataFiles } from '../../agent/store/data-files.ts';
+import { openRegistrationStore } from '../../agent/store/registration-store.ts';
+import { AgentMemory } from '../../agent/sync/agent-memory.ts';
+import type { LeaseEntry, LeaseJournal } from '../../agent/sync/lease-journal.ts';
+import { Registrar } from '../../agent/sync/registrar.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { chosenAddress } from '../../common/host/host-address.ts';
 import { silentLogger } from '../../common/log.ts';
 import { MetricsRegistry } from '../../common/operations/metrics.ts';
-import { parseInstance } from '../../common/registry/key-layout.ts';
 import { type Random, seededRandom } from '../../common/runtime/random.ts';
+import { realDisk } from '../../common/runtime/real-disk.ts';
+import { systemRandom } from '../../common/runtime/system-random.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
+import { parseInstance } from '../../registry/model/key-layout.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
@@ -77,8 +79,8 @@ class Host {
           : target[name as keyof Service],
     });
     const common = { clock, random, log: silentLogger };
-    const files = new DataFiles({ directory: this.#directory, ...common });
-    const store = await this.until(openRegistrationStore({ files, clock, home: 'host-a' }));
+    const files = new DataFiles({ disk: realDisk, directory: this.#directory, ...common });
+    const store = await this.until(openRegistrationStore({ random: systemRandom, files, clock, home: 'host-a' }));
     const agent = new Agent({
       ...{ ...common, gate: new ProbeGate({ clock }), node: 'host-a', store, metrics: new MetricsRegistry() },
       hostAddress: chosenAddress('10.0.0.9'),
@@ -98,6 +100,7 @@ class Host {
     void recoverRegistrations({
       ...{ ...common, agent, store, memory, service, last: { node: 'host-a', leaseIds: journal.last?.leaseIds } },
       leaseTtlMs: leaseTtlSeconds * 1000,
+      udpPorts: () => new Set(),
       leaseId: () => registrar.leaseId,
       isStopped: () => isStopped,
     }).then(() => agent.publishTo(registrar));
