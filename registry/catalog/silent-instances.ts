@@ -10,9 +10,10 @@
 import { Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
 import type { Hold } from '../model/instance.ts';
-import { keeperKey, leasesPrefix, progressKey, registryPrefix } from '../model/keeper-keys.ts';
+import { keeperKey, progressKey, registryPrefix } from '../model/keeper-keys.ts';
 import { servicesPrefix } from '../model/key-layout.ts';
 import { progressOf } from '../model/progress.ts';
+import { expiries } from '../model/registry-change.ts';
 
 /** Keys as the catalog has them: bytes in latin1. */
 type Key = string;
@@ -54,14 +55,14 @@ export class SilentInstances {
   changes(events: readonly Event[]): readonly Event[] {
     const isQuiet = this.#undecided.size === 0 && this.#holds.size === 0;
     if (isQuiet && !events.some(({ kv }) => kv !== undefined && this.#isOurs(kv.key))) return events;
-    const expiries = this.#expiries(events);
+    const expired = expiries(events, this.#prefix);
     return events.flatMap((event) => {
       const { type, kv } = event;
       if (kv === undefined) return [];
       if (this.#isOurs(kv.key)) return this.#ownChange(type === EventEventType.PUT, kv) ?? [event];
       const key = kv.key.toString('latin1');
       const isSilent =
-        type === EventEventType.DELETE && expiries.has(kv.modRevision) && key.startsWith(servicesPrefix(this.#prefix));
+        type === EventEventType.DELETE && expired.has(kv.modRevision) && key.startsWith(servicesPrefix(this.#prefix));
       if (isSilent) this.#undecided.set(key, kv.modRevision);
       else this.#undecided.delete(key);
       // The agent has registered it again, or somebody has deregistered it: an earlier hold is
@@ -97,23 +98,6 @@ export class SilentInstances {
 
   #isOurs(key: Buffer): boolean {
     return key.length > this.#registry.length && this.#registry.compare(key, 0, this.#registry.length) === 0;
-  }
-
-  /**
-   * The revisions in which a lease has expired: they delete the record of one lease. If they delete
-   * more than that, somebody has removed the whole registry.
-   */
-  #expiries(events: readonly Event[]): ReadonlySet<number> {
-    const found = new Set<number>();
-    const deliberate = new Set<number>();
-    for (const { type, kv } of events) {
-      if (type !== EventEventType.DELETE || kv === undefined || !this.#isOurs(kv.key)) continue;
-      const isLease = kv.key.toString().startsWith(leasesPrefix(this.#prefix));
-      if (!isLease || found.has(kv.modRevision)) deliberate.add(kv.modRevision);
-      found.add(kv.modRevision);
-    }
-    for (const revision of deliberate) found.delete(revision);
-    return found;
   }
 
   /** Undefined if the key does not concern silent instances. */

@@ -6,7 +6,7 @@
 // `services/web/host-a~web-1~…` -> web-1 is `deregistered`.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
-import { leasesPrefix } from './keeper-keys.ts';
+import { leasesPrefix, registryPrefix } from './keeper-keys.ts';
 import { defaultPrefix, type ParsedKey, parseKey } from './key-layout.ts';
 import { type LeaseRecord, parseLeaseRecord } from './lease-record.ts';
 
@@ -26,7 +26,9 @@ export interface RegistryChange {
 
 /** The changes in whole revisions of events, in the same order. */
 export function changesOf(events: readonly Event[], prefix: string = defaultPrefix): RegistryChange[] {
-  const expired = expiredLeases(events, prefix);
+  const records = new Map(
+    [...expiries(events, prefix)].map(([at, record]) => [at, record && parseLeaseRecord(record.value)]),
+  );
   const changes: RegistryChange[] = [];
   let last = { revision: 0, index: 0 };
   for (const { type, kv, prevKv: before } of events) {
@@ -39,11 +41,10 @@ export function changesOf(events: readonly Event[], prefix: string = defaultPref
       const cause = before === undefined ? 'registered' : 'changed';
       changes.push({ cause, ...last, subject, ...(before === undefined ? {} : { before }), after: kv });
     } else if (before !== undefined) {
-      const lease = expired.get(revision);
-      const isExpired = lease !== undefined && lease.id === before.lease;
+      const lease = records.get(revision);
       changes.push(
-        isExpired
-          ? { cause: 'expired', ...last, subject, before, lease: lease.record }
+        lease !== undefined
+          ? { cause: 'expired', ...last, subject, before, lease }
           : { cause: 'deregistered', ...last, subject, before },
       );
     }
@@ -51,32 +52,27 @@ export function changesOf(events: readonly Event[], prefix: string = defaultPref
   return changes;
 }
 
-interface ExpiredLease {
-  readonly id: bigint;
-  readonly record: LeaseRecord;
-}
-
 /**
- * By revision. A lease takes all its keys with it and nothing else; a revision that also deletes
- * keys of other leases, or of none, is somebody's `del --prefix`.
+ * The revisions in which a lease expired, each with the record of that lease if the events have
+ * previous values. A lease takes its record and its other keys with it, and nothing else: a
+ * revision that does more is somebody's `del --prefix`. Without previous values the lease of a key
+ * is unknown, but in `registry/` the record is the only key of its lease.
  */
-function expiredLeases(events: readonly Event[], prefix: string): Map<number, ExpiredLease> {
-  const records = leasesPrefix(prefix);
-  const expired = new Map<number, ExpiredLease>();
-  const deliberate = new Set<number>();
-  for (const { type, kv, prevKv } of events) {
-    if (type !== EventEventType.DELETE || kv === undefined || prevKv === undefined) continue;
-    if (!kv.key.toString().startsWith(records)) continue;
-    const record = parseLeaseRecord(prevKv.value);
-    if (record !== undefined && prevKv.lease !== 0n) expired.set(kv.modRevision, { id: prevKv.lease, record });
+export function expiries(events: readonly Event[], prefix: string): ReadonlyMap<number, KeyValue | undefined> {
+  const records = new Map<number, Event>();
+  for (const event of events) {
+    const { type, kv, prevKv } = event;
+    if (type !== EventEventType.DELETE || kv === undefined || prevKv?.lease === 0n) continue;
+    if (kv.key.toString().startsWith(leasesPrefix(prefix))) records.set(kv.modRevision, event);
   }
-  for (const { kv, type, prevKv } of events) {
-    const lease = kv === undefined ? undefined : expired.get(kv.modRevision);
-    if (lease === undefined) continue;
-    if (type === EventEventType.PUT || (prevKv !== undefined && prevKv.lease !== lease.id)) {
-      deliberate.add(kv!.modRevision);
-    }
+  for (const event of events) {
+    const { type, kv, prevKv } = event;
+    const record = kv && records.get(kv.modRevision);
+    if (kv === undefined || record === undefined || record === event) continue;
+    const isOfLease = prevKv
+      ? prevKv.lease === record.prevKv?.lease
+      : !kv.key.toString().startsWith(registryPrefix(prefix));
+    if (type === EventEventType.PUT || !isOfLease) records.delete(kv.modRevision);
   }
-  for (const revision of deliberate) expired.delete(revision);
-  return expired;
+  return new Map([...records].map(([revision, { prevKv }]) => [revision, prevKv]));
 }
