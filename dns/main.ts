@@ -31,7 +31,7 @@ import { loadDatagramBatches } from './datagram-batches.ts';
 import { forwardingText } from './forwarding.ts';
 import { openListeners } from './listeners.ts';
 import { LocalClients } from './local-clients.ts';
-import { MemberFeed } from './member-feed.ts';
+import { memberFeed } from './member-feed.ts';
 import { openMetricsPort } from './metrics-port.ts';
 import { nameFromText } from './name.ts';
 import { type DnsSettings, type DnsValues, readSettings, refuseOwnAddress } from './options.ts';
@@ -131,7 +131,7 @@ export async function startOn(
     random,
     log,
   });
-  const members = new MemberFeed({ service, bootstrap, clock, log });
+  const members = memberFeed({ service, bootstrap, clock, log });
   const view = {
     zone,
     catalog,

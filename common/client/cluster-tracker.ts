@@ -15,6 +15,7 @@ import { type EndpointAddress, parseEndpoints, type Scheme } from './endpoint-ad
 import type { EndpointPool } from './endpoint-pool.ts';
 import { memberEndpoints } from './member-endpoints.ts';
 import { MemberFollower } from './member-follower.ts';
+import { memberPace, soonMs } from './member-pace.ts';
 
 /** Pauses between lookups while no endpoint answers. */
 const lookupMinMs = 1_000;
@@ -92,13 +93,19 @@ export class ClusterTracker {
       maxMs: options.discovery?.retryMaxMs ?? lookupMaxDefaultMs,
       random,
     });
-    this.#follower = new MemberFollower({ service, clock, random, onList: (response) => this.#listed(response) });
+    const pace = memberPace(clock, random);
+    const onList = (response: MemberListResponse): number => {
+      this.#listed(response);
+      return pace.after(response);
+    };
+    // A member that was cut off from the others must not report members that were removed long ago.
+    this.#follower = new MemberFollower({ service, clock, linearizable: true, onList, onFailure: pace.afterFailure });
     this.#remember();
     if (options.discovery !== undefined && options.configured.length === 0) void this.#lookUp(options.discovery);
   }
 
   changed(endpoint: Endpoint): void {
-    if (endpoint.state === 'ready') this.#follower.soon();
+    if (endpoint.state === 'ready') this.#follower.readIn(this.#options.random.next() * soonMs);
     else if (endpoint.state === 'failed' && this.#hasNone()) this.#lookUpLater();
   }
 

@@ -1,12 +1,13 @@
 // Looks after the members of the cluster for the journal: reads the list, and tries the client port
 // of each. It costs two cheap reads every few seconds, from one process.
 
-import { type Member, MemberListRequest, StatusRequest } from '../../common/api/generated/messages.ts';
+import { type Member, StatusRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { parseEndpoint } from '../../common/client/endpoint-address.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
-import { type OutgoingCall, outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { MemberFollower } from '../../common/client/member-follower.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import type { Reach } from '../keeper/tcp-reach.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
 import { type KnownMembers, memberChanges } from './member-changes.ts';
@@ -29,8 +30,7 @@ export class MemberWatch {
   /** When the first of these failures was, in wall-clock ms. */
   readonly #silentSince = new Map<string, number>();
   #known: KnownMembers | undefined;
-  #timer: Timer | undefined;
-  #isStarted = false;
+  #follower: MemberFollower | undefined;
   #isClosed = false;
 
   constructor(options: MemberWatchOptions) {
@@ -43,49 +43,44 @@ export class MemberWatch {
 
   /** `known`: what the last keeper knew. Does nothing if it has started. */
   start(known: KnownMembers | undefined): void {
-    if (this.#isStarted) return;
-    this.#isStarted = true;
+    if (this.#follower !== undefined || this.#isClosed) return;
     this.#known = known;
-    void this.#look();
+    this.#follower = new MemberFollower({
+      ...this.#options,
+      linearizable: true,
+      onList: ({ members }) => this.#look(members).then(() => periodMs),
+      // Without a leader or a connection, the next look finds out what happened.
+      onFailure: () => periodMs,
+    });
+    this.#follower.start();
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#follower?.close();
   }
 
-  async #look(): Promise<void> {
+  async #look(members: readonly Member[]): Promise<void> {
     const { clock, onEntries } = this.#options;
-    try {
-      const seen = await this.#see();
-      if (this.#isClosed) return;
-      const entries = memberChanges(this.#known, seen, clock.wallMs(), this.#silentSince);
-      this.#known = seen;
-      if (entries.length > 0) onEntries(entries);
-    } catch {
-      // Without a leader or a connection, the next look finds out what happened.
-    }
-    if (!this.#isClosed) this.#timer = clock.after(periodMs, () => void this.#look());
-  }
-
-  async #see(): Promise<KnownMembers> {
-    const { service } = this.#options;
-    const call = () => outgoingCall({ timeoutMs: callTimeoutMs });
-    const { members } = await service.memberList(MemberListRequest.create({ linearizable: true }), call());
-    const leader = await this.#leader(call());
+    const leader = await this.#leader();
     // A member without a name has not started yet.
     const started = members.filter(({ name }) => name !== '');
     const reachable = await Promise.all(started.map(async (member) => [member.name, await this.#isReachable(member)]));
-    return {
+    if (this.#isClosed) return;
+    const seen = {
       reachable: Object.fromEntries(reachable) as Record<string, boolean>,
       leader: members.find(({ id }) => id === leader)?.name ?? this.#known?.leader ?? '',
     };
+    const entries = memberChanges(this.#known, seen, clock.wallMs(), this.#silentSince);
+    this.#known = seen;
+    if (entries.length > 0) onEntries(entries);
   }
 
   /** Undefined if only root may know. */
-  async #leader(call: OutgoingCall): Promise<bigint | undefined> {
+  async #leader(): Promise<bigint | undefined> {
     try {
-      return (await this.#options.service.status(StatusRequest.create(), call)).leader;
+      return (await this.#options.service.status(StatusRequest.create(), outgoingCall({ timeoutMs: callTimeoutMs })))
+        .leader;
     } catch (error) {
       if (isDenied(error)) return undefined;
       throw error;

@@ -3,7 +3,7 @@ import { Member, MemberListResponse } from '../../common/api/generated/messages.
 import type { Service } from '../../common/api/generated/service.ts';
 import { silentLogger } from '../../common/log.ts';
 import { BootstrapNames } from '../../dns/bootstrap.ts';
-import { MemberFeed } from '../../dns/member-feed.ts';
+import { memberFeed } from '../../dns/member-feed.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
 test('clients find a cluster that has just come up as soon as its members have told their client URLs', async (t) => {
@@ -15,7 +15,7 @@ test('clients find a cluster that has just come up as soon as its members have t
     return MemberListResponse.create({ members: [member] });
   };
   const bootstrap = new BootstrapNames([]);
-  const feed = new MemberFeed({
+  const feed = memberFeed({
     service: { memberList } as unknown as Service,
     bootstrap,
     clock,
