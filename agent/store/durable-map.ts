@@ -26,6 +26,8 @@ const growthBytes = 256 * 1024;
 const reserveBytes = 64 * 1024;
 /** The file is rewritten without old changes once it is this many times as long as after that. */
 const garbageFactor = 4;
+/** Removals matter while lost entries are recovered, which is soon after the file was read. */
+const removalsMax = 10_000;
 const firstNumberMax = 2n ** 40n;
 /** The version of an empty file. */
 const noChanges = 'empty';
@@ -49,7 +51,7 @@ export interface MapPlace {
 export class DurableMap {
   readonly #place: MapPlace;
   readonly #entries = new Map<string, string>();
-  /** Keys of which the file said that they were removed, when it was read. */
+  /** Keys whose last change in the file is a removal; at most `removalsMax` since it was read. */
   readonly #removed = new Set<string>();
   /** Numbers of the lines that could not be read although later ones could. */
   readonly damagedLines: readonly number[];
@@ -108,7 +110,7 @@ export class DurableMap {
     return this.#version;
   }
 
-  /** Whether the file said that the key was removed. Otherwise, it may have lost it. */
+  /** Whether the file says that the key was removed. Otherwise, it may have lost it. */
   hasRemoved(key: string): boolean {
     return this.#removed.has(key);
   }
@@ -215,6 +217,8 @@ export class DurableMap {
     this.#version = versionIn(text) ?? this.#version;
     for (const { key, value, done } of changes) {
       this.#apply(key, value);
+      if (value !== undefined) this.#removed.delete(key);
+      else if (this.#removed.size < removalsMax) this.#removed.add(key);
       done();
     }
   }

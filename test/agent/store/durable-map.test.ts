@@ -177,3 +177,12 @@ test('two processes with one file lose nothing, and neither does one whose file 
   await first.set('d', '1');
   t.true(((await keys()) as string[]).includes('d'));
 });
+
+test('a key that this process has removed does not count as lost', async (t) => {
+  const map = await opened(t, join(await directory(t), 'map.log'));
+  await map.set('a', '1');
+  await map.set('a', undefined);
+  t.true(map.hasRemoved('a'));
+  await map.set('a', '2');
+  t.false(map.hasRemoved('a'));
+});
