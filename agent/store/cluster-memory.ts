@@ -3,6 +3,7 @@
 // essential: if it is lost or damaged, only the settings count.
 
 import type { ClusterMemory, RememberedCluster } from '../../common/client/cluster-tracker.ts';
+import { parseEndpoints } from '../../common/client/endpoint-address.ts';
 import type { Logger } from '../../common/log.ts';
 import type { DataFiles } from './data-files.ts';
 
@@ -28,6 +29,7 @@ function readMemory(text: string | undefined, log: Logger): RememberedCluster | 
     if (typeof clusterId !== 'string' || !areStrings(endpoints) || !areStrings(configured)) {
       throw new Error('it lacks clusterId, endpoints or configured');
     }
+    if (endpoints.length > 0) parseEndpoints(endpoints);
     return { clusterId: BigInt(`0x${clusterId}`), endpoints, configured };
   } catch (error) {
     log.warn('cannot read the saved endpoints of the cluster; ignoring them', { error: String(error) });
