@@ -4,12 +4,11 @@
 //
 // The copy is compressed, because that shows damage as well: a part of it is no valid file.
 
-import { createReadStream } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
-import { constants, createGzip, gunzip } from 'node:zlib';
+import { constants, createGzip, gunzip, gunzipSync } from 'node:zlib';
 import type { Service } from '../../common/api/generated/service.ts';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { parseEndpoint } from '../../common/client/endpoint-address.ts';
@@ -17,9 +16,11 @@ import type { RoleClientValues } from '../../common/client/role-client.ts';
 import type { Logger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { type DataHome, dataHome, msSince, timeToSave } from '../../common/runtime/data-home.ts';
-import { ensureDirectory, replaceFile } from '../../common/runtime/durable-files.ts';
+import { type DataHome, msSince, timeToSave } from '../../common/runtime/data-home.ts';
+import type { Disk } from '../../common/runtime/disk.ts';
+import { ensureDirectory } from '../../common/runtime/durable-files.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { realDisk } from '../../common/runtime/real-disk.ts';
 import type { CatalogEntry } from './catalog.ts';
 import type { CatalogFeed } from './catalog-feed.ts';
 import { type CopyHeader, copyFormat, formatEntry, parseEntry } from './copy-format.ts';
@@ -45,6 +46,19 @@ const copyBytesMax = 1024 ** 3;
 /** How long a stopping process waits for the disk. */
 const closeMsMax = 1_000;
 
+/** The disk and gzip, which both work in other threads. The simulator has its own. */
+export interface CopyMedium extends Pick<Disk, 'read' | 'replace' | 'makeDirectory' | 'home'> {
+  compress(texts: AsyncIterable<string>): Promise<Buffer>;
+  decompress(bytes: Buffer): Promise<Buffer>;
+}
+
+const realMedium: CopyMedium = {
+  ...realDisk,
+  makeDirectory: ensureDirectory,
+  compress: (texts) => pipeline(texts, createGzip({ level: constants.Z_BEST_SPEED }), buffer),
+  decompress: (bytes) => promisify(gunzip)(bytes, { maxOutputLength: copyBytesMax }),
+};
+
 export interface RegistryCopyOptions {
   /** `dataDir`: empty for no copy. `staleFor`: how old a copy may be. */
   readonly values: Pick<RoleClientValues, 'endpoints' | 'discoverySrv'> & Pick<RegistryValues, 'dataDir' | 'staleFor'>;
@@ -64,12 +78,18 @@ export interface RestoredRegistry {
 type FollowedRegistry = Pick<CatalogFeed, 'catalog' | 'lostForMs'>;
 
 /** Never rejects: without a usable directory there is no copy, and the log says so. */
-export async function openRegistryCopy(options: RegistryCopyOptions): Promise<RegistryCopy | undefined> {
+export async function openRegistryCopy(
+  options: RegistryCopyOptions,
+  medium = realMedium,
+): Promise<RegistryCopy | undefined> {
   const { values, log } = options;
   const { dataDir, staleFor } = values;
   if (dataDir === '' || staleFor === 0) return undefined;
   const path = join(dataDir, fileName);
-  const format = await formatOf(path);
+  const format = await medium
+    .read(path)
+    .then(formatOf)
+    .catch(() => 0);
   if (format > copyFormat) {
     const text = `the saved copy of the registry has format ${format}, and this rollcall knows only format ${copyFormat}`;
     log.warn(`${text}: it is neither used nor replaced until you delete it`, { path, ...consequence });
@@ -77,24 +97,19 @@ export async function openRegistryCopy(options: RegistryCopyOptions): Promise<Re
   }
   let isWritable = true;
   try {
-    await ensureDirectory(dataDir);
+    await medium.makeDirectory(dataDir);
   } catch (error) {
     isWritable = false;
     log.warn(`cannot save copies of the registry: ${messageOf(error)}`, consequence);
   }
-  const home = await dataHome(dataDir).catch(() => undefined);
-  return home === undefined ? undefined : new RegistryCopy(options, home, isWritable);
+  const home = await medium.home(dataDir).catch(() => undefined);
+  return home === undefined ? undefined : new RegistryCopy({ ...options, medium }, home, isWritable);
 }
 
-/** Reads only the beginning of the file. 0 if there is no file, or no format in it. */
-async function formatOf(path: string): Promise<number> {
-  try {
-    const start = Buffer.concat(await createReadStream(path, { end: formatBytesMax }).toArray());
-    const text = await promisify(gunzip)(start, { finishFlush: constants.Z_SYNC_FLUSH });
-    return Number(/^\{"format":(\d+)/.exec(text.toString('latin1', 0, 40))?.[1] ?? 0);
-  } catch {
-    return 0;
-  }
+/** Unpacks only the beginning of the file. 0 if there is no format in it. */
+function formatOf(compressed: Buffer): number {
+  const text = gunzipSync(compressed.subarray(0, formatBytesMax), { finishFlush: constants.Z_SYNC_FLUSH });
+  return Number(/^\{"format":(\d+)/.exec(text.toString('latin1', 0, 40))?.[1] ?? 0);
 }
 
 const consequence = {
@@ -102,7 +117,7 @@ const consequence = {
 };
 
 export class RegistryCopy {
-  readonly #options: RegistryCopyOptions;
+  readonly #options: RegistryCopyOptions & { readonly medium: CopyMedium };
   readonly #home: DataHome;
   readonly #path: string;
   #registry: FollowedRegistry | undefined;
@@ -116,7 +131,7 @@ export class RegistryCopy {
   #savedBytes = 0;
   #isClosed = false;
 
-  constructor(options: RegistryCopyOptions, home: DataHome, isWritable: boolean) {
+  constructor(options: RegistryCopyOptions & { readonly medium: CopyMedium }, home: DataHome, isWritable: boolean) {
     this.#options = options;
     this.#home = home;
     this.#path = join(options.values.dataDir, fileName);
@@ -126,10 +141,9 @@ export class RegistryCopy {
 
   /** Undefined if there is no copy, or none that may be used. Then the log has the reason. */
   async read(prefixes: readonly string[]): Promise<RestoredRegistry | undefined> {
-    const { clock, log } = this.#options;
+    const { clock, log, medium } = this.#options;
     try {
-      const compressed = await readFile(this.#path);
-      const bytes = await promisify(gunzip)(compressed, { maxOutputLength: copyBytesMax });
+      const bytes = await medium.decompress(await medium.read(this.#path));
       const lines = linesOf(bytes);
       const header = JSON.parse(lines.next().value ?? '') as CopyHeader;
       const ageMs = header.ageMs + msSince(header.savedAt, this.#home, clock);
@@ -209,19 +223,11 @@ export class RegistryCopy {
 
   /** A failure is logged once, until saving succeeds again. The last copy then stays as it is. */
   async #save(registry: FollowedRegistry): Promise<void> {
-    const { clock, log } = this.#options;
+    const { clock, log, medium } = this.#options;
     const { version } = registry.catalog;
     const savedAtMs = clock.monotonicMs();
     try {
-      const compressed: Buffer[] = [];
-      await pipeline(
-        this.#textOf(registry),
-        createGzip({ level: constants.Z_BEST_SPEED }),
-        async (chunks: AsyncIterable<Buffer>) => {
-          for await (const chunk of chunks) compressed.push(chunk);
-        },
-      );
-      await replaceFile(this.#path, Buffer.concat(compressed));
+      await medium.replace(this.#path, await medium.compress(this.#textOf(registry)));
       this.#savedVersion = version;
       this.#savedAtMs = savedAtMs;
       if (this.#isFailing) log.info('saving copies of the registry again', { path: this.#path });

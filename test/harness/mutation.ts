@@ -48,3 +48,12 @@ export function countUnstable(original: Method): Method {
     log.stableIndex = stableIndex;
   };
 }
+
+/** Unhandled rejections of mutated code are for the simulator, not for the test runner. */
+export function keepRejections(): () => void {
+  const listeners = process.listeners('unhandledRejection');
+  process.removeAllListeners('unhandledRejection');
+  return () => {
+    for (const listener of listeners) process.on('unhandledRejection', listener);
+  };
+}

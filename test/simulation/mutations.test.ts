@@ -2,7 +2,7 @@
 // seeds.
 
 import test from 'ava';
-import { plant } from '../harness/mutation.ts';
+import { keepRejections, plant } from '../harness/mutation.ts';
 import { mutations } from './mutations.ts';
 import { SimulationFailure, simulate } from './simulation.ts';
 
@@ -29,13 +29,4 @@ for (const mutation of mutations) {
     }
     t.fail(`not found out by ${seedsMax} seeds`);
   });
-}
-
-/** Unhandled rejections of a mutated server are for the simulator, not for the test runner. */
-function keepRejections(): () => void {
-  const listeners = process.listeners('unhandledRejection');
-  process.removeAllListeners('unhandledRejection');
-  return () => {
-    for (const listener of listeners) process.on('unhandledRejection', listener);
-  };
 }

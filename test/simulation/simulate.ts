@@ -1,5 +1,5 @@
 // npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--edge]: runs seeds
-// N, N+1, …, with a proxy in front of the cluster, with users, or with agents and readers, if asked.
+// N, N+1, …, with a proxy in front of the cluster, with users, or with agents and readers.
 // Prints what happened in them and, for the first failure, the reason, the last events and the
 // command that replays it.
 

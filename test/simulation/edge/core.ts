@@ -112,7 +112,7 @@ export class EdgeCore {
     );
   }
 
-  /** Copies the store of the leader, with the revision raised and the history marked as compacted. */
+  /** Copies the leader's store, with the revision raised and the history marked as compacted. */
   async backUp(): Promise<void> {
     const { leader, revision } = this;
     if (leader === undefined) return;

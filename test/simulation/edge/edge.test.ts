@@ -1,7 +1,7 @@
 // A few seeds of the simulated edge, and the planted bugs: each must break its own invariant.
 
 import test from 'ava';
-import { plant } from '../../harness/mutation.ts';
+import { keepRejections, plant } from '../../harness/mutation.ts';
 import { SimulationFailure } from '../simulation.ts';
 import { edgeMutations } from './mutations.ts';
 import { simulateEdge } from './simulation.ts';
@@ -21,9 +21,10 @@ test.serial('the same seed gives the same run', async (t) => {
 for (const mutation of edgeMutations) {
   test.serial(`found out: ${mutation.title}`, async (t) => {
     t.teardown(plant(mutation));
+    t.teardown(keepRejections());
     let found = '';
-    for (let seed = mutation.seed; seed < mutation.seed + seedsMax && !found.includes(mutation.breaks); seed++) {
-      found = await simulateEdge(seed).then(
+    for (let seed = 1; seed <= seedsMax && !found.includes(mutation.breaks); seed++) {
+      found = await simulateEdge(seed, mutation.faults).then(
         () => '',
         (error: Error) => (error instanceof SimulationFailure ? error.message : Promise.reject(error)),
       );

@@ -15,6 +15,8 @@ export interface EdgeFaultParts {
   readonly hosts: readonly SimHost[];
   readonly machines: readonly Machine[];
   readonly invariants: EdgeInvariants;
+  /** By name; undefined lets the seed choose. */
+  readonly only: readonly string[] | undefined;
   /** Makes a change on this host, which the next fault may interrupt. */
   readonly provoke: (host: SimHost) => void;
 }
@@ -69,7 +71,7 @@ export class EdgeFaults {
       },
       'backup or restore': () => (core.hasBackup ? this.#restore() : core.backUp()),
     };
-    this.#kinds = Object.entries(all).filter(() => random.below(2) === 0);
+    this.#kinds = Object.entries(all).filter(([name]) => parts.only?.includes(name) ?? random.below(2) === 0);
     if (this.#kinds.length > 0) this.#next([3_000, 6_000, 15_000][random.below(3)]!);
   }
 

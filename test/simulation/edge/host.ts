@@ -25,7 +25,7 @@ export class SimHost extends Machine {
   readonly address: string;
   readonly offers: readonly Offer[];
   hasPower = true;
-  /** Its agent was told to deregister, and no other has started. */
+  /** Its agent has deregistered on SIGINT, and no other has started. */
   hasLeft = false;
   acknowledged = 0;
   #opened: OpenedAgent | undefined;
@@ -156,6 +156,7 @@ export class SimHost extends Machine {
         ? { TTL: `${checkTtlMs}ms` }
         : { TCP: `${this.address}:${port}`, Interval: '2s' };
     offer.allow([port]);
+    offer.registeredMs = this.site.timeline.nowMs;
     this.#changed(offer, port);
     const status = await this.#answer(
       offer,

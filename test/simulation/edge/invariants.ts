@@ -88,6 +88,7 @@ export class EdgeInvariants {
       subject.liveMs = since(isCertain && isWanted && host.isListening(port), subject.liveMs);
       subject.goneMs = since(!possible.has(port), subject.goneMs);
       subject.deadMs = since(!host.isListening(port), subject.deadMs);
+      if (subject.deadMs !== undefined) subject.deadMs = Math.max(subject.deadMs, offer.registeredMs);
       subject.inMaintenanceMs = since(isCertain && offer.maintenance === 'yes', subject.inMaintenanceMs);
       if (subject.liveMs === undefined) subject.knownLive = new WeakSet();
       if (subject.goneMs === undefined) subject.knownGone = new WeakSet();
@@ -149,7 +150,7 @@ export class EdgeInvariants {
     const isDue = (sinceMs: number | undefined): boolean => isSettled && forMs(sinceMs) > spreadMs;
     if (knownGone.has(catalog)) demand(instance === undefined, broken(rules.gone));
     // The keeper cannot know that an agent removed an instance while it was silent.
-    const isHeld = instance?.hold !== undefined && deadMs === undefined;
+    const isHeld = instance?.hold !== undefined;
     if (isDue(goneMs) && !isHeld) {
       demand(instance === undefined, broken(`${rules.dead}, and so does a deregistered one`));
       knownGone.add(catalog);
@@ -163,8 +164,8 @@ export class EdgeInvariants {
   }
 
   /**
-   * Its lease may have expired. Even then, the only instance of a service is held, unless the keeper
-   * or the reader was disturbed too.
+   * Its lease may have expired. Even then, the only instance of a service is held, unless the
+   * keeper or the reader was disturbed too.
    */
   #mayBeDropped(reader: SimReader, { host, offer }: Subject): boolean {
     const { core } = this.#site;

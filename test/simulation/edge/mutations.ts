@@ -14,8 +14,8 @@ import { rules } from './invariants.ts';
 
 export interface EdgeMutation extends Mutation {
   readonly breaks: string;
-  /** The search starts at this seed, which found the bug when it was planted. */
-  readonly seed: number;
+  /** The only faults of its runs, so that a few seeds are enough. */
+  readonly faults: readonly string[];
 }
 
 const nothing = (): Method => () => {};
@@ -24,7 +24,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'the disk acknowledges writes that it drops',
     breaks: rules.kept,
-    seed: 1,
+    faults: ['kill'],
     target: SimDisk,
     member: 'write',
     mutate: nothing,
@@ -32,7 +32,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'removals are not saved',
     breaks: rules.gone,
-    seed: 1,
+    faults: ['kill'],
     target: DurableMap,
     member: 'set',
     mutate: (original) =>
@@ -43,7 +43,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'an agent that restarts revokes its lease',
     breaks: rules.live,
-    seed: 1,
+    faults: ['SIGTERM'],
     target: Registrar,
     member: 'handOver',
     mutate: () => Registrar.prototype.stop as unknown as Method,
@@ -51,7 +51,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'readers do not wait for the keeper',
     breaks: rules.live,
-    seed: 1,
+    faults: ['partition'],
     target: SilentInstances,
     member: 'changes',
     mutate: (original) =>
@@ -62,7 +62,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'held instances are not probed',
     breaks: rules.dead,
-    seed: 1,
+    faults: ['power loss'],
     target: ProbeQueue,
     member: 'add',
     mutate: nothing,
@@ -70,7 +70,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'readers confirm a drain that they ignore',
     breaks: rules.drain,
-    seed: 1,
+    faults: [],
     target: DrainedInstances,
     member: 'seen',
     mutate: () => (_key, reading) => reading,
@@ -78,7 +78,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'readers miss changes of nodes',
     breaks: rules.agree,
-    seed: 1,
+    faults: ['kill'],
     target: Catalog,
     member: 'apply',
     mutate: (original) =>
@@ -90,7 +90,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'each audit writes the records again',
     breaks: rules.idle,
-    seed: 1,
+    faults: [],
     target: PublishedKeys,
     member: 'audit',
     mutate: () =>

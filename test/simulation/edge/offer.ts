@@ -21,6 +21,8 @@ export class Offer {
   overruled: readonly number[] = [];
   /** Since when the last change is a removal that the disk has refused. */
   unsavedRemovalMs: number | undefined;
+  /** A registration starts the TTL of a check again. */
+  registeredMs = 0;
   maintenance: 'never' | 'no' | 'maybe' | 'yes' = 'never';
   /** A client waits for an answer. */
   isBusy = false;

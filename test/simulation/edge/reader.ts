@@ -1,14 +1,25 @@
-// A reader of the registry, put together as in the DNS responder and the proxy: catalog, feed, saved
-// copy, confirmation of drains, and a candidate for the keeper.
+// A reader of the registry, put together as in the DNS responder and the proxy: catalog, feed,
+// saved copy, confirmation of drains, and a candidate for the keeper.
 
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { CatalogFeed } from '../../../registry/catalog/catalog-feed.ts';
 import { ReaderPresence } from '../../../registry/catalog/reader-presence.ts';
+import { type CopyMedium, openRegistryCopy } from '../../../registry/catalog/registry-copy.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { type Life, Machine } from './machine.ts';
 
 const staleForMs = 86_400_000;
+
+const gzipAtOnce: Pick<CopyMedium, 'compress' | 'decompress'> = {
+  async compress(texts) {
+    let whole = '';
+    for await (const text of texts) whole += text;
+    return gzipSync(whole);
+  },
+  decompress: async (bytes) => gunzipSync(bytes),
+};
 
 export class SimReader extends Machine {
   /** That of the latest process. */
@@ -27,12 +38,22 @@ export class SimReader extends Machine {
     const parts = { ...life, service: this.connect(life), name: this.name };
     const keeper = createKeeper(parts, this.probes(life));
     const presence = new ReaderPresence({ ...parts, ttlSeconds: 1, revision: () => catalog.revision });
-    const feed = new CatalogFeed({ ...parts, catalog, keeper, presence, staleForMs, onChange: () => this.onChange() });
+    const values = { dataDir: '/data', staleFor: staleForMs, endpoints: this.endpoints, discoverySrv: '' };
+    const copy = await openRegistryCopy({ ...parts, values }, { ...life.disk, ...gzipAtOnce });
+    const feed = new CatalogFeed({
+      ...parts,
+      catalog,
+      copy,
+      keeper,
+      presence,
+      staleForMs,
+      onChange: () => this.onChange(),
+    });
     feed.start();
     keeper.start();
     presence.start();
     return async () => {
-      await Promise.all([keeper.close(), presence.close()]);
+      await Promise.all([copy?.close(), keeper.close(), presence.close()]);
       feed.close();
     };
   }

@@ -36,12 +36,12 @@ export interface EdgeOutcome {
 }
 
 /** Throws `SimulationFailure` at the first broken rule. */
-export async function simulateEdge(seed: number): Promise<EdgeOutcome> {
+export async function simulateEdge(seed: number, onlyFaults?: readonly string[]): Promise<EdgeOutcome> {
   const run = new EdgeRun(seed);
   const onRejection = (reason: unknown): void => run.fail(reason instanceof Error ? reason : new Error(String(reason)));
   process.on('unhandledRejection', onRejection);
   try {
-    return await run.play();
+    return await run.play(onlyFaults);
   } catch (error) {
     throw new SimulationFailure({ seed }, error as Error, run.site.journal.last);
   } finally {
@@ -73,7 +73,7 @@ class EdgeRun {
     this.#failure ??= error;
   }
 
-  async play(): Promise<EdgeOutcome> {
+  async play(only: readonly string[] | undefined): Promise<EdgeOutcome> {
     const { site } = this;
     const { core, journal, timeline } = site;
     const [hosts, readers] = [this.#hosts, this.#readers];
@@ -85,7 +85,14 @@ class EdgeRun {
     this.#watch(invariants);
     const workload = new Workload({ site, hosts, readers, invariants });
     await this.#runFor(quietMs);
-    const faults = new EdgeFaults({ site, hosts, machines, invariants, provoke: (host) => workload.change(host) });
+    const faults = new EdgeFaults({
+      site,
+      hosts,
+      machines,
+      invariants,
+      only,
+      provoke: (host) => workload.change(host),
+    });
     await this.#runFor(faultsMs);
     workload.stop();
     faults.stop();
