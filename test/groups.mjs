@@ -11,6 +11,7 @@ import { join } from 'node:path';
 const slow = [
   /^(access|bench|bin|cluster|compat|contract|fuzz|smoke|upgrade|server\/process)\//,
   /^(simulation|server\/raft)\/mutations\./,
+  /^simulation\/edge\//,
   // These start processes, or would skip all that they have.
   /\.integration\./,
   /(^|\/)real-etcd\./,

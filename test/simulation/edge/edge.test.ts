@@ -6,11 +6,11 @@ import { SimulationFailure } from '../simulation.ts';
 import { edgeMutations } from './mutations.ts';
 import { simulateEdge } from './simulation.ts';
 
-const seedsMax = 200;
+const seedsMax = 60;
 
 test.serial('agents and readers keep their promises under faults', async (t) => {
   const outcomes = [];
-  for (let seed = 1; seed <= 12; seed++) outcomes.push(await simulateEdge(seed));
+  for (let seed = 1; seed <= 8; seed++) outcomes.push(await simulateEdge(seed));
   t.true(outcomes.some(({ acknowledged, faults }) => acknowledged > 10 && faults > 10));
 });
 

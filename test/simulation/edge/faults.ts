@@ -9,6 +9,7 @@ import type { Machine, Site } from './machine.ts';
 const wallJumpMsMax = 3_600_000;
 /** Shorter than anything notices, about a lease time, and longer. */
 const durationsMs = [300, 2_500, 2_500, 15_000, 40_000];
+const hostLossMs = 50_000;
 
 export interface EdgeFaultParts {
   readonly site: Site;
@@ -36,6 +37,11 @@ export class EdgeFaults {
     const all: Record<string, (machine: Machine, member: SimMember) => unknown> = {
       kill: (machine) => this.#interrupt(machine, () => machine.kill()),
       'power loss': (machine) => this.#interrupt(machine, () => machine.losePower()),
+      'long loss of a host': () => {
+        const host = hosts[random.below(hosts.length)]!;
+        host.losePower();
+        this.#later(() => host.start(), hostLossMs);
+      },
       SIGTERM: (machine) => this.#interrupt(machine, () => machine.stop('SIGTERM')),
       SIGINT: (machine) => this.#interrupt(machine, () => machine.stop('SIGINT')),
       pause: (machine) => this.#pause(machine),
@@ -97,13 +103,16 @@ export class EdgeFaults {
     });
   }
 
-  #later(task: () => void): void {
+  #later(task: () => void, delayMs?: number): void {
     const { random, timeline } = this.#parts.site;
     const end = (): void => {
       if (this.#ends.delete(end)) task();
     };
     this.#ends.add(end);
-    timeline.after(this.#isStopped ? 0 : random.next() * durationsMs[random.below(durationsMs.length)]!, end);
+    timeline.after(
+      this.#isStopped ? 0 : (delayMs ?? random.next() * durationsMs[random.below(durationsMs.length)]!),
+      end,
+    );
   }
 
   /** Ends a process, often in the middle of a change, and starts the next one later. */

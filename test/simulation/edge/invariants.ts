@@ -165,13 +165,12 @@ export class EdgeInvariants {
 
   /**
    * Its lease may have expired. Even then, the only instance of a service is held, unless the
-   * keeper or the reader was disturbed too.
+   * core or the reader was disturbed too: the reader itself can become the keeper.
    */
   #mayBeDropped(reader: SimReader, { host, offer }: Subject): boolean {
     const { core } = this.#site;
     if (host.trouble.recentMs + core.trouble.recentMs <= harmlessMs && reader.trouble.recentMs === 0) return false;
-    const others = [core, ...this.#hosts, ...this.#readers].filter((other) => other !== host);
-    const isDisturbed = this.compactions.recentMs > 0 || others.some(({ trouble }) => trouble.recentMs > 0);
+    const isDisturbed = [this.compactions, core.trouble, reader.trouble].some(({ recentMs }) => recentMs > 0);
     return isDisturbed || !offer.service.startsWith('only-');
   }
 

@@ -51,7 +51,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'readers do not wait for the keeper',
     breaks: rules.live,
-    faults: ['partition'],
+    faults: ['partition of all agents'],
     target: SilentInstances,
     member: 'changes',
     mutate: (original) =>
@@ -62,7 +62,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'held instances are not probed',
     breaks: rules.dead,
-    faults: ['power loss'],
+    faults: ['long loss of a host'],
     target: ProbeQueue,
     member: 'add',
     mutate: nothing,
