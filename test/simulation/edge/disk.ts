@@ -20,6 +20,8 @@ interface StoredFile {
 
 export class SimDisk {
   state: DiskState = 'sound';
+  /** It has never been damaged, or refused anything. */
+  isFaultless = true;
   readonly #timeline: Timeline;
   readonly #random: Random;
   readonly #files = new Map<string, StoredFile>();
@@ -64,8 +66,13 @@ export class SimDisk {
     this.#bootMs = this.#timeline.nowMs;
   }
 
+  delete(path: string): void {
+    this.#files.delete(path);
+  }
+
   /** Deletes one of the files, cuts it, or changes a byte. Returns its name. */
   damage(): string {
+    this.isFaultless = false;
     const random = this.#random;
     const paths = [...this.#files.keys()];
     const path = paths[random.below(paths.length)];
@@ -113,7 +120,10 @@ export class SimDisk {
     const wait = () => new Promise<void>((resolve) => process.after(this.#random.next() * delayMsMax, resolve));
     await wait();
     const { state } = this;
-    if (state === 'unreadable' || (state !== 'sound' && refusing.includes(state))) throw systemError(errorCodes[state]);
+    if (state === 'unreadable' || (state !== 'sound' && refusing.includes(state))) {
+      this.isFaultless = false;
+      throw systemError(errorCodes[state]);
+    }
     const result = work();
     await wait();
     return result;

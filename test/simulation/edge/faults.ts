@@ -55,6 +55,13 @@ export class EdgeFaults {
           machine.kill();
           site.journal.note(`${machine.name} has a damaged ${machine.damageDisk()}`);
         }),
+      'deleted registrations': () => {
+        const host = hosts[random.below(hosts.length)]!;
+        invariants.expectRecovery(host);
+        host.kill();
+        host.loseRegistrations();
+        host.start();
+      },
       'clock jump': (machine) => machine.jumpClock(Math.floor((2 * random.next() - 1) * wallJumpMsMax)),
       compaction: () => {
         invariants.compactions.note();

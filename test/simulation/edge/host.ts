@@ -17,6 +17,7 @@ import { none, Offer } from './offer.ts';
 
 export const leaseTtlMs = 15_000;
 export const checkTtlMs = 6_000;
+const registrationsFile = 'registrations.log';
 const reportMs = 2_000;
 /** The agent tries its files again every 10 s. */
 const diskRetryMs = 11_000;
@@ -116,11 +117,21 @@ export class SimHost extends Machine {
 
   override damageDisk(): string {
     const name = super.damageDisk();
-    for (const offer of name === 'registrations.log' ? this.offers : []) {
+    if (name === registrationsFile) this.#mayHaveAnything();
+    return name;
+  }
+
+  /** While no process runs. */
+  loseRegistrations(): void {
+    this.disk.delete(`/data/${registrationsFile}`);
+    this.#mayHaveAnything();
+  }
+
+  #mayHaveAnything(): void {
+    for (const offer of this.offers) {
       offer.allow([none, ...offer.used]);
       offer.doubtMaintenance();
     }
-    return name;
   }
 
   // ---- what operators and services do

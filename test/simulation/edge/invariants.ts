@@ -9,7 +9,7 @@ import { checkTtlMs, leaseTtlMs, type SimHost } from './host.ts';
 import type { Site } from './machine.ts';
 import { none, type Offer } from './offer.ts';
 import type { SimReader } from './reader.ts';
-import { Trouble } from './trouble.ts';
+import { lookMs, Trouble } from './trouble.ts';
 
 export const rules = {
   kept: 'an acknowledged registration is never lost',
@@ -27,6 +27,7 @@ const settleMs = leaseTtlMs + 5_000;
 const spreadMs = checkTtlMs + 2_000;
 /** Without its agent: the lease, and the time for which readers wait for a keeper. */
 const expiryMs = leaseTtlMs + 12_000;
+const recoveryMs = 2_000;
 /** Disturbances that are shorter in sum must not cost a lease. */
 const harmlessMs = 3_500;
 
@@ -113,6 +114,24 @@ export class EdgeInvariants {
     }
   }
 
+  /** The next agent starts at once, without its registrations: the registry has them. */
+  expectRecovery(host: SimHost): void {
+    const { core, timeline } = this.#site;
+    const fromMs = timeline.nowMs - spreadMs;
+    if (Math.min(host.trouble.calmMs, core.trouble.calmMs) <= settleMs) return;
+    const published = this.#subjects.filter(
+      (it) =>
+        it.host === host && it.offer.api.has(it.port) && (it.liveMs ?? fromMs) < fromMs && it.offer.container === none,
+    );
+    timeline.after(recoveryMs, () => {
+      if (host.trouble.calmMs < recoveryMs - lookMs || core.trouble.recentMs > 0) return;
+      for (const { offer, port } of published.filter(({ offer }) => offer.changedMs < fromMs)) {
+        const isThere = host.agent?.services().some(({ definition }) => definition.port === port) ?? true;
+        demand(isThere, () => `${rules.kept}: ${host.name} has not recovered ${offer.id} from the registry`);
+      }
+    });
+  }
+
   #checkAgent(host: SimHost, offer: Offer): void {
     const { core, timeline } = this.#site;
     const isSettled = Math.min(host.trouble.calmMs, core.trouble.calmMs) > settleMs;
@@ -129,6 +148,8 @@ export class EdgeInvariants {
 
   checkReader(reader: SimReader): void {
     if (!reader.isServing) return;
+    const isEmpty = reader.hasStarted && reader.disk.isFaultless && !reader.catalog.complete;
+    demand(!isEmpty, () => `${rules.live}: ${reader.name} has neither the registry nor its saved copy`);
     for (const subject of this.#subjects) {
       if (subject.offer.used.has(subject.port) && reader.follows(subject.offer.service)) this.#check(reader, subject);
     }

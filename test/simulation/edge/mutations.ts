@@ -5,6 +5,7 @@ import { PublishedKeys } from '../../../agent/sync/published-keys.ts';
 import { Registrar } from '../../../agent/sync/registrar.ts';
 import type { Event } from '../../../common/api/generated/messages.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
+import { RegistryCopy } from '../../../registry/catalog/registry-copy.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
 import { ProbeQueue } from '../../../registry/keeper/probe-queue.ts';
 import { DrainedInstances } from '../../../registry/model/drained-instances.ts';
@@ -27,6 +28,22 @@ export const edgeMutations: readonly EdgeMutation[] = [
     faults: ['kill'],
     target: SimDisk,
     member: 'write',
+    mutate: nothing,
+  },
+  {
+    title: 'every lost registration counts as removed',
+    breaks: rules.kept,
+    faults: ['deleted registrations'],
+    target: DurableMap,
+    member: 'hasRemoved',
+    mutate: () => () => true,
+  },
+  {
+    title: 'readers never save their copy',
+    breaks: rules.live,
+    faults: ['kill', 'partition'],
+    target: RegistryCopy,
+    member: 'keep',
     mutate: nothing,
   },
   {

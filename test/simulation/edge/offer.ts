@@ -23,6 +23,8 @@ export class Offer {
   unsavedRemovalMs: number | undefined;
   /** A registration starts the TTL of a check again. */
   registeredMs = 0;
+  /** When any source last changed. */
+  changedMs = 0;
   maintenance: 'never' | 'no' | 'maybe' | 'yes' = 'never';
   /** A client waits for an answer. */
   isBusy = false;

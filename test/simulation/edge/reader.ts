@@ -10,6 +10,7 @@ import { createKeeper } from '../../../registry/create-keeper.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { type Life, Machine } from './machine.ts';
 
+const startMs = 1_500;
 const staleForMs = 86_400_000;
 
 const gzipAtOnce: Pick<CopyMedium, 'compress' | 'decompress'> = {
@@ -24,6 +25,8 @@ const gzipAtOnce: Pick<CopyMedium, 'compress' | 'decompress'> = {
 export class SimReader extends Machine {
   /** That of the latest process. */
   catalog = new Catalog([rollcallLayout()]);
+  /** That process has had time to read the registry, or its copy. */
+  hasStarted = false;
   /** Called after every change of the catalog. */
   onChange: () => void = () => {};
 
@@ -35,6 +38,7 @@ export class SimReader extends Machine {
   protected async open(life: Life) {
     const catalog = new Catalog([rollcallLayout()]);
     this.catalog = catalog;
+    this.hasStarted = false;
     const parts = { ...life, service: this.connect(life), name: this.name };
     const keeper = createKeeper(parts, this.probes(life));
     const presence = new ReaderPresence({ ...parts, ttlSeconds: 1, revision: () => catalog.revision });
@@ -52,6 +56,12 @@ export class SimReader extends Machine {
     feed.start();
     keeper.start();
     presence.start();
+    // In two steps, because a process that was paused finds all its timers due at once.
+    life.clock.after(startMs, () =>
+      life.clock.after(startMs, () => {
+        this.hasStarted = true;
+      }),
+    );
     return async () => {
       await Promise.all([copy?.close(), keeper.close(), presence.close()]);
       feed.close();

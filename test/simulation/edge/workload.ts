@@ -19,8 +19,6 @@ export class Workload {
   readonly #parts: WorkloadParts;
   readonly #operator: DrainOperator;
   readonly #sources: readonly Source[];
-  /** By offer: a drain is over when its instance is deregistered. */
-  readonly #changedMs = new Map<Offer, number>();
   #isStopped = false;
 
   constructor(parts: WorkloadParts) {
@@ -75,7 +73,7 @@ export class Workload {
     const source = this.#pick(this.#sources);
     const port = removes ? none : this.#pick(offer.portsOf(source));
     journal.note(`CHANGE ${host.name} ${offer.id}: ${source} ${port}`);
-    this.#changedMs.set(offer, timeline.nowMs);
+    offer.changedMs = timeline.nowMs;
     if (source === 'file') host.setFile(offer, port);
     else if (source === 'container') host.setContainer(offer, port);
     else void host.register(offer, port);
@@ -90,7 +88,8 @@ export class Workload {
     offer.drained.add(port);
     const fromMs = site.timeline.nowMs - 1_000;
     const isConfirmed = await this.#operator.drain(instance);
-    const isUnchanged = this.#changedMs.get(offer)! < fromMs && host.trouble.recentMs === 0;
+    // A drain is over when its instance is deregistered.
+    const isUnchanged = offer.changedMs < fromMs && host.trouble.recentMs === 0;
     if (isConfirmed && isUnchanged) invariants.drained({ host, offer, port });
   }
 
