@@ -4,7 +4,7 @@ import type { MetricsRegistry } from '../common/operations/metrics.ts';
 import { checkStatuses } from '../registry/model/instance.ts';
 import type { LateProbes } from './checks/late-probes.ts';
 import type { ProbeGate } from './checks/probe-gate.ts';
-import type { LocalService } from './local-service.ts';
+import type { LocalService } from './state/local-service.ts';
 import type { DataFiles } from './store/data-files.ts';
 import type { Registrar, RegistrarCounters } from './sync/registrar.ts';
 

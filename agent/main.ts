@@ -175,7 +175,7 @@ async function followFiles({ clock, closers, data, log, values }: Setup, opened:
     onFiles: (files) => opened.setFiles(files),
     ...(opened.agent.services().length + last.size === 0 ? {} : { earlier: last.keys() }),
   });
-  opened.agent.onReload(closers.own(directory).reload);
+  opened.agent.reload = closers.own(directory).reload;
 }
 
 /** The first writes to the cluster. Resolves when the containers are known. */
@@ -202,7 +202,7 @@ function startReports(setup: Setup, { client, registry }: Cluster, { agent }: Op
       clock,
       endpoints: () => client.endpoints,
       ask: (endpoint) => serverFacts(endpoint, tls),
-      onResult: (problem) => agent.setProblems('clock', problem === undefined ? [] : [problem]),
+      onResult: (problem) => agent.publisher.setProblems('clock', problem === undefined ? [] : [problem]),
     }),
   );
 }

@@ -6,7 +6,7 @@ import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import type { FileContent } from './definitions/definition-files.ts';
-import { recoverRegistrations } from './recover-registrations.ts';
+import { recoverRegistrations } from './sources/registry-source.ts';
 import type { DataDirectory } from './store/data-directory.ts';
 import { AgentMemory } from './sync/agent-memory.ts';
 import { Registrar } from './sync/registrar.ts';
@@ -54,32 +54,32 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
     onMemory: () => states.changed(),
   });
   const memory = new AgentMemory(options);
-  agent.loadStored();
-  if (options.hasFiles) agent.recallFiles(fileVersions.last);
+  if (options.hasFiles) agent.files.recall(fileVersions.last);
   if (files !== undefined) {
-    files.onProblems = () => agent.setProblems('disk', files.problems);
+    files.onProblems = () => agent.publisher.setProblems('disk', files.problems);
     files.onProblems();
   }
   let registrar: Registrar | undefined;
   let isStopped = false;
   const publish = async (to: Registrar): Promise<void> => {
-    states.begin(() => agent.checkMemories());
+    states.begin(() => agent.table.memories());
     const last = { node, leaseIds: journal.last?.leaseIds };
     await recoverRegistrations({
       ...options,
-      agent,
+      table: agent.table,
+      files: agent.files,
       store,
       memory,
       last,
       leaseId: () => to.leaseId,
       isStopped: () => isStopped,
     });
-    agent.publishTo(to);
+    agent.publisher.begin(to);
   };
   return {
     agent,
     setFiles(contents) {
-      fileVersions.save(agent.setFiles(contents));
+      fileVersions.save(agent.files.set(contents));
       void memory.changed();
     },
     begin(sourcesRead) {

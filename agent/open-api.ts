@@ -50,7 +50,7 @@ export function openApi(parts: ApiParts): AgentApi {
   const bodies = new BodyReader(clock, requestBytesMax);
   const unread = new UnreadSockets(clock);
   const kv = new ConsulKv({ service: client, clock, random, log, node, checks: () => ownChecks(agent) });
-  agent.onChange(() => kv.keeper.checksChanged());
+  agent.publisher.onChange = () => kv.keeper.checksChanged();
   const dashboard = agentDashboard({ ...parts, node, cluster: client, access, commandAccess: commandAccess(values) });
   const routes = agentRequestListener({
     access,

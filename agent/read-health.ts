@@ -9,7 +9,7 @@ import type { ReadHealth } from './checks/alias-probe.ts';
 import { worstStatus } from './checks/check-status.ts';
 import { type ProbeResult, probeResult } from './checks/probe.ts';
 import type { AliasTarget } from './definitions/service-definition.ts';
-import type { LocalService } from './local-service.ts';
+import type { LocalService } from './state/local-service.ts';
 
 /** Consul's words: tests of its client libraries compare them. */
 const allPassing = 'All checks passing.';

@@ -8,7 +8,7 @@ import { dnsLabel } from '../../registry/model/dns-label.ts';
 import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/instance.ts';
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
-import { maintenanceType } from '../maintenance.ts';
+import { maintenanceType } from '../state/maintenance.ts';
 import { taggedAddresses } from './consul-shapes.ts';
 import { nodeId } from './node-id.ts';
 

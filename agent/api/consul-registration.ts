@@ -2,7 +2,6 @@
 // format; this file decides which checks of the earlier registration stay.
 
 import type { TranslatedCheck } from '../definitions/consul-check.ts';
-import { ConsulFields } from '../definitions/consul-fields.ts';
 import { translateService } from '../definitions/consul-service.ts';
 import { FieldReader, isMapping, type Problem } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
@@ -22,12 +21,6 @@ export interface ConsulRegistration {
 }
 
 export const requestSource = 'request body';
-
-/** The id that a registration will have; empty if it has none or is invalid. */
-export function registeredId(body: unknown): string {
-  const fields = new ConsulFields(body);
-  return String(fields.get('ID') ?? fields.get('Name') ?? '');
-}
 
 /**
  * `earlierOf` returns the registration that this one replaces. As in Consul, its checks are kept

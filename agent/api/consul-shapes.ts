@@ -7,8 +7,8 @@ import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { Node } from '../../registry/model/node.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
-import type { LocalService } from '../local-service.ts';
-import { type Maintenance, maintenanceReport, nodeSubject } from '../maintenance.ts';
+import type { LocalService } from '../state/local-service.ts';
+import { type Maintenance, maintenanceReport, nodeSubject } from '../state/maintenance.ts';
 import { nodeId } from './node-id.ts';
 
 /**

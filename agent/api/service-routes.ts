@@ -3,8 +3,8 @@
 import type { Context } from 'koa';
 import type { Routes } from '../../common/serve/routes.ts';
 import { worstStatus } from '../checks/check-status.ts';
-import type { LocalService } from '../local-service.ts';
-import { nodeSubject } from '../maintenance.ts';
+import type { LocalService } from '../state/local-service.ts';
+import { nodeSubject } from '../state/maintenance.ts';
 import type { AgentControl, AgentRoutesOptions } from './agent-routes.ts';
 import { clientText } from './client-text.ts';
 import {

@@ -8,7 +8,7 @@
 import { formatDuration } from '../../common/config/units.ts';
 import type { Instance, InstanceCheck } from '../../registry/model/instance.ts';
 import { worstStatus } from '../checks/check-status.ts';
-import { maintenanceType } from '../maintenance.ts';
+import { maintenanceType } from '../state/maintenance.ts';
 import { isMapping } from './field-reader.ts';
 import type { DefinitionFields } from './service-definition.ts';
 

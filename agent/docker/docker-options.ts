@@ -54,7 +54,7 @@ export interface ContainerParts extends Pick<RoleEnvironment, 'clock' | 'log'> {
   readonly files: DataFiles | undefined;
   readonly agent: {
     setContainers(services: readonly ContainerService[]): void;
-    setProblems(subject: 'containers', problems: readonly string[]): void;
+    readonly publisher: { setProblems(subject: 'containers', problems: readonly string[]): void };
   };
 }
 
@@ -73,7 +73,7 @@ export async function startContainers(
     clock,
     log,
     onServices: (services) => agent.setContainers(services),
-    onProblems: (problems) => agent.setProblems('containers', problems),
+    onProblems: (problems) => agent.publisher.setProblems('containers', problems),
   });
   await atMost(clock, firstListingMs, containers.firstListing);
   return containers;

@@ -10,8 +10,9 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { ProbeGate } from '../checks/probe-gate.ts';
 import { probeLookup } from '../checks/probe-lookup.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
-import type { LocalService } from '../local-service.ts';
-import { LocalServices } from '../local-services.ts';
+import type { LocalService } from '../state/local-service.ts';
+import { ServiceTable } from '../state/service-table.ts';
+import { noRegistrationStore } from '../store/registration-store.ts';
 import { drainingRecords } from '../sync/desired-records.ts';
 import { Registrar } from '../sync/registrar.ts';
 import { Announcements, type Outcome } from './announcements.ts';
@@ -43,7 +44,7 @@ export interface WrappedServiceOptions extends Pick<FollowPortOptions, 'sockets'
 export class WrappedService {
   readonly #options: WrappedServiceOptions;
   readonly #registrar: Registrar;
-  readonly #local: LocalServices;
+  readonly #table: ServiceTable;
   readonly #announcements: Announcements;
   readonly #search: { cancel(): void } | undefined;
   #found: PortChoice | undefined;
@@ -63,7 +64,7 @@ export class WrappedService {
       leaseTtlSeconds,
       holder: { node, name: 'run', dropExpired: options.dropExpired },
     });
-    this.#local = new LocalServices({
+    this.#table = new ServiceTable({
       clock,
       random,
       log,
@@ -71,6 +72,7 @@ export class WrappedService {
       gate: new ProbeGate({ clock }),
       lookup: probeLookup(clock),
       hostAddress: () => hostAddress.current,
+      store: noRegistrationStore(),
       onChange: () => this.#publish(),
     });
     this.#announcements = new Announcements({
@@ -93,7 +95,7 @@ export class WrappedService {
     const { clock } = this.#options.environment;
     this.#end();
     if (!this.#wasPassing || this.#registrar.leaseId === undefined) return;
-    this.#registrar.setDesired(drainingRecords(this.#local.records(), clock.wallMs()));
+    this.#registrar.setDesired(drainingRecords(this.#table.records(), clock.wallMs()));
     await atMost(clock, clusterPatienceMs, Promise.race([this.#registrar.idle(), exited]));
     await atMost(clock, drainMs, exited);
   }
@@ -101,7 +103,7 @@ export class WrappedService {
   /** Deregisters. Never rejects. */
   async close(): Promise<void> {
     this.#end();
-    this.#local.stop();
+    this.#table.stop();
     const { log } = this.#options.environment;
     await this.#registrar.stop(clusterPatienceMs).catch((error: unknown) =>
       log.warn('could not deregister; the registration expires with its lease', {
@@ -127,7 +129,7 @@ export class WrappedService {
   }
 
   get #current(): LocalService | undefined {
-    return this.#local.list()[0];
+    return this.#table.list()[0];
   }
 
   #follow(): { cancel(): void } {
@@ -160,13 +162,15 @@ export class WrappedService {
       definition = { ...definition, address };
       this.#problem = problem;
     }
-    this.#local.replace([{ source: 'rollcall run', definition }]);
+    this.#table.submitAll('file', [{ source: 'rollcall run', definition }]);
+    this.#table.hostMoved();
+    this.#publish();
   }
 
   #publish(): void {
     if (this.#isEnding) return;
     this.#wasPassing ||= this.#current?.status === 'passing';
-    this.#registrar.setDesired(this.#local.records());
+    this.#registrar.setDesired(this.#table.records());
     this.#announcements.look();
     void this.#registrar.idle().then(() => {
       if (!this.#isEnding) this.#announcements.look();

@@ -22,6 +22,7 @@ import {
 } from '../checks/check-memory.ts';
 import type { CheckDefinition } from '../definitions/service-definition.ts';
 import type { DataFiles } from './data-files.ts';
+import { entryKey } from './registration-store.ts';
 
 const fileName = 'checks.json';
 const savePauseMinMs = 200;
@@ -178,4 +179,16 @@ function readStates(text: string | undefined, log: Logger): SavedStates | undefi
     log.warn('cannot read the saved check states; checks start from scratch', { error: String(error) });
     return undefined;
   }
+}
+
+/** The statuses of TTL checks among the entries of registrations.log, by `checkName`. */
+export function reportsIn(entries: ReadonlyMap<string, string>): ReadonlyMap<string, CheckMemory> {
+  const prefix = entryKey('report', '');
+  const reports = new Map<string, CheckMemory>();
+  for (const [key, text] of entries) {
+    if (!key.startsWith(prefix)) continue;
+    const memory = JSON.parse(text) as CheckMemory;
+    if (checkStatuses.includes(memory.status)) reports.set(key.slice(prefix.length), memory);
+  }
+  return reports;
 }

@@ -7,11 +7,12 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Identity } from '../identity.ts';
 import { type LeaseJournal, noLeaseJournal, openLeaseJournal } from '../sync/lease-journal.ts';
 import { type DeliveryStore, noDeliveryStore, openDeliveryStore } from '../webhooks/delivery-store.ts';
-import { type CheckStates, noCheckStates, openCheckStates } from './check-states.ts';
+import { type CheckStates, noCheckStates, openCheckStates, reportsIn } from './check-states.ts';
 import { openClusterMemory } from './cluster-memory.ts';
 import { DataFiles } from './data-files.ts';
 import { type FileVersionStore, noFileVersions, openFileVersions } from './file-versions.ts';
-import { noRegistrationStore, openRegistrationStore, type RegistrationStore } from './registration-store.ts';
+import { noRegistrationStore, type RegistrationStore } from './registration-store.ts';
+import { SavedEntries } from './saved-entries.ts';
 import { defaultAddress01 } from './version-0-1.ts';
 
 export interface DataDirectory {
@@ -25,8 +26,7 @@ export interface DataDirectory {
   readonly files: DataFiles | undefined;
 }
 
-const noDataDirectory: DataDirectory = {
-  store: noRegistrationStore,
+const noDataDirectory: Omit<DataDirectory, 'store'> = {
   journal: noLeaseJournal,
   states: noCheckStates,
   fileVersions: noFileVersions,
@@ -46,16 +46,16 @@ export async function openDataDirectory(
   { address = defaultAddress01(), node }: Identity,
   { clock, disk, log, random }: RoleEnvironment & { readonly disk: Disk },
 ): Promise<DataDirectory> {
-  if (dataDir === '') return noDataDirectory;
+  if (dataDir === '') return { ...noDataDirectory, store: noRegistrationStore() };
   const files = new DataFiles({ directory: dataDir, disk, clock, log });
   await files.create();
   const home = await disk.home(dataDir).catch(() => noHome);
-  const store = await openRegistrationStore({ files, clock, random, home: home.id, address01: address });
+  const store = await SavedEntries.open({ files, clock, random, home: home.id, address01: address });
   return {
     files,
     store,
     journal: await openLeaseJournal(files, { home, node }, log),
-    states: await openCheckStates({ files, home, clock, log, reported: store.reports }),
+    states: await openCheckStates({ files, home, clock, log, reported: reportsIn(store.all()) }),
     memory: await openClusterMemory(files, log),
     fileVersions: await openFileVersions(files, log),
     deliveries: await openDeliveryStore(files, log),

@@ -1,4 +1,4 @@
-// The entries of a DurableMap, also while its file cannot be read or written. Changes then stay in
+// The entries of registrations.log, also while it cannot be read or written. Changes then stay in
 // memory and are saved as soon as the disk allows it. A file that cannot be read is left alone: its
 // entries are added once somebody has corrected its owner. `unsaved` is for the next agent, which
 // would otherwise believe an old file.
@@ -7,6 +7,8 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { DataFiles } from './data-files.ts';
 import { DurableMap } from './durable-map.ts';
+import { entryKey, type RegistrationStore, registrationsFile } from './registration-store.ts';
+import { moveServiceFiles } from './service-files.ts';
 import type { UnsavedChanges, UnsavedState } from './unsaved-changes.ts';
 
 /** A client waits for the disk at most this long; the change is saved later. */
@@ -20,33 +22,38 @@ const retriedMax = 100;
 
 export interface SavedEntriesOptions {
   readonly files: DataFiles;
-  readonly name: string;
   readonly clock: Clock;
   readonly random: Random;
-  /** That of the data directory (data-home.ts), or empty. */
-  readonly home: string;
+  /** That of the data directory (data-home.ts). */
+  readonly home?: string;
+  /** The address that version 0.1 stored in every registration without one. */
+  readonly address01?: string;
 }
 
-export class SavedEntries {
-  /** Called when entries have changed without `set`. */
+/** The latest change of an entry, for as long as the disk does not have it. */
+interface Change {
+  readonly text: string | undefined;
+  /** `recovered`: an entry in the file would replace it, if that could be read. */
+  readonly state: UnsavedState;
+  /** The disk has refused it, or the change before it. */
+  isRefused: boolean;
+}
+
+export class SavedEntries implements RegistrationStore {
   onChange: () => void = () => {};
-  /** Called when `unsaved` has changed. The client of a change that is not saved waits for it. */
   onUnsaved: () => Promise<void> = async () => {};
   readonly #options: SavedEntriesOptions;
   /** Undefined while the file cannot be read. */
   #map: DurableMap | undefined;
   /** The version of the file that was read. */
   #readVersion = '';
-  /** Changes that are not on disk, or not yet; undefined removes an entry. */
-  readonly #pending = new Map<string, string | undefined>();
-  /** Those among them that the disk has refused. */
-  readonly #refused = new Set<string>();
-  /** Those that an entry in the file would replace, if it could be read. */
-  readonly #recovered = new Set<string>();
-  /** Those of which the registry has a newer version than the file. */
-  #newer = new Set<string>();
-  /** Keys that have changed since the start; undefined once `recall` was called. */
-  #changed: Set<string> | undefined = new Set();
+  readonly #changes = new Map<string, Change>();
+  #refusedCount = 0;
+  /** Until `recall`: the keys that have changed since the start. */
+  #early: Set<string> | undefined = new Set();
+  /** After it: the keys of which the registry has a newer version than the file. */
+  #outdated = new Set<string>();
+  #moveProblems: readonly string[] = [];
   readonly #checks: Timer;
 
   private constructor(options: SavedEntriesOptions) {
@@ -55,68 +62,91 @@ export class SavedEntries {
   }
 
   static async open(options: SavedEntriesOptions): Promise<SavedEntries> {
+    const { address01, files } = options;
     const entries = new SavedEntries(options);
     await entries.#read();
+    const save = (id: string, fields: unknown): Promise<boolean> => entries.set(entryKey('service', id), fields);
+    entries.#moveProblems = await moveServiceFiles({ dataDir: files.directory, disk: files.disk, address01, save });
     return entries;
   }
 
-  /** A copy. */
   all(): ReadonlyMap<string, string> {
     const all = new Map(this.#map?.entries);
-    for (const [key, value] of this.#pending) {
-      if (value === undefined) all.delete(key);
-      else all.set(key, value);
+    for (const [key, { text }] of this.#changes) {
+      if (text === undefined) all.delete(key);
+      else all.set(key, text);
     }
     return all;
   }
 
-  /** There was no file, or an empty one. */
-  get isNew(): boolean {
-    return this.#map?.isNew ?? false;
+  get problems(): readonly string[] {
+    const damaged = this.#map?.damagedLines ?? [];
+    return [
+      ...damaged.map((line) => `${registrationsFile}:${line}: is damaged; the change in it is lost`),
+      ...this.#moveProblems,
+    ];
   }
 
-  /** The file was read whole, and can be written, so most likely the last process could do so. */
-  get isSound(): boolean {
+  /** If the file cannot be written now, most likely the last agent could not write it either. */
+  mayLack(hadAgent: boolean): boolean {
     const map = this.#map;
-    return map !== undefined && map.openError === undefined && !map.isCut && map.damagedLines.length === 0;
+    if (map === undefined || map.openError !== undefined) return true;
+    return map.isCut || map.damagedLines.length > 0 || (map.isNew && hadAgent);
   }
 
-  /** See `DurableMap`. */
-  get damagedLines(): readonly number[] {
-    return this.#map?.damagedLines ?? [];
-  }
-
-  /** What the file lacks; undefined if nothing. */
   get unsaved(): UnsavedChanges | undefined {
-    if (this.#refused.size === 0) return undefined;
-    const stateOf = (key: string): UnsavedState => {
-      if (this.#recovered.has(key)) return 'recovered';
-      return this.#pending.get(key) === undefined ? 'removed' : 'changed';
-    };
-    const entries = Object.fromEntries([...this.#refused].map((key) => [key, stateOf(key)]));
-    return { version: this.#map?.version ?? '', home: this.#options.home, entries };
+    // The next agent sees the statuses of checks in the registry, or the process reports again.
+    const refused = this.#refused().filter(([key]) => !key.startsWith(entryKey('report', '')));
+    if (refused.length === 0) return undefined;
+    const entries = Object.fromEntries(refused.map(([key, { state }]) => [key, state]));
+    return { version: this.#map?.version ?? '', home: this.#options.home ?? '', entries };
   }
 
   isUnsaved(key: string): boolean {
-    return this.#refused.has(key);
+    return this.#changes.get(key)?.isRefused ?? false;
   }
 
-  /**
-   * `undefined` removes the entry. Resolves with whether the change is on disk; if not, it is saved
-   * later.
-   */
-  async set(key: string, value: string | undefined): Promise<boolean> {
-    const { clock, files, name } = this.#options;
-    const isKnown = this.#map === undefined || this.#map.entries.has(key) || this.#pending.has(key);
-    if (value === undefined && !isKnown) return true;
-    this.#changed?.add(key);
-    this.#recovered.delete(key);
-    this.#newer.delete(key);
-    this.#pending.set(key, value);
+  async set(key: string, value: unknown): Promise<boolean> {
+    if (value !== undefined) return this.#change(key, JSON.stringify(value), 'changed');
+    const isKnown = this.#map === undefined || this.#map.entries.has(key) || this.#changes.has(key);
+    return !isKnown || this.#change(key, undefined, 'removed');
+  }
+
+  recover(key: string, text: string): boolean {
+    const isOutdated = this.#outdated.has(key);
+    const isKnown = this.#map?.entries.has(key) || this.#map?.hasRemoved(key) || this.#changes.has(key);
+    if (isKnown && !isOutdated) return false;
+    void this.#change(key, text, this.#map === undefined && !isOutdated ? 'recovered' : 'changed');
+    return true;
+  }
+
+  async recall(last: UnsavedChanges | undefined): Promise<ReadonlySet<string>> {
+    const early = this.#early;
+    this.#early = undefined;
+    const isValid = last !== undefined && this.#isSameFile(last);
+    const entries = Object.entries(isValid ? last.entries : {}).filter(([key]) => !early?.has(key));
+    const keysIn = (wanted: UnsavedState): string[] => entries.flatMap(([key, it]) => (it === wanted ? key : []));
+    const removed = keysIn('removed');
+    this.#outdated = new Set(keysIn('changed'));
+    await Promise.all(removed.map((key) => this.set(key, undefined)));
+    if (removed.length > 0) this.onChange();
+    return new Set([...this.#outdated, ...keysIn('recovered')]);
+  }
+
+  async close(): Promise<void> {
+    this.#checks.cancel();
+    await this.#map?.close();
+  }
+
+  async #change(key: string, text: string | undefined, state: UnsavedState): Promise<boolean> {
+    const { clock, files } = this.#options;
+    this.#early?.add(key);
+    this.#outdated.delete(key);
+    this.#changes.set(key, { text, state, isRefused: this.isUnsaved(key) });
     const isSaved = await new Promise<boolean>((resolve) => {
       const timer = clock.after(patienceMs, () => {
-        files.failed(name, 'write', 'the disk does not answer');
-        this.#refused.add(key);
+        files.failed(registrationsFile, 'write', 'the disk does not answer');
+        this.#refuse(key);
         resolve(false);
       });
       void this.#save([key]).then((saved) => {
@@ -128,113 +158,91 @@ export class SavedEntries {
     return isSaved;
   }
 
-  /**
-   * Sets an entry to what the registry has, unless the file has it or says that it was removed, and
-   * the last process said nothing else. Returns whether it was set.
-   */
-  recover(key: string, value: string): boolean {
-    const isNewer = this.#newer.has(key);
-    const isKnown = this.#map?.entries.has(key) || this.#map?.hasRemoved(key) || this.#pending.has(key);
-    if (isKnown && !isNewer) return false;
-    void this.set(key, value);
-    if (this.#map === undefined && !isNewer) this.#recovered.add(key);
-    return true;
-  }
-
-  /**
-   * Removes what the last process could not remove, if this is still the file that it had. Resolves
-   * with the keys of its other changes, whose values only the registry has.
-   */
-  async recall(last: UnsavedChanges | undefined): Promise<ReadonlySet<string>> {
-    const changed = this.#changed ?? new Set();
-    this.#changed = undefined;
-    const isValid = last !== undefined && this.#isSameFile(last);
-    const entries = Object.entries(isValid ? last.entries : {}).filter(([key]) => !changed.has(key));
-    const keysIn = (wanted: UnsavedState): string[] => entries.flatMap(([key, it]) => (it === wanted ? key : []));
-    const removed = keysIn('removed');
-    this.#newer = new Set(keysIn('changed'));
-    await Promise.all(removed.map((key) => this.set(key, undefined)));
-    if (removed.length > 0) this.onChange();
-    return new Set([...this.#newer, ...keysIn('recovered')]);
-  }
-
-  async close(): Promise<void> {
-    this.#checks.cancel();
-    await this.#map?.close();
-  }
-
   #isSameFile({ home, version }: UnsavedChanges): boolean {
     const canCompare = version !== '' && this.#map !== undefined;
     return canCompare ? version === this.#readVersion : home !== '' && home === this.#options.home;
   }
 
   async #read(): Promise<void> {
-    const { files, name } = this.#options;
+    const { files, random } = this.#options;
     try {
-      this.#map = await DurableMap.open({ path: files.pathOf(name), disk: files.disk, random: this.#options.random });
+      this.#map = await DurableMap.open({ path: files.pathOf(registrationsFile), disk: files.disk, random });
     } catch (error) {
-      files.failed(name, 'read', error, () => void this.#read().then(() => this.#map && this.onChange()));
+      files.failed(registrationsFile, 'read', error, () => void this.#read().then(() => this.#map && this.onChange()));
       return;
     }
     const map = this.#map;
     this.#readVersion = map.version;
-    for (const key of this.#recovered) {
-      if (!map.entries.has(key) && !map.hasRemoved(key)) continue;
-      this.#pending.delete(key);
-      this.#refused.delete(key);
+    for (const [key, change] of this.#changes) {
+      if (change.state !== 'recovered') continue;
+      if (map.entries.has(key) || map.hasRemoved(key)) this.#forget(key);
+      else this.#changes.set(key, { ...change, state: 'changed' });
     }
-    this.#recovered.clear();
-    if (map.openError !== undefined) files.failed(name, 'write', map.openError, () => void this.#saveAll());
-    else await this.#saveAll();
+    if (map.openError === undefined) await this.#saveAll();
+    else files.failed(registrationsFile, 'write', map.openError, () => void this.#saveAll());
   }
 
   #saveAll(): Promise<boolean> {
-    return this.#save([...this.#pending.keys()]);
+    return this.#save([...this.#changes.keys()]);
   }
 
   /** Resolves with whether these keys are saved. */
   async #save(keys: readonly string[]): Promise<boolean> {
-    const { files, name } = this.#options;
+    const { files } = this.#options;
     const map = this.#map;
     if (map === undefined) {
-      for (const key of keys) this.#refused.add(key);
+      for (const key of keys) this.#refuse(key);
       this.#forgetRemovals();
       return false;
     }
     // These come first, because the registry describes only the version of the file without them.
-    const earlier = this.#refused.size > retriedMax ? [] : [...this.#refused].filter((key) => !keys.includes(key));
+    const retried = this.#refusedCount > retriedMax ? [] : this.#refused();
+    const earlier = retried.flatMap(([key]) => (keys.includes(key) ? [] : key));
     const results = await Promise.allSettled([...earlier, ...keys].map((key) => this.#saveOne(map, key)));
     const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
-    if (failures.length > 0) files.failed(name, 'write', failures[0], () => void this.#saveAll());
-    else if (this.#refused.size === 0) files.worked(name);
+    if (failures.length > 0) files.failed(registrationsFile, 'write', failures[0], () => void this.#saveAll());
+    else if (this.#refusedCount === 0) files.worked(registrationsFile);
     const isSaved = results.slice(earlier.length).every(({ status }) => status === 'fulfilled');
-    if (isSaved && this.#refused.size > 0) void this.onUnsaved();
+    if (isSaved && this.#refusedCount > 0) void this.onUnsaved();
     return isSaved;
   }
 
   async #saveOne(map: DurableMap, key: string): Promise<void> {
-    if (!this.#pending.has(key)) return;
-    const value = this.#pending.get(key);
+    const change = this.#changes.get(key);
+    if (change === undefined) return;
     // An equal value is news if the last process, or this one, has removed it in vain.
-    const isNews = this.#changed !== undefined || this.#refused.has(key);
+    const isNews = this.#early !== undefined || change.isRefused;
     try {
-      await map.set(key, value, { isNews });
+      await map.set(key, change.text, { isNews });
     } catch (error) {
-      this.#refused.add(key);
+      this.#refuse(key);
       throw error;
     }
-    if (!this.#pending.has(key) || this.#pending.get(key) !== value) return;
-    this.#pending.delete(key);
-    if (this.#refused.delete(key)) void this.onUnsaved();
+    if (this.#changes.get(key) !== change) return;
+    this.#forget(key);
+    if (change.isRefused) void this.onUnsaved();
+  }
+
+  #refused(): (readonly [string, Change])[] {
+    return this.#refusedCount === 0 ? [] : [...this.#changes].filter(([, { isRefused }]) => isRefused);
+  }
+
+  #refuse(key: string): void {
+    const change = this.#changes.get(key);
+    if (change === undefined || change.isRefused) return;
+    change.isRefused = true;
+    this.#refusedCount++;
+  }
+
+  #forget(key: string): void {
+    if (this.isUnsaved(key)) this.#refusedCount--;
+    this.#changes.delete(key);
   }
 
   #forgetRemovals(): void {
-    if (this.#refused.size <= removalsMax) return;
-    for (const key of this.#refused) {
-      if (this.#refused.size <= removalsMax) return;
-      if (this.#pending.get(key) !== undefined) continue;
-      this.#refused.delete(key);
-      this.#pending.delete(key);
+    for (const [key, { state }] of this.#changes) {
+      if (this.#refusedCount <= removalsMax) return;
+      if (state === 'removed') this.#forget(key);
     }
   }
 }

@@ -11,9 +11,9 @@ import { Agent } from '../../agent/agent.ts';
 import { Refusal } from '../../agent/api/refusal.ts';
 import { probeResult } from '../../agent/checks/probe.ts';
 import { ProbeGate } from '../../agent/checks/probe-gate.ts';
-import { recoverRegistrations } from '../../agent/recover-registrations.ts';
+import { recoverRegistrations } from '../../agent/sources/registry-source.ts';
 import { DataFiles } from '../../agent/store/data-files.ts';
-import { openRegistrationStore } from '../../agent/store/registration-store.ts';
+import { SavedEntries } from '../../agent/store/saved-entries.ts';
 import { AgentMemory } from '../../agent/sync/agent-memory.ts';
 import type { LeaseEntry, LeaseJournal } from '../../agent/sync/lease-journal.ts';
 import { Registrar } from '../../agent/sync/registrar.ts';
@@ -80,14 +80,13 @@ class Host {
     });
     const common = { clock, random, log: silentLogger };
     const files = new DataFiles({ disk: realDisk, directory: this.#directory, ...common });
-    const store = await this.until(openRegistrationStore({ random: systemRandom, files, clock, home: 'host-a' }));
+    const store = await this.until(SavedEntries.open({ random: systemRandom, files, clock, home: 'host-a' }));
     const agent = new Agent({
       ...{ ...common, gate: new ProbeGate({ clock }), node: 'host-a', store, metrics: new MetricsRegistry() },
       hostAddress: chosenAddress('10.0.0.9'),
       self: { node: 'host-a', datacenter: 'dc1', httpHost: '127.0.0.1', httpPort: 8500, version: '1.2.3' },
       probeFor: () => async () => probeResult('passing', 'it answers'),
     });
-    agent.loadStored();
     const holder = { node: 'host-a', name: 'agent', dropExpired: false };
     const journal: LeaseJournal = {
       last: this.#leases,
@@ -98,12 +97,21 @@ class Host {
     const registrar = new Registrar({ ...common, service, leaseTtlSeconds, holder, journal });
     const memory = new AgentMemory({ ...common, service, node: 'host-a' });
     void recoverRegistrations({
-      ...{ ...common, agent, store, memory, service, last: { node: 'host-a', leaseIds: journal.last?.leaseIds } },
+      ...{
+        ...common,
+        table: agent.table,
+        files: agent.files,
+        hostAddress: chosenAddress('10.0.0.9'),
+        store,
+        memory,
+        service,
+        last: { node: 'host-a', leaseIds: journal.last?.leaseIds },
+      },
       leaseTtlMs: leaseTtlSeconds * 1000,
       udpPorts: () => new Set(),
       leaseId: () => registrar.leaseId,
       isStopped: () => isStopped,
-    }).then(() => agent.publishTo(registrar));
+    }).then(() => agent.publisher.begin(registrar));
     return {
       agent,
       registrar,

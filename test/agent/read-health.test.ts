@@ -2,8 +2,9 @@ import test from 'ava';
 import { type ProbeResult, probeResult } from '../../agent/checks/probe.ts';
 import { ProbeGate } from '../../agent/checks/probe-gate.ts';
 import { parseDefinitions } from '../../agent/definitions/parse-definitions.ts';
-import { LocalServices } from '../../agent/local-services.ts';
 import { healthReader } from '../../agent/read-health.ts';
+import { ServiceTable } from '../../agent/state/service-table.ts';
+import { noRegistrationStore } from '../../agent/store/registration-store.ts';
 import { KeyValue } from '../../common/api/generated/messages.ts';
 import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
@@ -31,7 +32,8 @@ function agent(yaml: string, catalog: Catalog = registry({}).catalog) {
   const clock = new SimulatedClock();
   let answer: ProbeResult = probeResult('passing', 'fine');
   const readHealth = healthReader({ node: 'host-a', service: (id) => local.get(id), catalog: async () => catalog });
-  const local: LocalServices = new LocalServices({
+  const local: ServiceTable = new ServiceTable({
+    store: noRegistrationStore(),
     clock,
     random: seededRandom(1),
     log: silentLogger,
@@ -43,7 +45,10 @@ function agent(yaml: string, catalog: Catalog = registry({}).catalog) {
   });
   const { services, problems } = parseDefinitions('x.yaml', yaml, { node: 'host-a' });
   if (problems.length > 0) throw new Error(JSON.stringify(problems));
-  local.replace(services.map((definition) => ({ source: 'x.yaml', definition })));
+  local.submitAll(
+    'file',
+    services.map((definition) => ({ source: 'x.yaml', definition })),
+  );
   const aliasOf = (id: string): string => {
     const { status, summary } = local.get(id)!.checks[0]!.state;
     return `${status} ${summary}`;

@@ -38,8 +38,9 @@ test('registering an id again replaces it', async (t) => {
 
 test('a change takes effect while the disk is busy, and is answered when the disk has replied', async (t) => {
   let finish = (_isSaved: boolean): void => {};
-  const setService = (): Promise<boolean> => new Promise((resolve) => (finish = resolve));
-  const { ask, clock, cluster, register } = await serving(t, { setService });
+  const set = async (key: string): Promise<boolean> =>
+    key !== 'service web' || new Promise((resolve) => (finish = resolve));
+  const { ask, clock, cluster, register } = await serving(t, { set });
   const ports = async (): Promise<unknown> => {
     await clock.runFor(100);
     const values = [...cluster.keys].filter(([key]) => key.startsWith('/rollcall/services/web/'));

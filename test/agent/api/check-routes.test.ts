@@ -125,8 +125,7 @@ test('a service that is registered again after its end is not in maintenance', a
 });
 
 test('nothing that the disk refuses gets a 200, however often it is repeated', async (t) => {
-  const refused = async (): Promise<boolean> => false;
-  const store = { setNodeCheck: refused, setMaintenance: refused, setReport: refused, isUnsaved: () => true };
+  const store = { set: async (key: string) => key.startsWith('service '), isUnsaved: () => true };
   const { ask } = await serving(t, store);
   const check = { Name: 'alive', TTL: '10s', Status: 'passing' };
   const register = JSON.stringify({ Name: 'web', Check: check });

@@ -49,17 +49,16 @@ export async function serving(
   const agent = new Agent({
     ...{ clock, random, log: silentLogger, gate: new ProbeGate({ clock }), node: 'host-a' },
     hostAddress: chosenAddress('10.0.0.9'),
-    store: { ...noRegistrationStore, ...store },
+    store: { ...noRegistrationStore(), ...store },
     metrics: new MetricsRegistry(),
     self: { node: 'host-a', datacenter, httpHost: '127.0.0.1', httpPort: 8500, version: '1.2.3' },
     probeFor: () => async () => probeAnswer,
   });
-  agent.onReload(async () => void reloads++);
-  agent.loadStored();
+  agent.reload = async () => void reloads++;
   const registrar = new Registrar({
     ...{ service: cluster.service, clock, random, log: silentLogger, leaseTtlSeconds: 15 },
   });
-  agent.publishTo(registrar);
+  agent.publisher.begin(registrar);
   await clock.runFor(100);
   const registry = new RegistryReader({ service: cluster.service, clock, random, log: silentLogger });
   const kv = new ConsulKv({
@@ -107,7 +106,7 @@ export async function serving(
   return {
     ...{ agent, base, clock, cluster, ask },
     register: (body: unknown) => ask('PUT', '/v1/agent/service/register', JSON.stringify(body)),
-    file: (name: string, text: string) => agent.setFiles(new Map([[name, { text }]])),
+    file: (name: string, text: string) => agent.files.set(new Map([[name, { text }]])),
     probeAnswers: (answer: ProbeResult) => (probeAnswer = answer),
     reloads: () => reloads,
     /** How many requests Node has parsed. */

@@ -3,8 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { readConsulRegistration } from '../../../agent/api/consul-registration.ts';
+import type { ServiceDefinition } from '../../../agent/definitions/service-definition.ts';
+import { restore } from '../../../agent/state/restore.ts';
+import type { Registered } from '../../../agent/state/row.ts';
 import { DataFiles } from '../../../agent/store/data-files.ts';
-import { openRegistrationStore, type Registration } from '../../../agent/store/registration-store.ts';
+import { SavedEntries } from '../../../agent/store/saved-entries.ts';
 import { openLeaseJournal } from '../../../agent/sync/lease-journal.ts';
 import { silentLogger } from '../../../common/log.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
@@ -31,14 +34,27 @@ function filesIn(t: ExecutionContext, path: string, clock: Clock = realClock): D
 }
 
 async function opened(t: ExecutionContext, dataDir: string, address01?: string) {
-  const store = await openRegistrationStore({
+  const store = await SavedEntries.open({
     random: systemRandom,
     files: filesIn(t, dataDir),
     clock: realClock,
     ...(address01 === undefined ? {} : { address01 }),
   });
   t.teardown(() => store.close());
-  return { ...store, save: ({ definition, fields }: Registration) => store.setService(definition.id, fields) };
+  const save = ({ definition, fields }: Registration) => store.set(`service ${definition.id}`, fields);
+  return Object.assign(store, { save });
+}
+
+type Registration = Registered<ServiceDefinition>;
+
+function loaded(store: SavedEntries) {
+  const { parts, problems } = restore(store.all(), defaults);
+  return {
+    registrations: [...parts.values()].flatMap(({ api }) => api ?? []),
+    nodeChecks: [...(parts.get('')?.apiChecks?.values() ?? [])],
+    maintenance: [...parts].flatMap(([id, { maintenance }]) => (maintenance === undefined ? [] : [[id, maintenance]])),
+    problems: [...store.problems, ...problems],
+  };
 }
 
 function registration(body: unknown): Registration {
@@ -57,11 +73,11 @@ test('what was saved is loaded as it was, whatever its id looks like', async (t)
     store.save(first),
     store.save(second(81)),
     store.save(second(82)),
-    store.setNodeCheck('mem', { id: 'mem', name: 'Memory', ttl: '5s' }),
-    store.setMaintenance('', { reason: 'reboot', since }),
+    store.set('check mem', { id: 'mem', name: 'Memory', ttl: '5s' }),
+    store.set('maintenance ', { reason: 'reboot', since }),
   ]);
   const again = await opened(t, dataDir);
-  const { registrations, nodeChecks, maintenance, problems } = await again.load(defaults);
+  const { registrations, nodeChecks, maintenance, problems } = loaded(again);
   t.deepEqual(problems, []);
   t.deepEqual(registrations, [first, second(82)]);
   t.deepEqual(
@@ -69,16 +85,16 @@ test('what was saved is loaded as it was, whatever its id looks like', async (t)
     ['Memory'],
   );
   t.deepEqual([...maintenance], [['', { reason: 'reboot', since }]]);
-  await again.setService('../../etc/passwd', undefined);
-  await again.setService('never there', undefined);
-  t.deepEqual((await (await opened(t, dataDir)).load(defaults)).registrations, [second(82)]);
+  await again.set('service ../../etc/passwd', undefined);
+  await again.set('service never there', undefined);
+  t.deepEqual(loaded(await opened(t, dataDir)).registrations, [second(82)]);
 });
 
 test('no default is written down, so that it can change', async (t) => {
   const dataDir = await directory(t);
   const store = await opened(t, dataDir);
   await store.save(registration({ Name: 'worker', Check: { TTL: '5s' } }));
-  const [{ fields }] = (await store.load(defaults)).registrations as [Registration];
+  const [{ fields }] = loaded(store).registrations as [Registration];
   t.deepEqual(fields, { service: 'worker', id: 'worker', checks: [{ id: 'service:worker', ttl: '5s' }] });
 });
 
@@ -96,7 +112,7 @@ test('files of earlier versions are moved; an address that 0.1 filled in is drop
   await writeFile(join(services, 'half.json.tmp'), '{"serv');
   await writeFile(join(services, 'zz.json'), '{"service":');
   const addresses = async (address01: string): Promise<unknown> => {
-    const { registrations, problems } = await (await opened(t, dataDir, address01)).load(defaults);
+    const { registrations, problems } = loaded(await opened(t, dataDir, address01));
     t.is(problems.length, 1);
     t.regex(problems[0]!, /^services\/zz.json: cannot be moved to the present format: /);
     return Object.fromEntries(registrations.map(({ definition: { id, address } }) => [id, address]));
@@ -111,25 +127,25 @@ test('an entry that is not valid is reported with its place, and costs the other
   const dataDir = await directory(t);
   const store = await opened(t, dataDir);
   await store.save(registration({ Name: 'web', Port: 80 }));
-  await store.setService('bad', { service: 'bad', id: 'bad', port: 'x' });
-  const { registrations, problems } = await store.load(defaults);
+  await store.set('service bad', { service: 'bad', id: 'bad', port: 'x' });
+  const { registrations, problems } = loaded(store);
   t.is(registrations.length, 1);
   t.deepEqual(problems, ['registrations.log: service bad: port: expected a whole number from 1 to 65535, got "x"']);
 });
 
 test('a registration may have fields that only another version knows', async (t) => {
   const store = await opened(t, await directory(t));
-  await store.setService('web', { service: 'web', id: 'web', port: 80, color: 'green' });
-  const { problems, registrations } = store.load(defaults);
+  await store.set('service web', { service: 'web', id: 'web', port: 80, color: 'green' });
+  const { problems, registrations } = loaded(store);
   t.deepEqual([problems, registrations.map(({ definition }) => definition.port)], [[], [80]]);
 });
 
 test('what only another version can read costs neither the service nor its other checks', async (t) => {
   const store = await opened(t, await directory(t));
   const checks = [{ id: 'a', quic: ':1', status: 'critical' }, { id: 'b', ttl: '5s' }, 'c'];
-  await store.setService('web', { service: 'web', id: 'web', port: 80, weight: 'heavy', tags: ['x'], checks });
-  await store.setNodeCheck('disk', { id: 'disk', name: 'Disk', smart: '/dev/sda' });
-  const { nodeChecks, problems, registrations } = store.load(defaults);
+  await store.set('service web', { service: 'web', id: 'web', port: 80, weight: 'heavy', tags: ['x'], checks });
+  await store.set('check disk', { id: 'disk', name: 'Disk', smart: '/dev/sda' });
+  const { nodeChecks, problems, registrations } = loaded(store);
   t.like(registrations[0]?.definition, { port: 80, weight: 1, tags: ['x'] });
   const seen = [...registrations[0]!.definition.checks, ...nodeChecks.map(({ definition }) => definition)];
   t.deepEqual(
@@ -153,41 +169,41 @@ test('a file that cannot be read is left alone; what it has returns when it can 
   await mkdir(path);
   const clock = new SimulatedClock();
   const files = filesIn(t, dataDir, clock);
-  const store = await openRegistrationStore({ random: systemRandom, files, clock });
+  const store = await SavedEntries.open({ random: systemRandom, files, clock });
   t.teardown(() => store.close());
-  await store.setService('new', { service: 'new', id: 'new' });
-  const names = (): unknown => store.load(defaults).registrations.map(({ definition }) => definition.id);
+  await store.set('service new', { service: 'new', id: 'new' });
+  const names = (): unknown => loaded(store).registrations.map(({ definition }) => definition.id);
   t.deepEqual(names(), ['new']);
   t.regex(
     files.problems.join(),
     /^--data-dir: cannot read registrations.log \(EISDIR: illegal operation on a directory\)/,
   );
   let isMore = false;
-  store.onChange(() => (isMore = true));
+  store.onChange = () => (isMore = true);
   await rm(path, { recursive: true });
   await rename(`${path}.away`, path);
   await eventually('the file to be read', () => clock.runFor(10_000).then(() => isMore));
   t.deepEqual(names(), ['old', 'new']);
   t.deepEqual(files.problems, []);
-  t.is((await opened(t, dataDir)).load(defaults).registrations.length, 2);
+  t.is(loaded(await opened(t, dataDir)).registrations.length, 2);
 });
 
 test('what cannot be written is kept, reported, and written later', async (t) => {
   const dataDir = await directory(t);
   const clock = new SimulatedClock();
   const files = filesIn(t, join(dataDir, 'a/b'), clock);
-  const store = await openRegistrationStore({ random: systemRandom, files, clock });
+  const store = await SavedEntries.open({ random: systemRandom, files, clock });
   t.teardown(() => store.close());
-  await store.setService('web', { service: 'web', id: 'web' });
+  await store.set('service web', { service: 'web', id: 'web' });
   await files.write('checks.json', '{}');
   t.deepEqual(files.problems, [
     '--data-dir: cannot write registrations.log, checks.json (ENOENT: no such file or directory): ' +
       'a restart of the agent may lose the latest changes',
   ]);
   t.is(files.failing, 2);
-  t.is(store.load(defaults).registrations.length, 1);
+  t.is(loaded(store).registrations.length, 1);
   await eventually('both files', () => clock.runFor(10_000).then(() => files.failing === 0));
-  t.is((await opened(t, join(dataDir, 'a/b'))).load(defaults).registrations.length, 1);
+  t.is(loaded(await opened(t, join(dataDir, 'a/b'))).registrations.length, 1);
   t.is(await files.read('checks.json'), '{}');
 });
 

@@ -4,16 +4,19 @@
 // registrations: it is damaged, or belongs to another user. The registry still has those, under the
 // lease of the last agent.
 
-import { isApiError } from '../common/api/errors.ts';
-import type { Service } from '../common/api/generated/service.ts';
-import type { Logger } from '../common/log.ts';
-import type { Clock } from '../common/runtime/clock.ts';
-import { messageOf } from '../common/runtime/error-text.ts';
-import type { Instance } from '../registry/model/instance.ts';
-import type { Agent } from './agent.ts';
-import type { RegistrationStore } from './store/registration-store.ts';
-import type { AgentMemory } from './sync/agent-memory.ts';
-import { heldInstances, type LastAgent, previousInstances } from './sync/previous-records.ts';
+import { isApiError } from '../../common/api/errors.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import type { HostAddress } from '../../common/host/host-address.ts';
+import type { Logger } from '../../common/log.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { recoveredEntries, restore } from '../state/restore.ts';
+import type { ServiceTable } from '../state/service-table.ts';
+import type { RegistrationStore } from '../store/registration-store.ts';
+import type { AgentMemory } from '../sync/agent-memory.ts';
+import { heldInstances, type LastAgent, previousInstances } from '../sync/previous-records.ts';
+import type { FileSource } from './file-source.ts';
 
 const retryMs = 500;
 /** While the cluster answers other calls. */
@@ -23,7 +26,9 @@ const heldPauseMs = 2_000;
 const heldRounds = 6;
 
 export interface RecoveryOptions {
-  readonly agent: Agent;
+  readonly table: ServiceTable;
+  readonly files: FileSource;
+  readonly hostAddress: HostAddress;
   readonly store: RegistrationStore;
   readonly memory: AgentMemory;
   readonly last: LastAgent;
@@ -39,24 +44,28 @@ export interface RecoveryOptions {
 
 /** Never rejects. */
 export async function recoverRegistrations(options: RecoveryOptions): Promise<void> {
-  const { agent, last, leaseTtlMs, log, memory, service, store } = options;
+  const { files, hostAddress, last, leaseTtlMs, log, memory, service, store, table } = options;
   const facts = (await answered(options, () => memory.read())) ?? {};
-  agent.recallOwners(facts.owners ?? {});
+  files.recallOwners(facts.owners ?? {});
   const changed = await store.recall(facts.unsaved);
   const isDamaged = store.mayLack(last.leaseIds !== undefined);
   const seen = new Set<string>();
   const recover = (instances: readonly Instance[]): void => {
-    const { address } = agent.self();
+    const address = hostAddress.current;
     // Without a journal, these may be those of another host with the same name.
     const isElsewhere = (it: Instance): boolean =>
-      it.onHostAddress === true && address !== '' && it.address !== address;
-    const found = instances.filter((it) => !seen.has(it.id) && !isElsewhere(it) && !agent.hadInFile(it.id));
+      it.onHostAddress === true && address !== undefined && it.address !== address;
+    const found = instances.filter((it) => !seen.has(it.id) && !isElsewhere(it) && !files.had(it.id));
     if (found.length === 0) return;
     for (const { id } of found) seen.add(id);
     const losses = { changed, isDamaged, leaseTtlMs, udpPorts: options.udpPorts() };
-    const services = agent.registrations.recover(found, losses);
+    const entries = found
+      .flatMap((instance) => recoveredEntries(instance, table.row(instance.id), losses))
+      .filter(([key, text]) => store.recover(key, text));
+    const { parts } = restore(entries, { node: last.node });
+    for (const [id, part] of parts) table.submit(id, { kind: 'stored', part });
+    const services = [...parts].flatMap(([id, { api }]) => (api === undefined ? [] : id));
     if (services.length > 0) log.warn('recovered services from the registry', { services: services.join(' ') });
-    agent.loadStored();
   };
   if (changed.size > 0 || isDamaged) {
     // Without changes, the facts may be those of a host with the same name.
@@ -65,8 +74,8 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<vo
     recover((await answered(options, () => previousInstances(service, { ...last, leaseIds }))) ?? []);
     void followHeld(options, recover);
   }
-  store.onUnsaved(() => memory.changed());
-  memory.begin(() => ({ unsaved: store.unsaved, leaseId: options.leaseId(), owners: agent.contestedOwners }));
+  store.onUnsaved = () => memory.changed();
+  memory.begin(() => ({ unsaved: store.unsaved, leaseId: options.leaseId(), owners: files.contestedOwners }));
 }
 
 /**

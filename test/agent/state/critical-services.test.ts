@@ -1,14 +1,14 @@
 import test from 'ava';
-import { probeResult } from '../../agent/checks/probe.ts';
-import { ProbeGate } from '../../agent/checks/probe-gate.ts';
-import { startCheck } from '../../agent/checks/running-check.ts';
-import { CriticalServices } from '../../agent/critical-services.ts';
-import { FieldReader } from '../../agent/definitions/field-reader.ts';
-import { readService } from '../../agent/definitions/read-service.ts';
-import type { LocalService } from '../../agent/local-service.ts';
-import { seededRandom } from '../../common/runtime/random.ts';
-import { SimulatedClock } from '../harness/simulated-clock.ts';
-import { serving } from './api/serving-agent.ts';
+import { probeResult } from '../../../agent/checks/probe.ts';
+import { ProbeGate } from '../../../agent/checks/probe-gate.ts';
+import { startCheck } from '../../../agent/checks/running-check.ts';
+import { FieldReader } from '../../../agent/definitions/field-reader.ts';
+import { readService } from '../../../agent/definitions/read-service.ts';
+import { CriticalServices } from '../../../agent/state/critical-services.ts';
+import type { LocalService } from '../../../agent/state/local-service.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
+import { serving } from '../api/serving-agent.ts';
 
 const down = probeResult('critical', 'refused');
 const http = { HTTP: 'http://10.0.0.9/', Interval: '5s', DeregisterCriticalServiceAfter: '1s' };

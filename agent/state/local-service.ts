@@ -1,14 +1,14 @@
 // One service of this agent: its definition, its running checks, its status, and the record that
 // follows from them.
 
-import type { CheckStatus } from '../registry/model/instance.ts';
-import { worstStatus } from './checks/check-status.ts';
-import type { RunningCheck } from './checks/running-check.ts';
-import { checkTiming } from './definitions/check-timing.ts';
-import type { SourcedService } from './definitions/definition-files.ts';
-import type { ServiceDefinition } from './definitions/service-definition.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
+import { worstStatus } from '../checks/check-status.ts';
+import type { RunningCheck } from '../checks/running-check.ts';
+import { checkTiming } from '../definitions/check-timing.ts';
+import type { SourcedService } from '../definitions/definition-files.ts';
+import type { ServiceDefinition } from '../definitions/service-definition.ts';
+import { type CheckReport, instanceRecord, type KeyedRecord } from '../sync/desired-records.ts';
 import { type Maintenance, maintenanceReport } from './maintenance.ts';
-import { type CheckReport, instanceRecord, type KeyedRecord } from './sync/desired-records.ts';
 
 export interface LocalService {
   /** The source of the definition: a file name, or `api`. */

@@ -1,22 +1,24 @@
 import test from 'ava';
-import type { ProbeResult } from '../../agent/checks/probe.ts';
-import { probeResult } from '../../agent/checks/probe.ts';
-import { ProbeGate } from '../../agent/checks/probe-gate.ts';
-import { parseDefinitions } from '../../agent/definitions/parse-definitions.ts';
-import { LocalServices, type LocalServicesOptions } from '../../agent/local-services.ts';
-import { silentLogger } from '../../common/log.ts';
-import { seededRandom } from '../../common/runtime/random.ts';
-import { SimulatedClock } from '../harness/simulated-clock.ts';
+import type { ProbeResult } from '../../../agent/checks/probe.ts';
+import { probeResult } from '../../../agent/checks/probe.ts';
+import { ProbeGate } from '../../../agent/checks/probe-gate.ts';
+import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
+import { ServiceTable, type ServiceTableOptions } from '../../../agent/state/service-table.ts';
+import { noRegistrationStore } from '../../../agent/store/registration-store.ts';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 const ok = probeResult('passing', '200 OK');
 
-function local(options: Partial<LocalServicesOptions> = {}) {
+function local(options: Partial<ServiceTableOptions> = {}) {
   const clock = new SimulatedClock();
   const probed: string[] = [];
   let answer: ProbeResult = ok;
   let changes = 0;
   let address: string | undefined = '10.0.0.9';
-  const services = new LocalServices({
+  const services = new ServiceTable({
+    store: noRegistrationStore(),
     ...{ clock, random: seededRandom(1), log: silentLogger, gate: new ProbeGate({ clock }), node: 'host-a' },
     ...options,
     hostAddress: () => address,
@@ -34,7 +36,10 @@ function local(options: Partial<LocalServicesOptions> = {}) {
     define: (yaml: string) => {
       const parsed = parseDefinitions('x.yaml', yaml, { node: 'host-a' });
       if (parsed.problems.length > 0) throw new Error(JSON.stringify(parsed.problems));
-      services.replace(parsed.services.map((definition) => ({ source: 'x.yaml', definition })));
+      services.submitAll(
+        'file',
+        parsed.services.map((definition) => ({ source: 'x.yaml', definition })),
+      );
     },
     statuses: () => services.list().map(({ definition, status }) => `${definition.id} ${status}`),
   };
@@ -97,7 +102,7 @@ test('since changes with the status, and with nothing else', async (t) => {
   define(web('tags: [v2]\nchecks: [{ http: /b, interval: 5s }, { ttl: 2h }]\n'));
   await clock.runFor(60_000);
   t.deepEqual(since(), [instance, http, ttl], 'other output and an edited definition');
-  services.replace([]);
+  services.submitAll('file', []);
 });
 
 test('since survives a restart of the agent', async (t) => {
@@ -153,7 +158,7 @@ test('checks of removed services stop', async (t) => {
   const { clock, services, define, probed, changes } = local();
   define(checked);
   await clock.runFor(250);
-  services.replace([]);
+  services.submitAll('file', []);
   const [count, changed] = [probed.length, changes()];
   await clock.runFor(60_000);
   t.is(probed.length, count);

@@ -1,8 +1,8 @@
 // Maintenance mode of a service or of the whole node. As in Consul, it is a critical check with a
 // fixed id that exists until the mode is ended. So everything that looks at checks notices it.
 
-import type { Instance } from '../registry/model/instance.ts';
-import type { CheckReport } from './sync/desired-records.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import type { CheckReport } from '../sync/desired-records.ts';
 
 export interface Maintenance {
   readonly reason: string;

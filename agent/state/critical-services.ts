@@ -4,8 +4,8 @@
 // It goes on after a restart of the agent, or one that restarts every night would keep dead
 // services.
 
-import type { Clock, Timer } from '../common/runtime/clock.ts';
-import type { RunningCheck } from './checks/running-check.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { RunningCheck } from '../checks/running-check.ts';
 import type { LocalService } from './local-service.ts';
 
 const stepMs = 10_000;

@@ -1,0 +1,81 @@
+// Makes the stored parts of rows from the entries of the data directory, and entries from what the
+// registry knows of the last agent. Services and checks are stored as their clients sent them, and
+// validated again here, because the defaults of this agent apply. Pure.
+
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
+import { readNodeCheck } from '../definitions/read-node-check.ts';
+import { readService } from '../definitions/read-service.ts';
+import { type Evidence, recoveredFields } from '../definitions/recovered-fields.ts';
+import type { DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
+import { entryKey, registrationsFile } from '../store/registration-store.ts';
+import { type Maintenance, maintenanceIn, nodeSubject } from './maintenance.ts';
+import { chosenService, type Row, type StoredPart } from './row.ts';
+
+export interface Restored {
+  /** By the id of the row. */
+  readonly parts: ReadonlyMap<string, StoredPart>;
+  /** Entries that cannot be used. They stay on the disk. */
+  readonly problems: readonly string[];
+}
+
+/** `entries`: JSON texts by `entryKey`. */
+export function restore(entries: Iterable<readonly [string, string]>, defaults: DefinitionDefaults): Restored {
+  const parts = new Map<string, StoredPart>();
+  const add = (id: string, part: StoredPart): void => void parts.set(id, { ...parts.get(id), ...part });
+  const problems: string[] = [];
+  for (const [key, text] of entries) {
+    const space = key.indexOf(' ');
+    const [kind, id] = [key.slice(0, space), key.slice(space + 1)];
+    const reader = new FieldReader(`${registrationsFile}: ${kind} ${id}`, { wasAccepted: true });
+    try {
+      const fields = JSON.parse(text) as DefinitionFields;
+      if (kind === 'service') {
+        const definition = readService(fields, [], reader, { ...defaults, lenientNames: true });
+        if (definition !== undefined) add(definition.id, { api: { fields, definition } });
+      } else if (kind === 'check') {
+        const definition = readNodeCheck(fields, reader);
+        const others = new Map(parts.get(nodeSubject)?.apiChecks);
+        if (definition !== undefined)
+          add(nodeSubject, { apiChecks: others.set(definition.id, { fields, definition }) });
+      } else if (kind === 'maintenance') {
+        add(id, { maintenance: fields as unknown as Maintenance });
+      }
+    } catch (error) {
+      reader.fail([], `cannot be read: ${messageOf(error)}`);
+    }
+    problems.push(...reader.problems.map(formatProblem));
+  }
+  return { parts, problems };
+}
+
+/** What the data directory lacks, and how long it is replaced. */
+export interface Losses extends Evidence {
+  /** The entries (`entryKey`) of which it has an old version, or none. */
+  readonly changed: ReadonlySet<string>;
+  /** It may lack others as well. */
+  readonly isDamaged: boolean;
+}
+
+/** The entries that a record of the last agent may replace, in the form that `restore` takes. */
+export function recoveredEntries(instance: Instance, row: Row, losses: Losses): (readonly [string, string])[] {
+  const values = [...maintenanceIn(instance)].map(([id, mode]): [string, unknown] => [
+    entryKey('maintenance', id),
+    mode,
+  ]);
+  const older = row.api?.fields;
+  if (older !== undefined || chosenService(row) === undefined) {
+    const fields = recoveredFields(instance, losses);
+    values.push([entryKey('service', row.id), older === undefined ? fields : withChecksOf(older, fields)]);
+  }
+  const lost = values.filter(([key]) => losses.isDamaged || losses.changed.has(key));
+  return lost.map(([key, value]) => [key, JSON.stringify(value)]);
+}
+
+/** The registry has no checks, so the older ones stay if the service listens at the same place. */
+function withChecksOf(older: DefinitionFields, newer: DefinitionFields): DefinitionFields {
+  if (older.port !== newer.port || (older.address ?? '') !== (newer.address ?? '')) return newer;
+  const { recovered: _, ...fields } = newer;
+  return { ...fields, checks: older.checks };
+}

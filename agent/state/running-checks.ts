@@ -1,0 +1,99 @@
+// Starts and stops the checks of one row, and finds checks by the ids that Consul's clients use.
+
+import type { Logger } from '../../common/log.ts';
+import { agentCheckId } from '../api/consul-shapes.ts';
+import type { CheckMemory } from '../checks/check-memory.ts';
+import type { CheckState } from '../checks/check-runner.ts';
+import { type CheckDependencies, type RunningCheck, startCheck } from '../checks/running-check.ts';
+import { atHome, type CheckHome } from '../definitions/check-home.ts';
+import type { CheckDefinition } from '../definitions/service-definition.ts';
+import type { LocalService } from './local-service.ts';
+import { nodeSubject } from './maintenance.ts';
+
+export interface RunningChecksOptions extends CheckDependencies {
+  readonly log: Logger;
+  /** Returns what an earlier run of the agent knew about a check that is starting. */
+  readonly recall?: (serviceId: string, check: CheckDefinition) => CheckMemory | undefined;
+  /** What the checks remember should be saved again. May be called many times in a row. */
+  readonly onMemory?: () => void;
+}
+
+/** A running check and the service to which it belongs; none for a check of the node. */
+export interface LocalCheck {
+  readonly check: RunningCheck;
+  readonly service: LocalService | undefined;
+}
+
+export class RunningChecks {
+  readonly #options: RunningChecksOptions;
+  readonly #onChange: (rowId: string) => void;
+  /** Services may share an id. */
+  readonly #byId = new Map<string, Map<RunningCheck, LocalCheck>>();
+
+  constructor(options: RunningChecksOptions, onChange: (rowId: string) => void) {
+    this.#options = options;
+    this.#onChange = onChange;
+  }
+
+  /** The latest is the last. */
+  withId(id: string): readonly LocalCheck[] {
+    return [...(this.#byId.get(id)?.values() ?? [])];
+  }
+
+  all(): readonly RunningCheck[] {
+    return [...this.#byId.values()].flatMap((sharing) => [...sharing.keys()]);
+  }
+
+  /**
+   * Starts the checks of a service or the node, except those that `before` already runs unchanged,
+   * and stops the rest of those. An edited check continues from its previous state, so editing an
+   * interval does not remove a healthy service from the answers. The same applies after a restart.
+   */
+  replace(
+    before: { readonly service: LocalService | undefined; readonly checks: readonly RunningCheck[] },
+    after: { readonly service: LocalService | undefined; readonly checks: readonly CheckDefinition[] },
+    home: CheckHome,
+  ): readonly RunningCheck[] {
+    const { service } = after;
+    for (const check of before.checks) {
+      const id = idOf({ check, service: before.service });
+      if (this.#byId.get(id)?.delete(check) && this.#byId.get(id)?.size === 0) this.#byId.delete(id);
+    }
+    const running = new Map(before.checks.map((check) => [check.definition.id, check]));
+    const checks = after.checks.flatMap((wanted) => {
+      const definition = atHome(wanted, home);
+      if (definition === undefined) return [];
+      const older = running.get(definition.id);
+      const isSame = older !== undefined && JSON.stringify(older.definition) === JSON.stringify(definition);
+      if (isSame) running.delete(definition.id);
+      const check = isSame ? older : this.#start(service?.definition.id ?? nodeSubject, definition, older);
+      const id = idOf({ check, service });
+      this.#byId.set(id, (this.#byId.get(id) ?? new Map()).set(check, { check, service }));
+      return check;
+    });
+    for (const check of running.values()) check.stop();
+    return checks;
+  }
+
+  #start(rowId: string, definition: CheckDefinition, older: RunningCheck | undefined): RunningCheck {
+    const { log, onMemory, recall } = this.#options;
+    const past = older === undefined ? recall?.(rowId, definition) : withNewTtl(older.memory);
+    const onChange = (state: CheckState, before: CheckState): void => {
+      if (state.status !== before.status) {
+        const fields = { service: rowId || 'the node', check: definition.id, output: state.summary };
+        log[state.status === 'passing' ? 'info' : 'warn'](`check ${before.status} -> ${state.status}`, fields);
+      }
+      this.#onChange(rowId);
+    };
+    return startCheck(definition, past, this.#options, { onChange, ...(onMemory === undefined ? {} : { onMemory }) });
+  }
+}
+
+function idOf({ check, service }: LocalCheck): string {
+  return service === undefined ? check.definition.id : agentCheckId(service, check);
+}
+
+/** A process that registers again with other settings starts a new TTL. */
+function withNewTtl({ silence: _, ...rest }: CheckMemory): CheckMemory {
+  return rest;
+}

@@ -1,0 +1,116 @@
+// Hands the records of the table to the registrar, with that of the node. It decides when the first
+// list is complete, because the registrar deregisters whatever that lacks.
+
+import type { HostAddress } from '../../common/host/host-address.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { isRecovered } from '../definitions/recovered-fields.ts';
+import type { ServiceTable } from '../state/service-table.ts';
+import { nodeRecord } from './desired-records.ts';
+import type { Registrar } from './registrar.ts';
+
+/**
+ * How long the first publication waits for the first results of new checks. After a restart, the
+ * agent takes over its previous records; without this wait, those would turn critical for a moment.
+ */
+const firstResultsWaitMs = 1000;
+
+export type ProblemSubject = 'clock' | 'containers' | 'disk' | 'files' | 'registrations';
+
+export interface PublisherOptions {
+  readonly table: ServiceTable;
+  readonly node: string;
+  readonly hostAddress: HostAddress;
+  readonly clock: Clock;
+}
+
+export class Publisher {
+  /** Called once at the end of a turn in which something has changed. */
+  onChange: () => void = () => {};
+  readonly #options: PublisherOptions;
+  readonly #problems = new Map<ProblemSubject, readonly string[]>();
+  #registrar: Registrar | undefined;
+  #phase: 'awaits results' | 'complete' | 'published' = 'awaits results';
+  #firstResults: Timer | undefined;
+  #isDue = false;
+
+  constructor(options: PublisherOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined until `begin`. */
+  get registrar(): Registrar | undefined {
+    return this.#registrar;
+  }
+
+  /** All sources must have been read. */
+  begin(registrar: Registrar): void {
+    this.#registrar = registrar;
+    this.#publish();
+  }
+
+  /** What operators should correct on this host. Other hosts learn of it, too. */
+  setProblems(subject: ProblemSubject, problems: readonly string[]): void {
+    if (JSON.stringify(this.#problems.get(subject) ?? []) === JSON.stringify(problems)) return;
+    this.#problems.set(subject, problems);
+    this.changed();
+  }
+
+  /** Many checks may change in one turn; the registrar gets a single list. */
+  changed(): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    this.#options.clock.atTurnEnd(() => {
+      this.#isDue = false;
+      this.#publish();
+      this.onChange();
+    });
+  }
+
+  /** Undefined if the cluster has every service; otherwise the reason, in one line. */
+  notReady(): string | undefined {
+    const { hostAddress, table } = this.#options;
+    if (this.#registrar?.leaseId === undefined) return 'no lease: the cluster is not reachable';
+    const keys = table.list().map(({ key }) => key);
+    const homeless = keys.filter((key) => key === undefined).length;
+    const { problem } = hostAddress;
+    if (homeless > 0 && problem !== undefined) return `services without an address: ${homeless}: ${problem}`;
+    const pending = keys.filter((key) => key === undefined || this.#registrar?.stateOf(key) === 'pending').length;
+    return pending === 0 ? undefined : `services not registered yet: ${pending}`;
+  }
+
+  close(): void {
+    this.#firstResults?.cancel();
+  }
+
+  #publish(): void {
+    const { clock, hostAddress, node, table } = this.#options;
+    const isAddressOpen = hostAddress.current === undefined && hostAddress.problem === undefined;
+    if (this.#registrar === undefined || isAddressOpen) return;
+    if (this.#phase === 'awaits results') {
+      // Checks start once the address of the host is known, and so does this wait.
+      this.#firstResults ??= clock.after(firstResultsWaitMs, () => {
+        this.#phase = 'complete';
+        this.#publish();
+      });
+      if (!table.allChecksHaveRun()) return;
+      this.#firstResults.cancel();
+    }
+    const changes = table.takeChanges();
+    const report = { checks: table.nodeReports, problems: this.#allProblems() };
+    const own = hostAddress.current === undefined ? [] : [nodeRecord(node, hostAddress.current, report)];
+    const ofNode = own.map(({ key, record }) => [key, record] as const);
+    if (this.#phase === 'published') this.#registrar.change(new Map([...changes, ...ofNode]));
+    else this.#registrar.setDesired(new Map([...table.records(), ...ofNode]));
+    this.#phase = 'published';
+  }
+
+  /** Those of files come last, because they can be many and the record takes only the first. */
+  #allProblems(): readonly string[] {
+    const lost = this.#options.table.rows().flatMap(({ api, id }) => (api && isRecovered(api.fields) ? id : []));
+    return [
+      ...[...this.#problems].flatMap(([subject, problems]) => (subject === 'files' ? [] : problems)),
+      ...(lost.length === 0 ? [] : [`lost the definitions of ${lost.join(', ')}: register them again`]),
+      ...(this.#problems.get('files') ?? []),
+    ];
+  }
+}
