@@ -6,6 +6,8 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Timeline } from './timeline.ts';
 
 const epochMs = 1_700_000_000_000;
+/** A shorter delay is lost in rounding, so code that waits for the rest of a time would spin. */
+const delayMsMin = 1e-6;
 
 export interface ProcessOptions {
   readonly timeline: Timeline;
@@ -79,7 +81,7 @@ export class SimProcess implements Clock {
 
   after(delayMs: number, task: () => void): Timer {
     let cancelled = false;
-    const timer = this.timeline.after(Math.max(0, delayMs) / this.rate, () =>
+    const timer = this.timeline.after(delayMs > 0 ? Math.max(delayMsMin, delayMs) / this.rate : 0, () =>
       this.run(() => {
         if (!cancelled) task();
       }),

@@ -63,7 +63,10 @@ export class SimHost extends Machine {
     const { address, name: node } = this;
     this.hasPower = true;
     this.hasLeft = false;
-    for (const offer of this.offers) offer.isBusy = false;
+    for (const offer of this.offers) {
+      offer.isBusy = false;
+      offer.unsavedRemovalMs = undefined;
+    }
     this.#startsWithDisk();
     const data = await openDataDirectory('/data', { node, address }, life);
     this.#startsWithDisk();

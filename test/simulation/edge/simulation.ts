@@ -22,6 +22,8 @@ const healMs = 25_000;
 const lateWritesMs = 45_000;
 /** Longer than the period of audits. */
 const idleMs = 20_000;
+/** Several times as many as any run needs. */
+const eventsMax = 200_000;
 /** Enough for a whole run. */
 const linesMax = 2_000;
 
@@ -134,10 +136,9 @@ class EdgeRun {
 
   async #runUntil(isOver: () => boolean): Promise<void> {
     const { timeline } = this.site;
-    const endMs = timeline.nowMs + 2 * faultsMs;
     await timeline.settle();
     while (!isOver()) {
-      demand(timeline.nowMs < endMs && (await timeline.step()), () => 'the run makes no progress');
+      demand(timeline.happened < eventsMax && (await timeline.step()), () => 'the run makes no progress');
       if (this.#failure !== undefined) throw this.#failure;
     }
   }
