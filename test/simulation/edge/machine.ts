@@ -5,6 +5,7 @@ import { type ClientOptions, type ClusterClient, createClient } from '../../../c
 import type { Logger } from '../../../common/log.ts';
 import type { Disk } from '../../../common/runtime/disk.ts';
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
+import { defaultClientTls } from '../../../common/tls/client-tls.ts';
 import type { Probes } from '../../../registry/keeper/probe-queue.ts';
 import { withFormatGuard } from '../../../registry/model/format-guard.ts';
 import { type Journal, JournalLogger } from '../journal.ts';
@@ -126,6 +127,8 @@ export abstract class Machine {
       ...more,
       endpoints: this.endpoints,
       follow: true,
+      // The shared default would keep every killed client, and its world, in memory.
+      tls: { ...defaultClientTls, follow: () => () => {} },
       dial: ({ host }) => {
         const member = core.members.find(({ name }) => name === host);
         return new ProxyConnection({ timeline, caller: core.caller, proxy: life.clock, link: this.link, member });
