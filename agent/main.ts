@@ -5,25 +5,19 @@
 
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { OpenSockets } from '../common/client/open-sockets.ts';
-import { createRoleClient } from '../common/client/role-client.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
 import { chosenAddress, followHostAddress } from '../common/host/host-address.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
-import { MetricsRegistry } from '../common/operations/metrics.ts';
-import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
+import type { MetricsRegistry } from '../common/operations/metrics.ts';
 import { Closers } from '../common/runtime/closers.ts';
 import { collectGarbage } from '../common/runtime/collect-garbage.ts';
-import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import { realDisk } from '../common/runtime/real-disk.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import { urlOf } from '../common/serve/client-port.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
-import { openRegistryCopy } from '../registry/catalog/registry-copy.ts';
-import { registerRegistryMetrics } from '../registry/catalog/registry-metrics.ts';
-import { createKeeper } from '../registry/create-keeper.ts';
-import type { Keeper } from '../registry/keeper/keeper.ts';
-import { withFormatGuard } from '../registry/model/format-guard.ts';
+import { registryDefaults } from '../registry/catalog/registry-options.ts';
+import { type PreparedRole, startRoles } from '../registry/start-roles.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
 import { type AgentSettings, readSettings } from './agent-settings.ts';
 import { LateProbes } from './checks/late-probes.ts';
@@ -38,7 +32,7 @@ import { type OpenedAgent, openAgent } from './open-agent.ts';
 import { openApi } from './open-api.ts';
 import type { AgentValues } from './options.ts';
 import { healthReader } from './read-health.ts';
-import { RegistryReader, staleForMs } from './registry-reader.ts';
+import { RegistryReader } from './registry-reader.ts';
 import { type DataDirectory, openDataDirectory } from './store/data-directory.ts';
 import { udpPorts } from './sync/udp-ports.ts';
 import { postJson } from './webhooks/post-json.ts';
@@ -53,48 +47,68 @@ const programLimits = { startingMax: 8, runningMax: 64, reservedForPreferred: 16
 interface Setup extends RoleEnvironment, AgentSettings {
   readonly values: AgentValues;
   readonly data: DataDirectory;
+  readonly client: ClusterClient;
+  readonly sockets: OpenSockets;
+  readonly registry: RegistryReader;
   readonly metrics: MetricsRegistry;
   readonly closers: Closers;
 }
 
-interface Cluster {
-  readonly client: ClusterClient;
-  readonly sockets: OpenSockets;
-  readonly registry: RegistryReader;
-  readonly keeper: Keeper;
+/** Starts the role in a process of its own. */
+export function start(values: AgentValues, environment: RoleEnvironment): Promise<RunningRole> {
+  const roles = [(closers: Closers) => prepare(values, environment, closers)];
+  // The agent's `--drop-expired` is about the services that it registers, not those that it reads.
+  return startRoles({ ...environment, values: { ...registryDefaults, ...values, dropExpired: false }, roles });
 }
 
-export async function start(values: AgentValues, environment: RoleEnvironment): Promise<RunningRole> {
-  const closers = new Closers();
+export async function prepare(values: AgentValues, environment: RoleEnvironment, last: Closers): Promise<PreparedRole> {
+  const settings = readSettings(values, environment);
+  last.own(settings.tokens);
+  const data = await openDataDirectory(values.dataDir, settings.identity, { ...environment, disk: realDisk });
+  last.own(data.files);
+  const sockets = new OpenSockets();
+  const known = { ...environment, ...settings, values, data, sockets };
+  return {
+    name: `agent on ${settings.identity.node}`,
+    clientOptions: { sockets, ...(data.memory === undefined ? {} : { memory: data.memory }) },
+    start: ({ client, metrics, registry }) =>
+      serve({
+        ...known,
+        client,
+        metrics,
+        registry: new RegistryReader(registry, environment.clock),
+        closers: new Closers(),
+      }),
+  };
+}
+
+async function serve(setup: Setup): Promise<RunningRole> {
+  const { closers, values } = setup;
   let stopSignal: StopSignal | undefined;
   // A service manager sends SIGTERM for both a restart and a stop. Assuming a restart does no harm:
   // if there is none, the lease expires.
   const expectsRestart = (): boolean => stopSignal === 'SIGTERM';
   try {
-    const setup = await prepare(values, environment, closers);
-    const cluster = await connect(setup);
-    const listener = closers.own(await listenHttp(setup.httpPlace, '--http-addr', environment));
-    const opened = openServices(setup, cluster, listener);
+    const listener = closers.own(await listenHttp(setup.httpPlace, '--http-addr', setup));
+    const opened = openServices(setup, listener);
     closers.add(() =>
       opened.stop({ handsOver: expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate }),
     );
-    const api = openApi({ ...setup, ...cluster, agent: opened.agent, listener });
+    const api = openApi({ ...setup, agent: opened.agent, listener });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listener.isKept }));
     await followFiles(setup, opened);
     await collectGarbage();
     api.serve();
-    await publish(setup, cluster, opened);
-    startReports(setup, cluster, opened);
-    let stopping: Promise<void> | undefined;
+    await publish(setup, opened);
+    startReports(setup, opened);
     return {
       addresses: [`http ${urlOf(listener.address)}`],
       routes: { '--http-addr': api.routes },
       // No error is a reason to end the agent; it keeps trying.
       failed: new Promise(() => {}),
       stop(signal) {
-        stopSignal ??= signal;
-        stopping ??= closers.close();
-        return stopping;
+        stopSignal = signal;
+        return closers.close();
       },
       reload: () => opened.agent.reload(),
     };
@@ -104,31 +118,9 @@ export async function start(values: AgentValues, environment: RoleEnvironment): 
   }
 }
 
-async function prepare(values: AgentValues, environment: RoleEnvironment, closers: Closers): Promise<Setup> {
-  const settings = readSettings(values, environment);
-  closers.own(settings.tokens);
-  if (values.dataDir !== '') await claimHostDirectory(values.dataDir, environment.log);
-  const data = await openDataDirectory(values.dataDir, settings.identity, { ...environment, disk: realDisk });
-  closers.own(data.files);
-  return { ...environment, ...settings, values, data, closers, metrics: new MetricsRegistry() };
-}
-
-async function connect(setup: Setup): Promise<Cluster> {
-  const { clock, closers, data, identity, log, random, values } = setup;
-  const sockets = new OpenSockets();
-  const more = { sockets, ...(data.memory === undefined ? {} : { memory: data.memory }) };
-  const client = closers.own(withFormatGuard(createRoleClient(values, setup, more), setup));
-  const parts = { service: client, clock, random, log };
-  const keeper = closers.own(createKeeper({ ...parts, name: `agent on ${identity.node}` }));
-  const copy = await openRegistryCopy({ ...parts, values: { ...values, staleFor: staleForMs } });
-  const registry = closers.own(new RegistryReader({ ...parts, keeper, copy }));
-  closers.own(copy);
-  return { client, sockets, registry, keeper };
-}
-
 /** The services of this host with their checks, as far as the data directory has them. */
-function openServices(setup: Setup, { client, registry, sockets }: Cluster, { address }: HttpListener): OpenedAgent {
-  const { clock, closers, data, datacenter, identity, log, metrics, random, values } = setup;
+function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
+  const { client, clock, closers, data, datacenter, identity, log, metrics, random, registry, sockets, values } = setup;
   const { node } = identity;
   const hostAddress =
     identity.address === undefined
@@ -179,23 +171,20 @@ async function followFiles({ clock, closers, data, log, values }: Setup, opened:
 }
 
 /** The first writes to the cluster. Resolves when the containers are known. */
-async function publish(setup: Setup, { keeper, registry }: Cluster, opened: OpenedAgent): Promise<void> {
-  const { closers, data, engineSocket, identity, values } = setup;
+async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
+  const { closers, data, engineSocket, identity, registry, values } = setup;
   const parts = { ...setup, agent: opened.agent, files: data.files, node: identity.node };
   const containers = startContainers(engineSocket, values, parts);
   registry.include(opened.begin(containers).written);
-  keeper.start();
   closers.own(await containers);
 }
 
-/** What only informs others: webhooks, metrics, and the warning of a wrong clock. */
-function startReports(setup: Setup, { client, registry }: Cluster, { agent }: OpenedAgent): void {
-  const { clock, closers, data, hooks, identity, metrics, values } = setup;
+/** What only informs others: webhooks, and the warning of a wrong clock. */
+function startReports(setup: Setup, { agent }: OpenedAgent): void {
+  const { client, clock, closers, data, hooks, identity, values } = setup;
   closers.add(
     startWebhooks(hooks, { ...setup, service: client, node: identity.node, store: data.deliveries, post: postJson }),
   );
-  registerRegistryMetrics(metrics, registry);
-  closers.add(registerProcessMetrics(metrics, clock));
   const tls = readClientTls(values);
   closers.add(
     watchClock({

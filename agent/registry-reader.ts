@@ -2,54 +2,37 @@
 // many hosts only register, and each reader costs the cluster a watch. Without permission to read,
 // or without a cluster, clients get the reason, and the agent goes on registering.
 
-import type { Service } from '../common/api/generated/service.ts';
-import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
-import type { Random } from '../common/runtime/random.ts';
 import type { RegistryView } from '../dashboard/dashboard.ts';
-import { Catalog } from '../registry/catalog/catalog.ts';
-import { CatalogFeed, type Freshness } from '../registry/catalog/catalog-feed.ts';
-import type { RegistryCopy } from '../registry/catalog/registry-copy.ts';
-import type { Keeper } from '../registry/keeper/keeper.ts';
-import { rollcallLayout } from '../registry/model/key-layout.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { CatalogFeed, Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { HostRegistry } from '../registry/host-registry.ts';
 import { Refusal } from './api/refusal.ts';
 import type { WrittenChanges } from './sync/written-changes.ts';
 
-/** As long as DNS and the proxy do by default. */
-export const staleForMs = 86_400_000;
 /** How long the first requests wait for the registry. */
 const loadWaitMs = 3000;
 /** How long a request waits for earlier changes of this agent. */
 const ownWaitMs = 1000;
 
-export interface RegistryReaderOptions {
-  readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  readonly keeper?: Keeper;
-  readonly copy?: RegistryCopy | undefined;
-}
-
 export class RegistryReader implements RegistryView {
   readonly #clock: Clock;
   readonly catalog: Catalog;
+  readonly #registry: HostRegistry;
   readonly #feed: CatalogFeed;
   /** Requests that wait for the registry to be read, or for the reason why it cannot be. */
   readonly #waiting = new Set<() => void>();
   /** Dashboards that are open. */
   readonly #followers = new Set<() => void>();
-  #isStarted = false;
   /** The changes of this agent; undefined until it registers. */
   #own: WrittenChanges | undefined;
 
-  constructor(options: RegistryReaderOptions) {
-    const { clock, log } = options;
+  constructor(registry: HostRegistry, clock: Clock) {
     this.#clock = clock;
-    this.catalog = new Catalog([rollcallLayout()], ({ key, problem, modRevision }) =>
-      log.warn('cannot read a registry value; omitting it from answers', { key, problem, modRevision }),
-    );
-    this.#feed = new CatalogFeed({ ...options, catalog: this.catalog, staleForMs, onChange: () => this.#changed() });
+    this.#registry = registry;
+    this.catalog = registry.catalog;
+    this.#feed = registry.feed;
+    registry.onChange(() => this.#changed());
   }
 
   /** For how long the cluster has been unavailable; 0 while it is not. */
@@ -66,7 +49,7 @@ export class RegistryReader implements RegistryView {
   }
 
   follow(onChange: () => void): () => void {
-    this.#start();
+    this.#registry.read();
     this.#followers.add(onChange);
     return () => this.#followers.delete(onChange);
   }
@@ -86,7 +69,7 @@ export class RegistryReader implements RegistryView {
    * of this agent, so that its clients read their own writes.
    */
   async current(): Promise<Catalog> {
-    this.#start();
+    this.#registry.read();
     if (!this.catalog.complete && this.#feed.problem === undefined) await this.#changes(loadWaitMs);
     if (!this.#hasOwn()) await this.#awaitOwn();
     if (this.catalog.complete && this.#feed.freshness !== 'expired') return this.catalog;
@@ -102,10 +85,6 @@ export class RegistryReader implements RegistryView {
       await this.#changes(leftMs);
       leftMs = deadlineMs - this.#clock.monotonicMs();
     }
-  }
-
-  close(): void {
-    this.#feed.close();
   }
 
   #hasOwn(): boolean {
@@ -132,12 +111,6 @@ export class RegistryReader implements RegistryView {
       look();
     });
     if (this.lostForMs === 0) await this.reached(own.revision, deadlineMs - this.#clock.monotonicMs());
-  }
-
-  #start(): void {
-    if (this.#isStarted) return;
-    this.#isStarted = true;
-    this.#feed.start();
   }
 
   /** Resolves when the registry has been read or changed, or after `waitMs`. */

@@ -5,29 +5,25 @@
 
 import { isIPv4 } from 'node:net';
 import { availableParallelism, hostname } from 'node:os';
-import { createRoleClient } from '../common/client/role-client.ts';
+import type { Service } from '../common/api/generated/service.ts';
 import { formatHostPort } from '../common/config/host-port.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
 import { hasInherited } from '../common/listener/kept-sockets.ts';
 import type { Logger } from '../common/log.ts';
-import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import { seededRandom } from '../common/runtime/random.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import { urlOf } from '../common/serve/client-port.ts';
 import { readServerTls } from '../common/tls/server-tls.ts';
-import { Catalog, type UnreadableEntry } from '../registry/catalog/catalog.ts';
-import { CatalogFeed, type Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Freshness } from '../registry/catalog/catalog-feed.ts';
 import { HostAddresses } from '../registry/catalog/host-addresses.ts';
-import { ReaderPresence } from '../registry/catalog/reader-presence.ts';
-import { openRegistryCopy, type RegistryCopyOptions } from '../registry/catalog/registry-copy.ts';
-import { withSlash } from '../registry/catalog/registry-options.ts';
-import { createKeeper } from '../registry/create-keeper.ts';
-import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
+import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { outdatedMsMax } from './answer-cache.ts';
 import { BootstrapNames } from './bootstrap.ts';
 import { loadDatagramBatches } from './datagram-batches.ts';
+import { registerDnsMetrics } from './dns-metrics.ts';
 import { forwardingText } from './forwarding.ts';
 import { openListeners } from './listeners.ts';
 import { LocalClients } from './local-clients.ts';
@@ -65,37 +61,26 @@ export function print(values: DnsValues): string | undefined {
   return printForwarding === undefined ? undefined : forwardingText(printForwarding, readSettings(values));
 }
 
-/** Starts the role with a cluster on the network. */
-export async function start(values: DnsValues, environment: RoleEnvironment): Promise<RunningDns> {
-  if (values.dataDir !== '') await claimHostDirectory(values.dataDir, environment.log);
-  const guard = { ...environment, prefix: withSlash(values.prefix) };
-  const client = withFormatGuard(createRoleClient(values, environment), guard);
-  try {
-    return await startOn(client, values, environment, () => client.close());
-  } catch (error) {
-    await client.close();
-    throw error;
-  }
+/** Starts the role in a process of its own. */
+export async function start(values: DnsValues, environment: RoleEnvironment): Promise<RunningRole> {
+  const roles = [() => prepare(values, environment)];
+  return startRoles({ ...environment, values, roles });
 }
 
-/**
- * Starts the role with any `Service`, for example an embedded core node. `close` runs last when the
- * role stops.
- */
-export async function startOn(
-  service: RegistryCopyOptions['service'],
+export function prepare(values: DnsValues, environment: RoleEnvironment): PreparedRole {
+  refuseOwnAddress(readSettings(values), hostNetwork.addresses());
+  return { name: `dns on ${ownNodeName()}`, start: (parts) => serve(parts, values, environment) };
+}
+
+export async function serve(
+  { client: service, metrics, registry }: Pick<SharedParts, 'metrics' | 'registry'> & { readonly client: Service },
   values: DnsValues,
   { clock, random, log }: RoleEnvironment,
-  close: () => Promise<void> = async () => {},
 ): Promise<RunningDns> {
   const settings = readSettings(values);
-  const { listen, zone, layouts, bootstrap: fixedMembers } = settings;
-  refuseOwnAddress(settings, hostNetwork.addresses());
+  const { listen, zone, bootstrap: fixedMembers } = settings;
+  const { catalog, feed } = registry;
   const stats = createStats();
-  const catalog = new Catalog(layouts, ({ key, problem, modRevision }: UnreadableEntry) => {
-    stats.unreadableValues++;
-    log.warn('cannot read a registry value; omitting it from answers', { key, problem, modRevision });
-  });
   const bootstrap = new BootstrapNames(fixedMembers);
   const isOwn = (host: string) => zoneOf(zone, nameFromText(host)) !== undefined;
   const forwarder = createForwarder(settings, values.staleFor, { clock, random, log }, stats);
@@ -107,30 +92,14 @@ export async function startOn(
   const registryRead = new Promise<void>((resolve) => {
     registryWasRead = resolve;
   });
-  const name = `dns on ${ownNodeName()}`;
-  const prefix = withSlash(values.prefix);
-  const keeper = createKeeper({ service, clock, random, log, name, prefix });
-  // Costly answers may be sent for a moment after a change.
-  const ttlSeconds = Math.floor(values.ttl / 1000) + outdatedMsMax / 1000;
-  const revision = (): number => catalog.revision;
-  const presence = new ReaderPresence({ service, clock, random, log, name, prefix, ttlSeconds, revision });
-  const copy = await openRegistryCopy({ service, values, clock, log });
-  const feed = new CatalogFeed({
-    service,
-    catalog,
-    copy,
-    keeper,
-    presence,
-    hosts,
-    staleForMs: values.staleFor,
-    onChange: () => {
-      threads?.update();
-      if (feed.freshness !== 'loading') registryWasRead();
-    },
-    clock,
-    random,
-    log,
-  });
+  const follow = (): void => {
+    stats.unreadableValues = registry.unreadableValues;
+    hosts.follow(catalog.hostNames);
+    threads?.update();
+    if (feed.freshness !== 'loading') registryWasRead();
+  };
+  const unfollow = registry.onChange(follow);
+  follow();
   const members = memberFeed({ service, bootstrap, clock, log });
   const view = {
     zone,
@@ -160,19 +129,17 @@ export async function startOn(
   const security = readSecurity(values, settings, { clock, log });
   const batches = await loadDatagramBatches();
   const threadsMax = threadsMaxOf(values, batches !== undefined, log);
-  const metricsPort = await openMetricsPort({
-    values,
-    stats: () => threads?.stats ?? stats,
-    feed,
-    clock,
-    log,
-  });
-  feed.start();
-  keeper.start();
-  presence.start();
+  registerDnsMetrics(
+    metrics,
+    () => threads?.stats ?? stats,
+    () => feed.freshness,
+  );
+  const metricsPort = await openMetricsPort({ values, metrics, feed, clock, log });
+  // Costly answers may be sent for a moment after a change.
+  registry.answer({ ttlSeconds: Math.floor(values.ttl / 1000) + outdatedMsMax / 1000 });
   members.start();
   forwarder?.start();
-  if (hasInherited() || copy !== undefined) {
+  if (hasInherited() || registry.hasCopy) {
     const timer = clock.after(registryMsMax, registryWasRead);
     await registryRead;
     timer.cancel();
@@ -186,7 +153,8 @@ export async function startOn(
     own: { clock, read: () => hostNetwork.addresses() },
     security,
   }).catch(async (error) => {
-    await Promise.all([metricsPort.close(), closeFeeds()]);
+    closeFeeds();
+    await metricsPort.close();
     throw error;
   });
   if (threadsMax > 1) {
@@ -229,20 +197,13 @@ export async function startOn(
 
   async function stopAll(): Promise<void> {
     // Without the cluster this takes seconds, so queries are still answered.
-    await Promise.all([copy?.close(), leave()]);
+    await registry.leave();
     await Promise.all([metricsPort.close(), threads?.stop(), ...listeners.map((listener) => listener.stop())]);
-    await closeFeeds();
-    await close();
+    closeFeeds();
   }
 
-  /** Tells the cluster that this process ends. */
-  async function leave(): Promise<void> {
-    await Promise.all([keeper.close(), presence.close()]);
-  }
-
-  async function closeFeeds(): Promise<void> {
-    await leave();
-    feed.close();
+  function closeFeeds(): void {
+    unfollow();
     members.close();
     forwarder?.close();
     hosts.close();

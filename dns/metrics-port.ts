@@ -4,9 +4,8 @@
 import { parseHostPort } from '../common/config/host-port.ts';
 import { parseUnixUrl } from '../common/config/unix-url.ts';
 import type { Logger } from '../common/log.ts';
-import { MetricsRegistry } from '../common/operations/metrics.ts';
+import type { MetricsRegistry } from '../common/operations/metrics.ts';
 import { Operations } from '../common/operations/operations-routes.ts';
-import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { BrowserPolicy } from '../common/serve/browser-policy.ts';
@@ -15,14 +14,11 @@ import { openOperationsPort } from '../common/serve/operations-port.ts';
 import { type ListenerTlsValues, readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { productVersion } from '../common/version.ts';
 import type { CatalogFeed, Freshness } from '../registry/catalog/catalog-feed.ts';
-import { registerRegistryMetrics } from '../registry/catalog/registry-metrics.ts';
-import { registerDnsMetrics } from './dns-metrics.ts';
-import type { DnsStats } from './stats.ts';
 
 export interface MetricsPortOptions {
   readonly values: ListenerTlsValues & { readonly listenMetricsUrls: readonly string[] };
-  readonly stats: () => DnsStats;
-  readonly feed: Pick<CatalogFeed, 'catalog' | 'freshness' | 'lostForMs'>;
+  readonly metrics: MetricsRegistry;
+  readonly feed: Pick<CatalogFeed, 'freshness'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -38,13 +34,9 @@ const unusable: Readonly<Partial<Record<Freshness, string>>> = {
 };
 
 /** Rejects with a UsageError or StartError. Without an address, it opens nothing. */
-export async function openMetricsPort({ values, stats, feed, clock, log }: MetricsPortOptions): Promise<MetricsPort> {
+export async function openMetricsPort({ values, metrics, feed, clock, log }: MetricsPortOptions): Promise<MetricsPort> {
   const listen = metricsAddresses(values);
   if (listen.length === 0) return { addresses: [], close: async () => {} };
-  const metrics = new MetricsRegistry();
-  registerDnsMetrics(metrics, stats, () => feed.freshness);
-  registerRegistryMetrics(metrics, feed);
-  const stopProcessMetrics = registerProcessMetrics(metrics, clock);
   const health = {
     alarms: () => [],
     hasLeader: () => true,
@@ -57,26 +49,7 @@ export async function openMetricsPort({ values, stats, feed, clock, log }: Metri
   const versions = () => ({ etcdserver: '', etcdcluster: '', storage: '', rollcall: productVersion });
   const operations = new Operations({ health, versions, metrics, clock });
   const browsers = new BrowserPolicy({});
-  try {
-    const port = await openOperationsPort({
-      operations,
-      browsers,
-      listen,
-      option: '--listen-metrics-urls',
-      clock,
-      log,
-    });
-    return {
-      addresses: port.addresses,
-      async close() {
-        stopProcessMetrics();
-        await port.close();
-      },
-    };
-  } catch (error) {
-    stopProcessMetrics();
-    throw error;
-  }
+  return openOperationsPort({ operations, browsers, listen, option: '--listen-metrics-urls', clock, log });
 }
 
 function metricsAddresses({ listenMetricsUrls, ...tlsValues }: MetricsPortOptions['values']): ListenAddress[] {

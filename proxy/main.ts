@@ -5,11 +5,8 @@
 import { hostname } from 'node:os';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { parseEndpoints } from '../common/client/endpoint-address.ts';
-import { createRoleClient } from '../common/client/role-client.ts';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
 import { hasInherited, keepForNext } from '../common/listener/kept-sockets.ts';
-import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
-import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../common/runtime/role.ts';
 import { urlOf } from '../common/serve/client-port.ts';
 import { warnOfExposure } from '../common/serve/exposure.ts';
@@ -18,14 +15,14 @@ import { serveService } from '../common/serve/serve-service.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { addV2MembersRoutes } from '../common/v2-api/v2-members-routes.ts';
-import { withSlash } from '../registry/catalog/registry-options.ts';
-import { withFormatGuard } from '../registry/model/format-guard.ts';
+import { ownNodeName } from '../registry/model/own-node-name.ts';
+import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { namespaceService } from './front/namespace-service.ts';
 import type { ProxyValues } from './options.ts';
 import { createProxyMetrics } from './proxy-metrics.ts';
 import { createProxyService } from './proxy-service.ts';
 import { readonlyService } from './readonly-service.ts';
-import { openServicePorts, type ServicePorts } from './service-ports.ts';
+import { hasServicePorts, openServicePorts, type ServicePorts } from './service-ports.ts';
 import { UpstreamProbe } from './upstream-probe.ts';
 import { addV2ForwardingRoutes } from './v2-forwarding.ts';
 
@@ -47,39 +44,53 @@ const reachMaxMs = 5_000;
 const stopGraceMs = 2_000;
 
 export async function start(values: ProxyValues, environment: RoleEnvironment): Promise<RunningRole> {
-  if (values.discoverySrv === '') refuseLoop(values);
-  const tls = wantsTls(values) ? { tls: readServerTls(values) } : {};
-  return startProxy(values, environment, { listen: [{ ...values.listenAddr, ...tls }], option: '--listen-addr' });
+  return startProxy(values, environment, ownMode(values));
 }
 
 /** Starts a proxy that listens, and finds its cluster, as `mode` says instead of `values`. */
-export async function startProxy(
-  values: ProxyValues,
+export function startProxy(values: ProxyValues, environment: RoleEnvironment, mode: ProxyMode): Promise<RunningRole> {
+  const roles = [() => prepare(values, environment, mode)];
+  return startRoles({ ...environment, values, roles });
+}
+
+function ownMode(values: ProxyValues): ProxyMode {
+  if (values.discoverySrv === '') refuseLoop(values);
+  const tls = wantsTls(values) ? { tls: readServerTls(values) } : {};
+  return { listen: [{ ...values.listenAddr, ...tls }], option: '--listen-addr' };
+}
+
+export function prepare(values: ProxyValues, environment: RoleEnvironment, mode = ownMode(values)): PreparedRole {
+  const name = proxyName(mode.listen[0]!, environment);
+  return {
+    name: `proxy on ${ownNodeName()}`,
+    clientOptions: {
+      ...mode.upstream,
+      keepAliveMs,
+      keepAliveTimeoutMs: values.writeTimeout,
+      failureWaitMs: values.failureWait,
+      proxyName: name,
+      writesToLeader: true,
+    },
+    usesRegistry: hasServicePorts(values),
+    start: (parts) => serve(parts, { name, mode, values }, environment),
+  };
+}
+
+async function serve(
+  parts: SharedParts,
+  { name, mode, values }: { readonly name: string; readonly mode: ProxyMode; readonly values: ProxyValues },
   environment: RoleEnvironment,
-  mode: ProxyMode,
 ): Promise<RunningRole> {
   const { clock, random, log } = environment;
-  const name = proxyName(mode.listen[0]!, environment);
-  if (values.dataDir !== '') await claimHostDirectory(values.dataDir, log);
-  const client = createRoleClient(values, environment, {
-    ...mode.upstream,
-    keepAliveMs,
-    keepAliveTimeoutMs: values.writeTimeout,
-    failureWaitMs: values.failureWait,
-    proxyName: name,
-    writesToLeader: true,
-  });
-  const metrics = createProxyMetrics(() => client.endpointStatus());
+  const client = parts.upstream;
+  const metrics = createProxyMetrics(() => client.endpointStatus(), parts.metrics);
   const probe = new UpstreamProbe(client, clock);
-  const stopProcessMetrics = registerProcessMetrics(metrics.registry, clock);
   let servicePorts: ServicePorts | undefined;
   const release = async (): Promise<void> => {
-    stopProcessMetrics();
     probe.close();
     mode.release?.();
     proxied.close();
     await servicePorts?.close(0);
-    await client.close();
   };
   const readTimeoutMs = values.readTimeout > 0 ? values.readTimeout : undefined;
   const proxied = createProxyService({ name, upstream: client, clock, random, log, metrics, readTimeoutMs });
@@ -88,8 +99,7 @@ export async function startProxy(
   try {
     const reached = hasInherited() ? probe.reach(reachMaxMs) : undefined;
     // These do not need the cluster: there may be a copy of the registry.
-    const registry = withFormatGuard(client, { clock, log, prefix: withSlash(values.prefix) });
-    servicePorts = await openServicePorts(registry, values, environment, metrics.registry);
+    servicePorts = await openServicePorts(parts, values, environment);
     await reached;
     const served = await serveService({
       service,

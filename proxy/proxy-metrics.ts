@@ -25,8 +25,10 @@ export interface ProxyMetrics {
   readonly leaseStreamsLost: Counter;
 }
 
-export function createProxyMetrics(endpoints: () => readonly EndpointStatus[]): ProxyMetrics {
-  const registry = new MetricsRegistry();
+export function createProxyMetrics(
+  endpoints: () => readonly EndpointStatus[],
+  registry = new MetricsRegistry(),
+): ProxyMetrics {
   const calls = registry.counter({
     name: 'rollcall_proxy_calls_total',
     help: 'Unary calls forwarded, by method and gRPC status code.',

@@ -3,11 +3,9 @@
 
 import { formatHostPort } from '../common/config/host-port.ts';
 import { listenFailure } from '../common/listener/listen-failure.ts';
-import type { MetricsRegistry } from '../common/operations/metrics.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../common/runtime/role.ts';
 import type { ExposedPort } from '../common/serve/exposure.ts';
-import type { RegistryCopyOptions } from '../registry/catalog/registry-copy.ts';
-import { registerRegistryMetrics } from '../registry/catalog/registry-metrics.ts';
+import type { SharedParts } from '../registry/start-roles.ts';
 import { AccessLog } from './access-log.ts';
 import { type HttpPort, openHttpPort } from './http/http-port.ts';
 import type { ProxyValues } from './options.ts';
@@ -36,20 +34,22 @@ export interface ServicePorts {
   close(graceMs: number): Promise<void>;
 }
 
+export function hasServicePorts({ httpListen, route, routesFile }: ProxyValues): boolean {
+  return route.length > 0 || routesFile !== '' || httpListen !== undefined;
+}
+
 /** Resolves with undefined if the settings ask for no such port. */
 export async function openServicePorts(
-  cluster: RegistryCopyOptions['service'],
+  { metrics, registry }: SharedParts,
   values: ProxyValues,
   environment: RoleEnvironment,
-  metrics: MetricsRegistry,
 ): Promise<ServicePorts | undefined> {
   const { clock, log } = environment;
   const fixed = readRoutes(values.route);
-  if (fixed.length === 0 && values.routesFile === '' && values.httpListen === undefined) return undefined;
+  if (!hasServicePorts(values)) return undefined;
   const accessLog = values.accessLog === '' ? undefined : await AccessLog.open(values.accessLog, log);
-  const services = await followServices(cluster, values, environment);
+  const services = followServices(registry, environment);
   registerServiceMetrics(metrics, services.balancer);
-  registerRegistryMetrics(metrics, services.feed);
   const table = new RouteTable({ balancer: services.balancer, clock, log, accessLog });
   const replace = async (routes: readonly Route[]): Promise<void> => {
     for (const { route, error } of await table.replace([...fixed, ...routes])) {
@@ -64,7 +64,7 @@ export async function openServicePorts(
   let closed: Promise<void> | undefined;
   const closeAll = async (graceMs: number): Promise<void> => {
     file?.close();
-    await services.leave();
+    await registry.leave();
     await Promise.all([table.close(graceMs), http?.close(graceMs)]);
     services.close();
     await accessLog?.close();
@@ -101,7 +101,7 @@ export async function openServicePorts(
       ...(http === undefined ? [] : [{ address: http.address, allows: 'use every service over HTTP' }]),
     ],
     status: () => ({
-      registry: services.feed.freshness,
+      registry: registry.feed.freshness,
       ...statusReport(table.routes(), services.balancer, clock.monotonicMs()),
     }),
     async reload() {

@@ -2,6 +2,7 @@
 // its last known state may be used. Every role with a catalog spreads these rows into its own
 // table, so that they mean the same everywhere.
 
+import { loadOptions } from '../../common/config/load-options.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { quoted } from '../model/dns-label.ts';
@@ -61,6 +62,13 @@ export const registryOptions = defineOptions({
 });
 
 export type RegistryValues = OptionValues<typeof registryOptions>;
+
+/** For a role that lacks some of the flags. */
+export const registryDefaults: RegistryValues = loadOptions(registryOptions, {
+  argv: [],
+  env: {},
+  prefixes: [],
+}).values;
 
 /** The layouts to read. Throws a UsageError if their prefixes overlap. */
 export function layoutsOf(values: Omit<RegistryValues, 'staleFor' | 'dataDir'>): KeyLayout[] {

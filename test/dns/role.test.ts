@@ -8,7 +8,8 @@ import { loadOptions } from '../../common/config/load-options.ts';
 import { type Logger, silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
-import { options, type RunningDns, start } from '../../dns/main.ts';
+import { options, prepare, type RunningDns } from '../../dns/main.ts';
+import { type SharedParts, startRoles } from '../../registry/start-roles.ts';
 import { Etcd, etcdctl } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
 import { withTools } from '../harness/tools.ts';
@@ -22,8 +23,12 @@ async function startDns(
   log: Logger = silentLogger,
 ): Promise<{ role: RunningDns; port: string }> {
   const { values } = loadOptions(options, { argv: ['--listen', '127.0.0.1:0', ...argv], env: {}, prefixes: ['X_'] });
-  const role = await start(values, { clock: realClock, random: systemRandom, log });
-  t.teardown(() => role.stop());
+  const environment = { clock: realClock, random: systemRandom, log };
+  const prepared = prepare(values, environment);
+  let role!: RunningDns;
+  const start = async (parts: SharedParts) => (role = (await prepared.start(parts)) as RunningDns);
+  const running = await startRoles({ ...environment, values, roles: [() => ({ ...prepared, start })] });
+  t.teardown(() => running.stop());
   return { role, port: /^dns 127\.0\.0\.1:(\d+)$/.exec(role.addresses[0]!)![1]! };
 }
 

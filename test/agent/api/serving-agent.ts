@@ -22,6 +22,8 @@ import { silentLogger } from '../../../common/log.ts';
 import { MetricsRegistry } from '../../../common/operations/metrics.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { BrowserPolicy } from '../../../common/serve/browser-policy.ts';
+import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
+import { HostRegistry } from '../../../registry/host-registry.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { DistantCluster } from '../sync/distant-cluster.ts';
 
@@ -60,7 +62,17 @@ export async function serving(
   });
   agent.publisher.begin(registrar);
   await clock.runFor(100);
-  const registry = new RegistryReader({ service: cluster.service, clock, random, log: silentLogger });
+  const registry = new RegistryReader(
+    new HostRegistry({
+      service: cluster.service,
+      clock,
+      random,
+      log: silentLogger,
+      values: { ...registryDefaults, discoverySrv: '', endpoints: [] },
+      name: 'agent on host-a',
+    }),
+    clock,
+  );
   const kv = new ConsulKv({
     ...{ service: cluster.service, clock, random, log: silentLogger, node: 'host-a' },
     checks: () => ownChecks(agent),

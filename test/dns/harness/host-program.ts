@@ -6,9 +6,10 @@ import { loadOptions } from '../../../common/config/load-options.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
-import { options, startOn } from '../../../dns/main.ts';
+import { options } from '../../../dns/main.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { startOn } from './dns-on.ts';
 import { keyValues, manyInstances, type Registry } from './zone-view.ts';
 
 async function serve(argv: readonly string[], registry: Registry): Promise<void> {

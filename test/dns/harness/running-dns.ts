@@ -11,9 +11,10 @@ import { loadOptions } from '../../../common/config/load-options.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
-import { options, type RunningDns, startOn } from '../../../dns/main.ts';
+import { options, type RunningDns } from '../../../dns/main.ts';
 import { eventually, Hopeless } from '../../harness/eventually.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { startOn } from './dns-on.ts';
 import { keyValues, type Registry } from './zone-view.ts';
 
 const run = promisify(execFile);

@@ -1,0 +1,81 @@
+// Composition root of every process at the edge: it gives one or more roles one cluster client, one
+// registry and one set of metrics. A role alone and `rollcall host` start in the same way.
+
+import type { ClientOptions, ClusterClient } from '../common/client/cluster-client.ts';
+import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';
+import { MetricsRegistry } from '../common/operations/metrics.ts';
+import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
+import { Closers } from '../common/runtime/closers.ts';
+import { claimHostDirectory } from '../common/runtime/data-format.ts';
+import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
+import { registerRegistryMetrics } from './catalog/registry-metrics.ts';
+import { type RegistryValues, withSlash } from './catalog/registry-options.ts';
+import { HostRegistry } from './host-registry.ts';
+import { withFormatGuard } from './model/format-guard.ts';
+
+/** What the roles of one process share. */
+export interface SharedParts {
+  /** For calls that a proxy forwards. */
+  readonly upstream: ClusterClient;
+  /** The same connections, for our own keys: it refuses those of a newer format. */
+  readonly client: ClusterClient;
+  readonly registry: HostRegistry;
+  readonly metrics: MetricsRegistry;
+}
+
+/** A role that has checked its settings, and has not used the cluster yet. */
+export interface PreparedRole {
+  /** For operators: `dns on host-a`. The first role names the process. */
+  readonly name: string;
+  readonly clientOptions?: Partial<ClientOptions>;
+  /** False for a role that only forwards calls. */
+  readonly usesRegistry?: boolean;
+  start(parts: SharedParts): Promise<RunningRole>;
+}
+
+export interface EdgeProcess extends RoleEnvironment {
+  readonly values: RoleClientValues & RegistryValues;
+  /** In the order in which they start and stop. What they add to `closers` is closed last. */
+  readonly roles: readonly ((closers: Closers) => PreparedRole | Promise<PreparedRole>)[];
+}
+
+/** If one role cannot start, the others are stopped. */
+export async function startRoles({ roles, ...options }: EdgeProcess): Promise<RunningRole> {
+  const { clock, log, values } = options;
+  const closers = new Closers();
+  const running: RunningRole[] = [];
+  const stop = async (signal?: StopSignal): Promise<void> => {
+    for (const role of running) await role.stop(signal);
+    await closers.close();
+  };
+  try {
+    if (values.dataDir !== '') await claimHostDirectory(values.dataDir, log);
+    const prepared: PreparedRole[] = [];
+    for (const prepare of roles) prepared.push(await prepare(closers));
+    const clientOptions = Object.assign({}, ...prepared.map((role) => role.clientOptions));
+    const upstream = closers.own(createRoleClient(values, options, clientOptions));
+    const client = withFormatGuard(upstream, { ...options, prefix: withSlash(values.prefix) });
+    const registry = closers.own(await HostRegistry.open({ ...options, name: prepared[0]!.name, service: client }));
+    const metrics = new MetricsRegistry();
+    const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
+    if (usesRegistry) registerRegistryMetrics(metrics, registry.feed);
+    closers.add(registerProcessMetrics(metrics, clock));
+    for (const role of prepared) running.push(await role.start({ upstream, client, registry, metrics }));
+    if (usesRegistry) registry.campaign();
+  } catch (error) {
+    // As for a restart: what the last process has registered stays.
+    await stop('SIGTERM');
+    throw error;
+  }
+  let stopping: Promise<void> | undefined;
+  return {
+    addresses: running.flatMap(({ addresses }) => addresses),
+    routes: Object.assign({}, ...running.map(({ routes }) => routes)),
+    failed: Promise.race(running.map(({ failed }) => failed)),
+    stop(signal) {
+      stopping ??= stop(signal);
+      return stopping;
+    },
+    reload: async () => void (await Promise.all(running.map((role) => role.reload?.()))),
+  };
+}

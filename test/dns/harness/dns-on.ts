@@ -1,0 +1,18 @@
+// The DNS role on any `Service`, for example a model of etcd.
+
+import type { Service } from '../../../common/api/generated/service.ts';
+import { MetricsRegistry } from '../../../common/operations/metrics.ts';
+import type { RoleEnvironment } from '../../../common/runtime/role.ts';
+import { type RunningDns, serve } from '../../../dns/main.ts';
+import type { DnsValues } from '../../../dns/options.ts';
+import { HostRegistry } from '../../../registry/host-registry.ts';
+
+export async function startOn(service: Service, values: DnsValues, environment: RoleEnvironment): Promise<RunningDns> {
+  const registry = await HostRegistry.open({ ...environment, service, values, name: 'dns on test' });
+  const role = await serve({ client: service, registry, metrics: new MetricsRegistry() }, values, environment).catch(
+    (error: unknown) => registry.close().then(() => Promise.reject(error)),
+  );
+  registry.campaign();
+  const { stop } = role;
+  return Object.assign(role, { stop: () => stop().then(() => registry.close()) });
+}
