@@ -2,7 +2,7 @@
 // its last known state may be used. Every role with a catalog spreads these rows into its own
 // table, so that they mean the same everywhere.
 
-import { loadOptions } from '../../common/config/load-options.ts';
+import { defaultValues } from '../../common/config/load-options.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { quoted } from '../model/dns-label.ts';
@@ -64,11 +64,7 @@ export const registryOptions = defineOptions({
 export type RegistryValues = OptionValues<typeof registryOptions>;
 
 /** For a role that lacks some of the flags. */
-export const registryDefaults: RegistryValues = loadOptions(registryOptions, {
-  argv: [],
-  env: {},
-  prefixes: [],
-}).values;
+export const registryDefaults: RegistryValues = defaultValues(registryOptions);
 
 /** The layouts to read. Throws a UsageError if their prefixes overlap. */
 export function layoutsOf(values: Omit<RegistryValues, 'staleFor' | 'dataDir'>): KeyLayout[] {
