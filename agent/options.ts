@@ -17,7 +17,7 @@ export const options = defineOptions({
     default: '',
     placeholder: 'DIR',
     section,
-    help: 'directory of service definitions (*.yaml, *.yml, *.json), reloaded on change and on SIGHUP',
+    help: 'directory of service definitions (*.yaml, *.yml, *.json, *.hcl), reloaded on change and on SIGHUP',
   },
   'enable-local-script-checks': {
     kind: 'boolean',

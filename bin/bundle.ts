@@ -20,8 +20,11 @@ const threads = [
   'dns/threads/answering-thread.js',
 ];
 
+/** Loaded by file name too, when it is needed. */
+const lateModules = ['agent/definitions/hcl-library.js'];
+
 const programOptions = {
-  entryPoints: ['bin/main.js', ...threads].map((path) => join(compiled, path)),
+  entryPoints: ['bin/main.js', ...threads, ...lateModules].map((path) => join(compiled, path)),
   entryNames: '[name]',
   outdir: program,
   bundle: true,

@@ -1,11 +1,11 @@
 // Runs one role from arguments to exit code: reads its settings, starts it, reports that it is
 // ready, passes signals on, and waits until it ends. process-shell.ts defines the exit codes.
 
-import { readFileSync } from 'node:fs';
 import type { commonOptions } from '../common/config/common-options.ts';
 import type { Environment } from '../common/config/environment.ts';
 import { environmentNames, loadOptions } from '../common/config/load-options.ts';
 import type { OptionTable, OptionValues } from '../common/config/option.ts';
+import { readUserText } from '../common/files/user-file.ts';
 import { keepSockets, keepSocketsOnRequest } from '../common/listener/kept-sockets.ts';
 import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
@@ -35,7 +35,7 @@ export async function runRole(name: RoleName, argv: readonly string[], context: 
     env: shell.env,
     prefixes,
     foreign: name === 'server' ? isForeignVariable : () => false,
-    readFile: (path) => readFileSync(path, 'utf8'),
+    readFile: readUserText,
   });
   if (loaded.wantsHelp) return shell.print(roleHelp(name, table));
   if (loaded.wantsVersion) return shell.print(versionText());

@@ -2,12 +2,13 @@
 // signals and the exit code. Without endpoints, it uses the cluster of the host, like the client
 // commands. The host's settings never keep the command from running.
 
-import { readFileSync } from 'node:fs';
 import { type ClusterValues, hostSettingsPath, withHostSettings } from '../cli/host-settings.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { commonOptions } from '../common/config/common-options.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions } from '../common/config/option.ts';
+import { FileProblem } from '../common/files/file-problem.ts';
+import { readUserText } from '../common/files/user-file.ts';
 import type { Logger } from '../common/log.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
@@ -18,7 +19,7 @@ import { loggerFor, type RunContext } from './run-role.ts';
 export async function runWrapped(
   argv: readonly string[],
   context: RunContext,
-  readFile: (path: string) => string = (path) => readFileSync(path, 'utf8'),
+  readFile: (path: string) => string = readUserText,
 ): Promise<number> {
   const { shell, clock, random } = context;
   const [{ options }, { run }] = await Promise.all([import('../agent/run-options.ts'), import('../agent/run.ts')]);
@@ -45,11 +46,20 @@ function withHostCluster<Values extends ClusterValues>(
     log.warn(`${hostSettingsPath} is not used: ${problem}; name the cluster with --endpoints`);
   try {
     const { access, global, used } = withHostSettings(values, given, readFile, 'cluster');
-    for (const name of ['cacert', 'cert', 'key'] as const) if (used.has(name)) readFile(global[name]);
+    for (const name of ['cacert', 'cert', 'key'] as const) if (used.has(name)) tryFile(global[name], readFile);
     if (access === 'denied') withoutFile('this user may not read it');
     return { values: global, isHostCluster: used.has('endpoints') || used.has('discovery-srv') };
   } catch (error) {
     withoutFile(messageOf(error));
     return { values, isHostCluster: false };
+  }
+}
+
+/** Throws if the file cannot be opened. Its content is judged when it is used. */
+function tryFile(path: string, readFile: (path: string) => string): void {
+  try {
+    readFile(path);
+  } catch (error) {
+    if (!(error instanceof FileProblem)) throw error;
   }
 }

@@ -1,11 +1,11 @@
 // The parts of the process that client verbs use: the standard streams, name lookups, an HTTP
 // request, signals.
 
-import { readFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { onProcessSignals } from '../agent/exec/process-signals.ts';
 import type { SessionEnvironment } from '../cli/session.ts';
 import { lookupSrv } from '../common/client/srv-lookup.ts';
+import { readUserText } from '../common/files/user-file.ts';
 import { silentLogger } from '../common/log.ts';
 import type { RunContext } from './run-role.ts';
 
@@ -38,7 +38,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     },
     uptimeMs: () => uptime() * 1000,
     lookupSrv,
-    readFile: (path) => readFileSync(path, 'utf8'),
+    readFile: readUserText,
     fetchText: async (url, timeoutMs) => {
       const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
       if (!response.ok) throw new Error(`HTTP status ${response.status}`);

@@ -3,11 +3,12 @@
 // one of the services. On a core node, commands go to its own member, as some are about one member
 // only.
 
-import { parseEnv } from 'node:util';
 import type { Origin } from '../common/config/assignment.ts';
 import { environmentName } from '../common/config/environment.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { propertyName } from '../common/config/option.ts';
+import { readEnvironmentFile } from '../common/files/environment-file.ts';
+import { FileProblem } from '../common/files/file-problem.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { type GlobalValues, globalOptions } from './global-options.ts';
@@ -47,6 +48,8 @@ export interface HostSettings<Values = GlobalValues> {
   readonly hasUser: boolean;
   /** `denied`: there is a file, but this user may not read it. */
   readonly access: 'none' | 'read' | 'denied';
+  /** About lines that systemd ignores. */
+  readonly warnings?: readonly string[];
 }
 
 /**
@@ -66,11 +69,14 @@ export function withHostSettings<Values extends ClusterValues>(
   try {
     text = readFile(hostSettingsPath);
   } catch (error) {
+    if (error instanceof FileProblem) throw new UsageError(error.in(hostSettingsPath));
     return { ...none, access: (error as NodeJS.ErrnoException).code === 'EACCES' ? 'denied' : 'none' };
   }
-  const env = parseEnv(text);
+  const { variables: env, ignored } = readEnvironmentFile(text);
   const hasCluster = (env.ROLLCALL_ENDPOINTS ?? '') !== '' || (env.ROLLCALL_DISCOVERY_SRV ?? '') !== '';
-  const member = prefer === 'cluster' && hasCluster ? undefined : ownMember(env.ROLLCALL_LISTEN_CLIENT_URLS);
+  const memberPrefix = (env.ROLLCALL_LISTEN_CLIENT_URLS ?? '') === '' ? 'ETCD_' : prefix;
+  const memberVariable = environmentName(memberPrefix, 'listen-client-urls');
+  const member = prefer === 'cluster' && hasCluster ? undefined : ownMember(env[memberVariable]);
   const { values, origins } = loadFile(member === undefined ? env : { ...env, ROLLCALL_ENDPOINTS: member });
   // A certificate and a key belong together.
   const hasPair = given.has('cert') || given.has('key');
@@ -83,11 +89,12 @@ export function withHostSettings<Values extends ClusterValues>(
     used: new Map(
       names.map((name) => {
         const isMember = name === 'endpoints' && member !== undefined;
-        return [name, environmentName(prefix, isMember ? 'listen-client-urls' : name)];
+        return [name, isMember ? memberVariable : environmentName(prefix, name)];
       }),
     ),
     hasUser: (env.ROLLCALL_USER ?? '') !== '',
     access: 'read',
+    warnings: ignored.map(({ line, reason }) => `${hostSettingsPath}:${line}: has no effect: ${reason}`),
   };
 }
 
@@ -95,6 +102,7 @@ export function withHostSettings<Values extends ClusterValues>(
 function ownMember(listenUrls = ''): string | undefined {
   const urls = listenUrls
     .split(',')
+    .map((url) => url.trim())
     .filter((url) => url !== '')
     .map((url) => url.replace(/\/\/(0\.0\.0\.0|\[::\])(?=:|$)/, '//127.0.0.1'));
   return urls.find((url) => /\/\/(127\.|localhost|\[::1\])/.test(url)) ?? urls[0];

@@ -134,6 +134,8 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
   const values: unknown = loaded.values;
   const host = withHostSettings(values as GlobalValues, loaded.origins, environment.readFile);
   const { global } = host;
+  if (verb.name === 'doctor')
+    for (const warning of host.warnings ?? []) environment.out.complain(`Warning: ${warning}`);
   const endpoints = await discoverEndpoints(global, {
     lookupSrv: environment.lookupSrv,
     complain: environment.out.complain,

@@ -1,7 +1,9 @@
 // Adapter: new passwords and tokens, and the files that keep them.
 
-import { appendFile, readFile } from 'node:fs/promises';
+import { appendFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { readUserBytesLater, readUserTextLater } from '../common/files/user-file.ts';
+import { encodedLike } from '../common/files/user-text.ts';
 import { makeDirectory, replaceFile } from '../common/runtime/durable-files.ts';
 import type { Random } from '../common/runtime/random.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
@@ -13,7 +15,7 @@ export function newSecret(random: Random): string {
 
 /** Undefined if there is no such file. */
 export async function textOfFile(path: string): Promise<string | undefined> {
-  return readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) =>
+  return readUserTextLater(path).catch((error: NodeJS.ErrnoException) =>
     error.code === 'ENOENT' ? undefined : failed(error),
   );
 }
@@ -30,7 +32,8 @@ export async function writeSecretFile(path: string, text: string): Promise<void>
  * read by everybody.
  */
 export async function appendToFile(path: string, text: string): Promise<void> {
-  await appendFile(path, text, { mode: 0o644 }).catch(failed);
+  const present = await readUserBytesLater(path).catch(() => Buffer.alloc(0));
+  await appendFile(path, encodedLike(present, text), { mode: 0o644 }).catch(failed);
 }
 
 function failed(error: Error): never {

@@ -3,6 +3,7 @@
 // too late.
 
 import { parseDuration } from '../../common/config/units.ts';
+import { yamlBoolean } from '../../common/files/yaml-documents.ts';
 import { ConsulFields, saysNothing, type Translation, withoutUndefined } from './consul-fields.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { checkRules } from './service-definition.ts';
@@ -77,7 +78,7 @@ export function translateCheck(
       alias: aliasOf(check),
       deregister_critical_after: duration(check.get('DeregisterCriticalServiceAfter')),
       ...probeFields(check, path, reader),
-      ...httpFields(check),
+      ...httpFields(check, reader),
       ...tlsFields(check),
     }),
     originOf([field, ...rest]) {
@@ -118,9 +119,10 @@ function probeFields(check: ConsulFields, path: FieldPath, reader: FieldReader):
   };
 }
 
-function httpFields(check: ConsulFields): Record<string, unknown> {
+function httpFields(check: ConsulFields, reader: FieldReader): Record<string, unknown> {
   if (check.get('HTTP') === undefined) return {};
-  const disableRedirects = check.get('DisableRedirects');
+  const given = check.get('DisableRedirects');
+  const disableRedirects = reader.isFile && typeof given === 'string' ? (yamlBoolean(given) ?? given) : given;
   return {
     method: check.get('Method'),
     headers: check.get('Header'),

@@ -1,11 +1,13 @@
-// Definition files in Consul's format: `service`, `services`, `check` and `checks`, in JSON. They
-// have the rules of the HTTP API: names may be any text, and the id is the name by default. Checks
-// outside of a service belong to the one that `service_id` names, here or in another file, or to
-// the node.
+// Definition files in Consul's format: `service`, `services`, `check` and `checks`, in any syntax.
+// They have the rules of the HTTP API: names may be any text, and the id is the name by default.
+// Checks outside of a service belong to the one that `service_id` names, here or in another file,
+// or to the node.
 
+import { checkFromFile, serviceFromFile } from './consul-blocks.ts';
 import { type TranslatedCheck, translateCheck } from './consul-check.ts';
 import { ConsulFields } from './consul-fields.ts';
 import { type TranslatedService, translateService } from './consul-service.ts';
+import { consulSettingWarning } from './consul-settings.ts';
 import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
 import { readNodeCheck } from './read-node-check.ts';
 import { readService } from './read-service.ts';
@@ -18,10 +20,14 @@ import {
 
 const known = ['service', 'services', 'check', 'checks'];
 
+type Fields = Readonly<Record<string, unknown>>;
+
 export interface ConsulFile {
   readonly services: readonly ServiceDefinition[];
   readonly nodeChecks: readonly CheckDefinition[];
   readonly addedChecks: readonly AddedCheck[];
+  /** The ids of services that have a check with a problem. They are not registered without it. */
+  readonly incomplete: readonly string[];
 }
 
 /** A check of a service in another file. */
@@ -34,55 +40,74 @@ export interface AddedCheck {
  * In our own format, a `service` is a text, and each service has one. In Consul's, it is an object,
  * and services have a `name`.
  */
-export function isConsulFile(value: unknown): boolean {
+export function isConsulFile(value: unknown): value is Fields {
   if (!isMapping(value)) return false;
-  const { check, checks, service, services } = value;
-  if (service !== undefined) return isMapping(service);
-  if (check !== undefined || checks !== undefined) return true;
-  return Array.isArray(services) && services.some((each) => new ConsulFields(each).get('Name') !== undefined);
+  const file = new ConsulFields(value);
+  const [service, services] = [file.get('service'), file.get('services')];
+  if (service !== undefined) return typeof service === 'object';
+  if (file.get('check') !== undefined || file.get('checks') !== undefined || isMapping(services)) return true;
+  if (Array.isArray(services) && services.length > 0) {
+    return services.some((each) => new ConsulFields(each).get('Name') !== undefined);
+  }
+  const names = Object.keys(value);
+  const isOurs = names.some((name) => ['id', 'address', 'port', 'tags', 'meta'].includes(name));
+  const isSetting = (name: string): boolean => consulSettingWarning(name) !== undefined;
+  return !isOurs && (names.some(isSetting) || names.every((name) => known.includes(name.toLowerCase())));
 }
 
-export function readConsulFile(value: unknown, reader: FieldReader, defaults: DefinitionDefaults): ConsulFile {
-  const file = reader.mapping(value, [], known) ?? {};
-  const given = placed(file, 'service', 'services', reader);
+/** The services that the checks in a text name, even if it cannot be parsed. */
+export function mentionedServices(text: string): readonly string[] {
+  const mentions = text.matchAll(/service_?id["']?[\s:=]{1,40}(?:"([^"\n]{1,255})"|'?([^\s"',}]{1,255}))/gi);
+  return [...new Set(Array.from(mentions, ([, quoted, bare]) => quoted ?? bare!))];
+}
+
+export function readConsulFile(file: Fields, reader: FieldReader, defaults: DefinitionDefaults): ConsulFile {
+  const incomplete = new Set<string>();
+  const distrust = (value: unknown): void => {
+    for (const id of mentionedServices(JSON.stringify(value))) incomplete.add(id);
+  };
+  const { given, checks } = sorted(file, reader, distrust);
   /** Also those with a problem. */
-  const own = new Set(given.map(({ value: each }) => idOf(new ConsulFields(each))));
-  const translated = given.flatMap(
-    ({ value: each, path }) => reader.faultless(() => translateService(each, path, reader)) ?? [],
-  );
-  /** Services that have a check with a problem. They are not registered without it. */
-  const incomplete = new Set<unknown>();
-  const added = placed(file, 'check', 'checks', reader).flatMap(({ value: each, path }) => {
-    const fields = new ConsulFields(each);
-    const check = reader.faultless(() => {
-      const found = translateCheck(each, path, reader, String(fields.get('Name') ?? ''));
-      return found?.fields.id === '' ? reader.fail([...path, 'name'], 'is required') : found;
-    });
-    if (check === undefined) incomplete.add(fields.get('ServiceID'));
-    return check ?? [];
-  });
+  const own = new Set(given.map(({ value }) => idOf(new ConsulFields(value))));
   const services = new Map<unknown, TranslatedService>();
-  for (const service of translated) {
+  for (const { value, path } of given) {
+    const service = reader.faultless(() => translateService(serviceFromFile(value, path, reader), path, reader));
+    if (service === undefined) continue;
     const { fields, originOf } = service;
     if (!services.has(fields.id)) services.set(fields.id, service);
     else reader.fail(originOf(['id']), `another service in this file has the id "${fields.id}"`);
   }
+  const ofOwn = new Map<unknown, TranslatedCheck[]>([...own].map((id) => [id, []]));
+  const nodeChecks: CheckDefinition[] = [];
+  const addedChecks: AddedCheck[] = [];
+  for (const { value, path } of checks) {
+    const check = reader.faultless(() => translateAlone(value, path, reader));
+    const { serviceId = '' } = check ?? {};
+    if (check === undefined) distrust(value);
+    else if (own.has(serviceId)) ofOwn.get(serviceId)!.push(check);
+    else {
+      const definition = readNodeCheck(check.fields, reader.translated(check.originOf), defaults.scriptChecks);
+      if (definition === undefined) distrust(value);
+      else if (serviceId === '') nodeChecks.push(definition);
+      else addedChecks.push({ serviceId, definition });
+    }
+  }
   const lenient = { ...defaults, lenientNames: true };
-  const readAlone = ({ fields, originOf }: TranslatedCheck): CheckDefinition | undefined =>
-    readNodeCheck(fields, reader.translated(originOf), defaults.scriptChecks);
   return {
     services: [...services].flatMap(([id, service]) => {
-      const definition = withChecks(service, added, reader, lenient);
-      return definition === undefined || incomplete.has(id) ? [] : definition;
+      const definition = withChecks(service, ofOwn.get(id) ?? [], reader, lenient);
+      return definition === undefined || incomplete.has(definition.id) ? [] : definition;
     }),
-    nodeChecks: added.filter(({ serviceId }) => serviceId === '').flatMap((check) => readAlone(check) ?? []),
-    addedChecks: added
-      .filter(({ serviceId }) => serviceId !== '' && !own.has(serviceId))
-      .flatMap((check) => {
-        const definition = readAlone(check);
-        return definition === undefined ? [] : { serviceId: check.serviceId, definition };
-      }),
+    nodeChecks,
+    addedChecks,
+    incomplete: [...incomplete],
   };
+}
+
+function translateAlone(value: unknown, path: FieldPath, reader: FieldReader): TranslatedCheck | undefined {
+  const name = new ConsulFields(value).get('Name');
+  const check = translateCheck(checkFromFile(value, path, reader), path, reader, typeof name === 'string' ? name : '');
+  return check?.fields.id === '' ? reader.fail([...path, 'name'], 'is required') : check;
 }
 
 function idOf(service: ConsulFields): unknown {
@@ -94,17 +119,30 @@ interface Placed {
   readonly path: FieldPath;
 }
 
-function placed(
-  file: Readonly<Record<string, unknown>>,
-  single: string,
-  several: string,
+/** Each of the four fields may have one object or a list. `refused` gets what is neither. */
+function sorted(
+  file: Fields,
   reader: FieldReader,
-): readonly Placed[] {
-  const list = reader.list(file[several], [several], definitionLimits.services) ?? [];
-  return [
-    ...(file[single] === undefined ? [] : [{ value: file[single], path: [single] }]),
-    ...list.map((value, index) => ({ value, path: [several, index] })),
-  ];
+  refused: (value: unknown) => void,
+): { readonly given: readonly Placed[]; readonly checks: readonly Placed[] } {
+  const given: Placed[] = [];
+  const checks: Placed[] = [];
+  for (const [name, content] of Object.entries(file)) {
+    const setting = consulSettingWarning(name);
+    if (setting !== undefined) reader.warn([name], setting);
+    else if (!known.includes(name.toLowerCase())) {
+      reader.unknownField([name], known);
+      refused(content);
+    } else if (content !== null) {
+      const list = isMapping(content) ? [content] : reader.list(content, [name], definitionLimits.services);
+      if (list === undefined) refused(content);
+      for (const [index, value] of (list ?? []).entries()) {
+        const isSingle = isMapping(content) || (list?.length === 1 && !/s$/i.test(name));
+        (/^s/i.test(name) ? given : checks).push({ value, path: isSingle ? [name] : [name, index] });
+      }
+    }
+  }
+  return { given, checks };
 }
 
 function withChecks(
@@ -113,7 +151,7 @@ function withChecks(
   reader: FieldReader,
   defaults: DefinitionDefaults,
 ): ServiceDefinition | undefined {
-  const checks = [...service.checks, ...added.filter(({ serviceId }) => serviceId === service.fields.id)];
+  const checks = [...service.checks, ...added];
   const originOf = (path: FieldPath): FieldPath => {
     const [field, index, ...inner] = path;
     return field === 'checks' && typeof index === 'number'

@@ -113,14 +113,23 @@ function translateChecks(
   }
   const isEmpty = (value: unknown): boolean =>
     isMapping(value) && Object.values(value).every((each) => !each || parseDuration(String(each)) === 0);
+  const singlePath = [...path, service.written('Check')];
+  // HCL may repeat the block.
+  const singles =
+    reader.isFile && Array.isArray(single)
+      ? single.map((value: unknown, index) => ({ at: [...singlePath, index], value }))
+      : [{ at: singlePath, value: single }];
   const given = [
-    ...(single === undefined || isEmpty(single) ? [] : [{ at: [...path, service.written('Check')], value: single }]),
+    ...singles.filter(({ value }) => value !== undefined && !isEmpty(value)),
     ...list.map((value: unknown, index) => ({ at: [...listPath, index], value })),
   ];
   const byId = new Map<unknown, TranslatedCheck>();
   for (const [index, { at, value }] of given.entries()) {
     const check = translateCheck(value, at, reader, `service:${id}${given.length === 1 ? '' : `:${index + 1}`}`);
-    if (check !== undefined) byId.set(check.fields.id, check);
+    if (check === undefined) continue;
+    const replaced = byId.get(check.fields.id);
+    if (replaced !== undefined) reader.warn(replaced.originOf([]), 'a later check has the same id');
+    byId.set(check.fields.id, check);
   }
   return [...byId.values()];
 }

@@ -4,14 +4,18 @@
 // file. If the directory disappears, only the log shows it; the services stay.
 
 import { type FSWatcher, watch } from 'node:fs';
-import { readdir, readFile, readlink, stat } from 'node:fs/promises';
+import { readdir, readlink, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { FileProblem } from '../../common/files/file-problem.ts';
+import { readUserBytesLater } from '../../common/files/user-file.ts';
+import { decodeText } from '../../common/files/user-text.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
+import { mentionedServices } from './consul-file.ts';
 import type { FileContent } from './definition-files.ts';
-import { definitionFileBytesMax } from './parse-definitions.ts';
+import { definitionFileBytesMax, isDefinitionFile } from './parse-definitions.ts';
 import { definitionLimits } from './service-definition.ts';
 import { SettledFiles, settledMs } from './settled-files.ts';
 
@@ -22,7 +26,8 @@ const directoryBytesMax = 64 * 1024 * 1024;
 /** How long to wait for further changes before reading, because editors write in several steps. */
 const debounceMs = 100;
 const rescanMs = 10_000;
-const definitionFile = /^[^.].*\.(?:ya?ml|json)$/;
+/** How many other files are named as skipped. */
+const skippedMax = 20;
 
 export interface DefinitionDirectoryOptions {
   readonly directory: string;
@@ -73,7 +78,7 @@ export async function openDefinitionDirectory(options: DefinitionDirectoryOption
     try {
       const seen = await listFiles(directory);
       if (seen.identity !== identity) {
-        const isEmpty = seen.marks.size === 0 && identity !== '';
+        const isEmpty = ![...seen.marks.keys()].some(isDefinitionFile) && identity !== '';
         if (isEmpty && reason !== 'order') throw new Error('it is another directory now, and empty');
         identity = seen.identity;
         openWatcher();
@@ -188,24 +193,33 @@ async function firstScan(directory: string): Promise<FirstScan> {
 }
 
 async function listFiles(directory: string): Promise<DirectoryListing> {
-  const names = (await readdir(directory)).filter((name) => definitionFile.test(name)).sort();
+  // Hidden files belong to editors, to version control and to Kubernetes.
+  const visible = (await readdir(directory)).filter((name) => !name.startsWith('.')).sort();
+  const names = visible.filter(isDefinitionFile);
+  const skipped = visible.filter((name) => !isDefinitionFile(name) && name !== 'lost+found').slice(0, skippedMax);
   if (names.length > filesMax) throw new Error(`${names.length} definition files, more than ${filesMax}`);
-  const marks = await Promise.all(
+  const stamps = await Promise.all(
     names.map(async (name) => {
       // This is only a fingerprint; errors are reported when the file is read.
       const stats = await stat(join(directory, name)).catch(() => undefined);
       return [name, stats === undefined ? 'gone' : `${stats.ino} ${stats.size} ${stats.mtimeMs}`] as const;
     }),
   );
+  const marks = [...stamps, ...skipped.map((name) => [name, 'skipped'] as const)];
   const { dev, ino } = await stat(directory);
   return { marks: new Map(marks), fingerprint: JSON.stringify(marks), identity: `${dev}:${ino}` };
+}
+
+/** What an agent would read now. Throws the system's error. */
+export async function readDefinitionDirectory(directory: string): Promise<ReadonlyMap<string, FileContent>> {
+  return readFiles(directory, [...(await listFiles(directory)).marks.keys()]);
 }
 
 async function readFiles(directory: string, names: readonly string[]): Promise<ReadonlyMap<string, FileContent>> {
   const files = new Map<string, FileContent>();
   let bytesLeft = directoryBytesMax;
   for (const name of names) {
-    const content = await readOne(join(directory, name), bytesLeft);
+    const content = await readDefinitionFile(join(directory, name), bytesLeft);
     if (content === undefined) continue;
     files.set(name, content);
     if ('text' in content) bytesLeft -= content.text.length;
@@ -214,14 +228,25 @@ async function readFiles(directory: string, names: readonly string[]): Promise<R
 }
 
 /** Returns undefined if the file has been deleted in the meantime. */
-async function readOne(path: string, bytesLeft: number): Promise<FileContent | undefined> {
+export async function readDefinitionFile(
+  path: string,
+  bytesLeft = directoryBytesMax,
+): Promise<FileContent | undefined> {
+  if (!isDefinitionFile(path))
+    return { error: 'only files named *.yaml, *.yml, *.json or *.hcl are read', isSkipped: true };
+  let bytes: Buffer | undefined;
   try {
     const stats = await stat(path);
     if (!stats.isFile()) return { error: 'is not a file' };
     if (stats.size > definitionFileBytesMax) return { error: `is larger than ${definitionFileBytesMax} bytes` };
     if (stats.size > bytesLeft) return { error: `is too much: all files have more than ${directoryBytesMax} bytes` };
-    return { text: await readFile(path, 'utf8') };
+    bytes = await readUserBytesLater(path, definitionFileBytesMax);
+    return { text: decodeText(bytes) };
   } catch (error) {
+    if (error instanceof FileProblem) {
+      const mentions = mentionedServices(bytes?.toString() ?? '');
+      return { error: error.reason, mentions, ...(error.line === undefined ? {} : { line: error.line }) };
+    }
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') {
       // A link may lead nowhere for a moment, while a deployment replaces its target.
       const target = await readlink(path).catch(() => undefined);

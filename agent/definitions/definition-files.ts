@@ -7,10 +7,12 @@
 // - If two files define the same id, it stays with the file that defined it before, because a
 //   copied file must not replace a healthy service. Of two new files, the one that sorts first
 //   wins. The other service is reported.
+// - A new service waits while another file has a check for it that cannot be used.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { AddedCheck } from './consul-file.ts';
-import type { Problem } from './field-reader.ts';
-import { type FileDefinitions, type ParsedDefinitions, parseDefinitions } from './parse-definitions.ts';
+import { noEffect, type Problem } from './field-reader.ts';
+import { type FileDefinitions, firstOf, type ParsedDefinitions, parseDefinitions } from './parse-definitions.ts';
 import {
   type CheckDefinition,
   type DefinitionDefaults,
@@ -19,7 +21,15 @@ import {
 } from './service-definition.ts';
 
 /** The result of reading one file. */
-export type FileContent = { readonly text: string } | { readonly error: string };
+export type FileContent =
+  | { readonly text: string }
+  /** `isSkipped`: it is no definition file. `mentions`: services for which it has checks. */
+  | {
+      readonly error: string;
+      readonly line?: number;
+      readonly isSkipped?: true;
+      readonly mentions?: readonly string[];
+    };
 
 /** The texts of a file from which its definitions in effect follow. */
 export interface FileVersions {
@@ -44,6 +54,7 @@ export interface LoadedDefinitions {
   readonly services: readonly SourcedService[];
   /** Checks of the node itself, by id. */
   readonly nodeChecks: ReadonlyMap<string, SourcedCheck>;
+  /** Warnings come last. */
   readonly problems: readonly Problem[];
 }
 
@@ -54,6 +65,8 @@ export interface DefinitionFilesOptions extends DefinitionDefaults {
 
 /** Older ones are forgotten: a file is rarely edited so often without being correct once. */
 const laterVersionsMax = 4;
+/** For each file: about its conflicts with others. */
+const conflictsMax = 20;
 
 export class DefinitionFiles {
   readonly #options: DefinitionFilesOptions;
@@ -62,6 +75,8 @@ export class DefinitionFiles {
   readonly #versions = new Map<string, FileVersions>();
   /** The files to which ids belong: `service ID`, or `check ID` for a check of the node. */
   #owners: ReadonlyMap<string, string> = new Map();
+  /** The ids of the services that are in effect. */
+  #served: ReadonlySet<string> = new Set();
   /** Those that several files define. */
   #contested: ReadonlySet<string> = new Set();
   /**
@@ -116,13 +131,15 @@ export class DefinitionFiles {
     for (const known of [this.#effective, this.#parsed, this.#versions]) {
       for (const name of [...known.keys()]) if (!files.has(name)) known.delete(name);
     }
-    const problems: Problem[] = [];
     const names = [...files.keys()].sort();
-    for (const name of names) problems.push(...this.#loadFile(name, files.get(name)!));
-    const { nodeChecks, services } = this.#merge(names, problems);
+    const found = names.flatMap((name) => this.#loadFile(name, files.get(name)!));
+    const conflicts: Problem[] = [];
+    const { nodeChecks, services } = this.#merge(names, conflicts);
+    const problems = [...found.filter(({ isWarning }) => !isWarning), ...fewPerFile(conflicts)];
+    const warnings = found.filter(({ isWarning }) => isWarning);
     this.#noteVersions(files, new Set(problems.map(({ source }) => source)));
     const checks = [...services.flatMap(checksOf), ...nodeChecks.values()];
-    return { services, nodeChecks, problems: [...problems, ...this.#idleScripts(checks)] };
+    return { services, nodeChecks, problems: [...problems, ...fewPerFile(this.#idleScripts(checks)), ...warnings] };
   }
 
   get #defaults(): DefinitionDefaults {
@@ -130,10 +147,10 @@ export class DefinitionFiles {
   }
 
   #loadFile(name: string, content: FileContent): readonly Problem[] {
-    const { problems, ...file } =
-      'error' in content ? unreadable(name, content.error) : this.#parse(name, content.text);
-    const kept = this.#take(name, { ...file, problems });
-    return kept === 0 ? problems : [...problems, wholeFile(name, `services kept from its last valid version: ${kept}`)];
+    const parsed = 'error' in content ? unreadable(name, content) : this.#parse(name, content.text);
+    const kept = this.#take(name, parsed);
+    const found = [...parsed.problems, ...(parsed.warnings ?? [])];
+    return kept === 0 ? found : [...found, wholeFile(name, `services kept from its last valid version: ${kept}`)];
   }
 
   /** Returns how many services of earlier versions stay in effect. */
@@ -200,7 +217,19 @@ export class DefinitionFiles {
         else nodeChecks.set(id, { source, definition });
       }
     });
-    each((source, { addedChecks = [] }) => addChecks(source, addedChecks, services, problems));
+    const withhold = (source: string, id: string): void => {
+      const service = services.get(id);
+      if (service === undefined || this.#served.has(id)) return;
+      services.delete(id);
+      problems.push(wholeFile(service.source, `"${id}" is not registered until its check in ${source} can be used`));
+    };
+    const lacking: (readonly [string, string])[] = [];
+    each((source, { addedChecks = [], incomplete = [] }) => {
+      for (const id of [...addChecks(source, addedChecks, services, problems), ...incomplete])
+        lacking.push([source, id]);
+    });
+    for (const [source, id] of lacking) withhold(source, id);
+    this.#served = new Set(services.keys());
     return { services: [...services.values()], nodeChecks };
   }
 
@@ -215,27 +244,42 @@ export class DefinitionFiles {
   }
 }
 
-/** Adds the checks that are in other files than their services. */
+/**
+ * Adds the checks that are in other files than their services. Returns the ids of the services that
+ * did not get one.
+ */
 function addChecks(
   source: string,
   added: readonly AddedCheck[],
   services: Map<string, SourcedService>,
   problems: Problem[],
-): void {
+): readonly string[] {
+  const lacking: string[] = [];
   for (const { definition: check, serviceId } of added) {
     const service = services.get(serviceId);
     const { checks = [] } = service?.definition ?? {};
-    const ignored = (why: string) => problems.push(wholeFile(source, `the check "${check.id}" is ignored: ${why}`));
+    const ignored = (why: string): void => {
+      problems.push(wholeFile(source, `the check "${check.id}" is ignored: ${why}`));
+      if (!checks.some(({ target }) => isDeepStrictEqual(target, check.target))) lacking.push(serviceId);
+    };
     if (service === undefined) ignored(`no file has a service with the id "${serviceId}"`);
     else if (checks.some(({ id }) => id === check.id)) ignored(`"${serviceId}" already has one with this id`);
     else if (checks.length >= definitionLimits.checksPerService) ignored(`"${serviceId}" has ${checks.length} checks`);
     else services.set(serviceId, { ...service, definition: { ...service.definition, checks: [...checks, check] } });
   }
+  return lacking;
+}
+
+function fewPerFile(problems: readonly Problem[]): readonly Problem[] {
+  const bySource = new Map<string, Problem[]>(problems.map(({ source }) => [source, []]));
+  for (const problem of problems) bySource.get(problem.source)!.push(problem);
+  return [...bySource.values()].flatMap((list) => firstOf(list, conflictsMax));
 }
 
 /** `file`, and what only `before` defines. */
 function combined(file: FileDefinitions, before: FileDefinitions): FileDefinitions {
   return {
+    incomplete: file.incomplete ?? before.incomplete ?? [],
     services: withMissing(file.services, before.services, ({ id }) => id),
     nodeChecks: withMissing(file.nodeChecks ?? [], before.nodeChecks ?? [], ({ id }) => id),
     addedChecks: withMissing(file.addedChecks ?? [], before.addedChecks ?? [], (each) =>
@@ -253,8 +297,10 @@ function checksOf({ definition, source }: SourcedService): readonly SourcedCheck
   return definition.checks.map((check) => ({ source, definition: check }));
 }
 
-function unreadable(source: string, error: string): ParsedDefinitions {
-  return { services: [], problems: [wholeFile(source, error)] };
+function unreadable(source: string, content: Extract<FileContent, { error: string }>): ParsedDefinitions {
+  const problem = { ...wholeFile(source, content.error), line: content.line };
+  if (content.isSkipped) return { services: [], problems: [], warnings: [noEffect(problem, content.error)] };
+  return { services: [], problems: [problem], incomplete: content.mentions ?? [] };
 }
 
 function wholeFile(source: string, message: string): Problem {

@@ -3,6 +3,7 @@
 
 import { nearestName } from '../../common/config/nearest.ts';
 import { formatDuration, parseDuration } from '../../common/config/units.ts';
+import { yamlBoolean } from '../../common/files/yaml-documents.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 
 /** Keys and list indexes, starting at the top of the document. */
@@ -16,6 +17,12 @@ export interface Problem {
   /** `services[0].checks[1].interval`; empty for the whole document. */
   readonly field: string;
   readonly message: string;
+  /** Something has no effect, and everything else works. */
+  readonly isWarning?: true;
+}
+
+export function noEffect({ source, line, field }: Omit<Problem, 'message'>, why: string): Problem {
+  return { source, line, field, message: `has no effect: ${why}`, isWarning: true };
 }
 
 /** `web.yaml:7: checks[0].interval: expected …`. */
@@ -25,7 +32,10 @@ export function formatProblem({ source, line, field, message }: Problem): string
 }
 
 export function formatPath(path: FieldPath): string {
-  return path.map((step, index) => (typeof step === 'number' ? `[${step}]` : index === 0 ? step : `.${step}`)).join('');
+  const steps = path.map((step, index) =>
+    typeof step === 'number' ? `[${step}]` : `${index === 0 ? '' : '.'}${step.slice(0, pathStepLengthMax)}`,
+  );
+  return steps.join('');
 }
 
 export interface TextRule {
@@ -41,6 +51,9 @@ export interface NumberRule {
 }
 
 const shownLengthMax = 60;
+/** After this many problems, nobody reads a hint, and finding one takes time. */
+const hintsMax = 100;
+const pathStepLengthMax = 200;
 
 /** Fields of a check that may have secrets, in our format and in Consul's. */
 const secretField = /^(?:headers?|body|script|(?:script_?)?args|token)$/i;
@@ -69,6 +82,8 @@ export interface FieldReaderOptions {
   readonly wasAccepted?: boolean;
   /** Collects the unknown fields, which then are no problems. */
   readonly unknownFields?: Problem[];
+  /** Only for files: collects the fields that have no effect. */
+  readonly warnings?: Problem[];
 }
 
 export class FieldReader {
@@ -95,6 +110,16 @@ export class FieldReader {
 
   get wasAccepted(): boolean {
     return this.#options.wasAccepted === true;
+  }
+
+  /** Files have more spellings than requests. */
+  get isFile(): boolean {
+    return this.#options.warnings !== undefined;
+  }
+
+  warn(path: FieldPath, why: string): void {
+    const place = { source: this.#source, line: this.#options.lineOf?.(path), field: formatPath(path) };
+    this.#options.warnings?.push(noEffect(place, why));
   }
 
   /** An equal reader whose problems do not count. */
@@ -131,7 +156,7 @@ export class FieldReader {
 
   unknownField(path: FieldPath, keys: readonly string[]): undefined {
     if (this.#options.wasAccepted) return undefined;
-    const near = nearestName(String(path.at(-1)), keys);
+    const near = this.problems.length < hintsMax ? nearestName(String(path.at(-1)), keys) : undefined;
     const { unknownFields } = this.#options;
     const reader = unknownFields === undefined ? this : new FieldReader(this.#source, {}, unknownFields);
     reader.#originOf = this.#originOf;
@@ -162,7 +187,8 @@ export class FieldReader {
   }
 
   boolean(value: unknown, path: FieldPath): boolean | undefined {
-    return typeof value === 'boolean' ? value : this.#expected(path, 'true or false', value);
+    const flag = this.isFile && typeof value === 'string' ? yamlBoolean(value) : value;
+    return typeof flag === 'boolean' ? flag : this.#expected(path, 'true or false', value);
   }
 
   oneOf<T extends string>(value: unknown, path: FieldPath, allowed: readonly T[]): T | undefined {

@@ -1,12 +1,16 @@
-// Parses the text of a definition file into services and problems: a pure function. A single parser
-// reads YAML and JSON (JSON is YAML 1.2), because it knows the line of every field; a .json file
-// must also be valid JSON. A service with a problem is left out and costs the others nothing;
-// definition-files.ts decides what happens then (it keeps the last valid version).
+// Parses the text of a definition file into services and problems: a pure function. The extension
+// selects the syntax (YAML, JSON or HCL), and the content the format (ours or Consul's). A service
+// with a problem is left out and costs the others nothing; definition-files.ts decides what happens
+// then (it keeps the last valid version).
 
-import { type Document, LineCounter, parseAllDocuments } from 'yaml';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import { type AddedCheck, isConsulFile, readConsulFile } from './consul-file.ts';
-import { type FieldPath, FieldReader, isMapping, type Problem } from './field-reader.ts';
+import { lineOf } from '../../common/files/document-tree.ts';
+import { FileProblem } from '../../common/files/file-problem.ts';
+import { readJson } from '../../common/files/json-document.ts';
+import { withPlainLines } from '../../common/files/user-text.ts';
+import { readYaml } from '../../common/files/yaml-documents.ts';
+import { type AddedCheck, isConsulFile, mentionedServices, readConsulFile } from './consul-file.ts';
+import { FieldReader, isMapping, noEffect, type Problem } from './field-reader.ts';
+import { readHcl, type ValuedDocument, withValue } from './hcl-document.ts';
 import { readService } from './read-service.ts';
 import {
   type CheckDefinition,
@@ -17,8 +21,9 @@ import {
 
 /** Size limit for one file; enough for 5000 simple services. */
 export const definitionFileBytesMax = 1024 * 1024;
-/** Limit for the expansion of aliases, against "billion laughs" attacks. */
-const yamlAliasesMax = 100;
+/** For each file; the others are only counted. */
+const problemsMax = 20;
+const warningsMax = 50;
 
 /** What a file defines. Ids are unique. */
 export interface FileDefinitions {
@@ -26,10 +31,18 @@ export interface FileDefinitions {
   /** Only files in Consul's format have some. */
   readonly nodeChecks?: readonly CheckDefinition[];
   readonly addedChecks?: readonly AddedCheck[];
+  /** The ids of services for which the file has a check that cannot be used. */
+  readonly incomplete?: readonly string[];
 }
 
 export interface ParsedDefinitions extends FileDefinitions {
   readonly problems: readonly Problem[];
+  /** Parts without effect. They cost nothing else. */
+  readonly warnings?: readonly Problem[];
+}
+
+export function isDefinitionFile(name: string): boolean {
+  return /\.(?:ya?ml|json|hcl)$/i.test(name);
 }
 
 /** `wasAccepted`: by an earlier run of the agent, which may have been of another version. */
@@ -39,54 +52,99 @@ export function parseDefinitions(
   defaults: DefinitionDefaults,
   wasAccepted = false,
 ): ParsedDefinitions {
-  if (Buffer.byteLength(text) > definitionFileBytesMax) {
-    return refused(name, `is larger than ${definitionFileBytesMax} bytes`);
-  }
-  if (name.endsWith('.json')) {
-    const problem = jsonProblem(name, text);
-    if (problem !== undefined) return { services: [], problems: [problem] };
-  }
-  const lines = new LineCounter();
-  const documents = parseAllDocuments(text, { lineCounter: lines, prettyErrors: false, uniqueKeys: true });
-  if (!Array.isArray(documents) || documents.length === 0) return refused(name, 'is empty; expected a service');
-  if (documents.length > 1) return refused(name, 'has several documents; list the services under services:');
-  const document = documents[0] as Document.Parsed;
-  if (document.errors.length > 0) {
-    const problems = document.errors.map(({ message, pos }) => ({
-      source: name,
-      line: lines.linePos(pos[0]).line,
-      field: '',
-      message: message.split('\n')[0] ?? message,
-    }));
-    return { services: [], problems };
-  }
-  let value: unknown;
   try {
-    value = document.toJS({ maxAliasCount: yamlAliasesMax });
+    return readDocuments(name, documentsOf(name, withPlainLines(text)), defaults, wasAccepted);
   } catch (error) {
-    return refused(name, messageOf(error));
+    if (!(error instanceof FileProblem)) throw error;
+    const problem = { source: name, line: error.line, field: '', message: error.reason };
+    return { services: [], problems: [problem], incomplete: mentionedServices(text) };
   }
-  const reader = new FieldReader(name, { lineOf: (path) => lineOf(document, lines, path), wasAccepted });
-  const file = isConsulFile(value)
-    ? readConsulFile(value, reader, defaults)
-    : { services: readServices(value, reader, defaults) };
-  return { ...file, problems: reader.problems };
 }
 
-function refused(source: string, message: string): ParsedDefinitions {
-  return { services: [], problems: [{ source, line: undefined, field: '', message }] };
+/** Throws a FileProblem. An empty file is one, because it may still be being written. */
+function documentsOf(name: string, text: string): readonly ValuedDocument[] {
+  if (Buffer.byteLength(text) > definitionFileBytesMax) {
+    throw new FileProblem(`is larger than ${definitionFileBytesMax} bytes`);
+  }
+  const read = /\.json$/i.test(name) ? readJson : readYaml;
+  const documents = text.trim() === '' ? [] : /\.hcl$/i.test(name) ? readHcl(text) : read(text).map(withValue);
+  if (documents.length === 0) throw new FileProblem('is empty; expected a service');
+  const [repeated] = documents.flatMap((document) => document.repeated);
+  if (repeated !== undefined) throw new FileProblem('sets a key for the second time', repeated.line);
+  return documents;
+}
+
+function readDocuments(
+  source: string,
+  documents: readonly ValuedDocument[],
+  defaults: DefinitionDefaults,
+  wasAccepted: boolean,
+): ParsedDefinitions {
+  const problems: Problem[] = [];
+  const warnings: Problem[] = [];
+  const ids = new Set<string>();
+  const files = documents.map(({ tree, value }): FileDefinitions => {
+    const options = { lineOf: lineOf.bind(undefined, tree), wasAccepted, warnings };
+    const reader = new FieldReader(source, options, problems);
+    const file = isConsulFile(value)
+      ? readConsulFile(value, reader, defaults)
+      : { services: readServices(withoutEmptyFields(value), reader, defaults) };
+    const services = file.services.filter(
+      ({ id }) => !ids.has(id) || reader.fail([], `another service in this file has the id "${id}"`),
+    );
+    for (const { id } of services) ids.add(id);
+    return { ...file, services };
+  });
+  const all = {
+    services: files.flatMap(({ services }) => services),
+    nodeChecks: files.flatMap(({ nodeChecks = [] }) => nodeChecks),
+    addedChecks: files.flatMap(({ addedChecks = [] }) => addedChecks),
+    incomplete: files.flatMap(({ incomplete = [] }) => incomplete),
+  };
+  if ([problems, warnings, ...Object.values(all)].every((list) => list.length === 0)) {
+    warnings.push(noEffect({ source, line: undefined, field: '' }, 'it defines no service and no check'));
+  }
+  const lists = Object.entries({ ...all, warnings: firstOf(warnings, warningsMax) }).filter(
+    ([, list]) => list.length > 0,
+  );
+  return { services: [], ...Object.fromEntries(lists), problems: firstOf(problems, problemsMax) };
+}
+
+export function firstOf(problems: readonly Problem[], countMax: number): readonly Problem[] {
+  const next = problems[countMax];
+  if (next === undefined) return problems;
+  const more = `${problems.length - countMax} more`;
+  const rest = { ...next, field: '', message: `${more} problems` };
+  return [...problems.slice(0, countMax), next.isWarning ? noEffect(rest, `${more} fields`) : rest];
+}
+
+/** `tags:` without a value is the same as no `tags`. In `meta` and `headers`, it is empty text. */
+function withoutEmptyFields(value: unknown, parent = ''): unknown {
+  if (Array.isArray(value)) return value.map((each) => withoutEmptyFields(each));
+  if (!isMapping(value)) return value;
+  const holdsText = parent === 'meta' || parent === 'headers';
+  return Object.fromEntries(
+    Object.entries(value).map(([name, content]) => {
+      const empty = holdsText ? '' : name === 'services' ? [] : undefined;
+      return [name, content === null ? empty : withoutEmptyFields(content, name)];
+    }),
+  );
 }
 
 function readServices(value: unknown, reader: FieldReader, defaults: DefinitionDefaults): readonly ServiceDefinition[] {
-  if (value === null || value === undefined) {
-    reader.fail([], 'is empty; expected a service');
+  if (!isMapping(value)) {
+    reader.fail(
+      [],
+      `expected a mapping with service or services, got ${Array.isArray(value) ? 'a list' : 'one value'}`,
+    );
     return [];
   }
-  if (!isMapping(value) || value.services === undefined) {
-    const service = readService(value, [], reader, defaults);
+  const fields = withoutExtensions(value);
+  if (fields.services === undefined) {
+    const service = readService(fields, [], reader, defaults);
     return service === undefined ? [] : [service];
   }
-  const list = reader.list(reader.mapping(value, [], ['services'])?.services, ['services'], definitionLimits.services);
+  const list = reader.list(reader.mapping(fields, [], ['services'])?.services, ['services'], definitionLimits.services);
   const services: ServiceDefinition[] = [];
   const ids = new Set<string>();
   for (const [index, each] of (list ?? []).entries()) {
@@ -100,28 +158,7 @@ function readServices(value: unknown, reader: FieldReader, defaults: DefinitionD
   return services;
 }
 
-/** The line of a field, or of the closest parent that exists. */
-function lineOf(document: Document.Parsed, lines: LineCounter, path: FieldPath): number | undefined {
-  for (let length = path.length; length >= 0; length--) {
-    const node: unknown = length === 0 ? document.contents : document.getIn(path.slice(0, length), true);
-    const range = typeof node === 'object' && node !== null && 'range' in node ? node.range : undefined;
-    if (Array.isArray(range) && typeof range[0] === 'number') return lines.linePos(range[0]).line;
-  }
-  return undefined;
-}
-
-/**
- * The syntax error in a .json file. V8 reports the position as text; the line is counted from it.
- */
-function jsonProblem(source: string, text: string): Problem | undefined {
-  try {
-    // Editors on Windows begin a file with a byte order mark.
-    JSON.parse(text.replace(/^\ufeff/, ''));
-    return undefined;
-  } catch (error) {
-    const message = messageOf(error);
-    const position = /at position (\d+)/.exec(message)?.[1];
-    const line = position === undefined ? undefined : text.slice(0, Number(position)).split('\n').length;
-    return { source, line, field: '', message: `is not valid JSON: ${message}` };
-  }
+/** `$schema` is for editors, and `x-…` is a place for anchors, as in Compose files. */
+function withoutExtensions(value: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
+  return Object.fromEntries(Object.entries(value).filter(([name]) => name !== '$schema' && !name.startsWith('x-')));
 }

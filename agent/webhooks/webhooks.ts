@@ -1,9 +1,9 @@
 // The webhooks of an agent: it follows the journal of the cluster and delivers the events to each
 // URL. Any agent can do this for the whole cluster, also for hosts that are gone.
 
-import { readFileSync } from 'node:fs';
 import type { Service } from '../../common/api/generated/service.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { readSecretLine } from '../../common/files/user-file.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
 import { entryWords, unknownWord } from '../../registry/journal/entry-words.ts';
@@ -56,13 +56,12 @@ export function webhookSettings(values: OptionValues<typeof webhookOptions>): We
 }
 
 function secretIn(path: string): string {
-  let text: string;
+  let secret: string;
   try {
-    text = readFileSync(path, 'utf8');
+    secret = readSecretLine(path);
   } catch (error) {
     throw new UsageError(`--webhook-secret-file: ${messageOf(error)}`);
   }
-  const [secret = ''] = text.split(/\r?\n/, 1);
   if (secret === '') throw new UsageError(`--webhook-secret-file: the first line of ${path} is empty`);
   return secret;
 }

@@ -6,8 +6,10 @@
 //   certs/node-a/ca.pem  cert.pem  key.pem                  what node-a gets
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { readUserBytesLater } from '../../common/files/user-file.ts';
+import { decodePem } from '../../common/files/user-text.ts';
 import { makeDirectory, replaceFile, replaceFiles } from '../../common/runtime/durable-files.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import {
@@ -103,7 +105,7 @@ export class CertificateDirectory {
   /** Undefined if there is no such file. */
   async #read(file: string): Promise<Buffer | undefined> {
     try {
-      return await readFile(join(this.#path, file));
+      return decodePem(await readUserBytesLater(join(this.#path, file)));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       throw new ExitError(exitCodes.io, (error as Error).message);

@@ -48,7 +48,11 @@ export function agentClockFindings(instances: readonly Instance[], nowMs: number
 /** What agents say about themselves: broken definition files and containers, a full disk, … */
 export function agentFindings(nodes: readonly Node[]): Finding[] {
   const found = nodes.flatMap(({ name, problems = [] }) =>
-    problems.map((text) => problem('agents', `${name}: ${text}`, adviceFor(text))),
+    problems.map((text) =>
+      text.includes(': has no effect: ')
+        ? warning('agents', `${name}: ${text}`, 'remove it on that host')
+        : problem('agents', `${name}: ${text}`, adviceFor(text)),
+    ),
   );
   return found.length === 0 ? [ok('agents', 'no agent reports a problem')] : shortened(found);
 }

@@ -1,7 +1,7 @@
 // Reads a client's user and password from its settings. A file is the safest place for a password:
 // flags are visible in the process list until the process has started.
 
-import { readFileSync } from 'node:fs';
+import { readSecretLine } from '../files/user-file.ts';
 import { StartError, UsageError } from '../runtime/role.ts';
 import type { Credentials } from './token-keeper.ts';
 
@@ -40,13 +40,12 @@ export function readCredentials(
 
 /** The first line of the file. */
 function readPassword(path: string): string {
-  let text: string;
+  let password: string;
   try {
-    text = readFileSync(path, 'utf8');
+    password = readSecretLine(path);
   } catch (error) {
     throw new StartError(`--password-file ${path}: cannot be read: ${(error as Error).message}`, { cause: error });
   }
-  const [password = ''] = text.split(/\r?\n/, 1);
   if (password === '') throw new StartError(`--password-file ${path}: the first line is empty`);
   return password;
 }

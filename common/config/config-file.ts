@@ -1,46 +1,56 @@
 // Converts a YAML (or JSON) configuration file to assignments. Keys are flag names at the top
-// level, or etcd's nested ones (`client-transport-security: {cert-file: …}`). Unknown keys are
-// ignored with a warning, as in the environment and as in etcd. A duplicate or a value of the wrong
-// type is an error. Both messages have the line number.
+// level, or etcd's nested ones (`client-transport-security: {cert-file: …}`). As in etcd, their
+// case does not matter, the last of two equal keys counts, and unknown keys and further documents
+// are ignored; each of these gets a warning. A value of the wrong type is an error.
 
-import { isAlias, isMap, isScalar, isSeq, LineCounter, type Node, parseDocument, type YAMLMap } from 'yaml';
+import type { Document, MappingTree, Tree } from '../files/document-tree.ts';
+import { FileProblem } from '../files/file-problem.ts';
+import { withPlainLines } from '../files/user-text.ts';
+import { readYaml, yamlBoolean } from '../files/yaml-documents.ts';
 import { UsageError } from '../runtime/role.ts';
 import type { Assignment } from './assignment.ts';
 import { nearestName } from './nearest.ts';
 import type { OptionTable } from './option.ts';
 
-/** etcd's sections have one level; deeper nesting is a mistake. */
-const depthMax = 3;
+const warningsMax = 50;
+const shownKeyLengthMax = 100;
 
 interface FileContext {
   readonly path: string;
+  readonly table: OptionTable;
   readonly keys: ReadonlyMap<string, string>;
   readonly sections: ReadonlySet<string>;
-  readonly lines: LineCounter;
   readonly assignments: Assignment[];
   readonly warnings: string[];
 }
 
 export interface ConfigFile {
   readonly assignments: readonly Assignment[];
-  /** Messages about unknown keys. */
+  /** Messages about parts without effect. */
   readonly warnings: readonly string[];
 }
 
 export function readConfigFile(table: OptionTable, path: string, text: string): ConfigFile {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, uniqueKeys: true });
-  const [error] = document.errors;
-  if (error !== undefined) {
-    throw new UsageError(`${path}:${lines.linePos(error.pos[0]).line}: not valid YAML: ${error.message}`);
-  }
-  const root = document.contents;
-  if (root === null || (isScalar(root) && root.value === null)) return { assignments: [], warnings: [] };
-  if (!isMap(root)) throw new UsageError(`${path}:1: expected settings as "name: value" lines`);
-  const { keys, sections } = knownKeys(table);
-  const context: FileContext = { path, keys, sections, lines, assignments: [], warnings: [] };
-  readMap(context, root, '', 1);
+  const [first, second] = documentsOf(path, text);
+  if (first === undefined) return { assignments: [], warnings: [] };
+  if (!('fields' in first.tree)) throw new UsageError(`${path}:1: expected settings as "name: value" lines`);
+  const warnings = first.repeated.map(
+    ({ key, line }) => `${path}:${line}: ${key.slice(0, shownKeyLengthMax)}: set twice; the earlier value is ignored`,
+  );
+  if (second !== undefined) warnings.unshift(`${path}:${second.tree.line}: only the first document is read`);
+  const context: FileContext = { path, table, ...knownKeys(table), assignments: [], warnings };
+  readMap(context, first.tree, '');
+  const more = warnings.splice(warningsMax).length;
+  if (more > 0) warnings.push(`${path}: ${more} more settings are ignored`);
   return context;
+}
+
+function documentsOf(path: string, text: string): readonly Document[] {
+  try {
+    return readYaml(withPlainLines(text));
+  } catch (error) {
+    throw error instanceof FileProblem ? new UsageError(error.in(path)) : error;
+  }
 }
 
 function knownKeys(table: OptionTable): { keys: Map<string, string>; sections: Set<string> } {
@@ -57,43 +67,36 @@ function knownKeys(table: OptionTable): { keys: Map<string, string>; sections: S
   return { keys, sections };
 }
 
-function readMap(context: FileContext, map: YAMLMap, prefix: string, depth: number): void {
-  for (const item of map.items) {
-    const keyNode = item.key as Node;
-    const key = `${prefix}${isScalar(keyNode) ? String(keyNode.value) : ''}`;
-    const line = context.lines.linePos(keyNode.range?.[0] ?? 0).line;
-    const value = item.value as Node | null;
-    if (!context.sections.has(key) || depth >= depthMax) {
-      readSetting(context, { key, line, value });
-    } else if (isMap(value)) {
-      readMap(context, value, `${key}.`, depth + 1);
-    } else if (value !== null && !(isScalar(value) && value.value === null)) {
-      throw new UsageError(`${context.path}:${line}: ${key}: expected a section of settings`);
+function readMap(context: FileContext, { fields }: MappingTree, prefix: string): void {
+  for (const [name, value] of fields) {
+    const key = `${prefix}${name.toLowerCase()}`;
+    if (!context.sections.has(key)) readSetting(context, key, value);
+    else if ('fields' in value) readMap(context, value, `${key}.`);
+    else if ('items' in value || value.value !== null) {
+      throw new UsageError(`${context.path}:${value.line}: ${key}: expected a section of settings`);
     }
   }
 }
 
-interface Setting {
-  readonly key: string;
-  readonly line: number;
-  readonly value: Node | null;
-}
-
-function readSetting(context: FileContext, { key, line, value }: Setting): void {
-  const where = `${context.path}:${line}: ${key}`;
+function readSetting(context: FileContext, key: string, value: Tree): void {
+  const { line } = value;
+  const where = `${context.path}:${line}: ${key.slice(0, shownKeyLengthMax)}`;
   const name = context.keys.get(key);
   if (name === undefined) {
-    const nearest = nearestName(key, context.keys.keys());
+    // A place for anchors, as in Compose files.
+    if (key.startsWith('x-')) return;
+    const nearest = context.warnings.length < warningsMax ? nearestName(key, context.keys.keys()) : undefined;
     context.warnings.push(
       `${where}: unknown setting, ignored${nearest === undefined ? '' : `; did you mean ${nearest}?`}`,
     );
     return;
   }
-  const text = textOf(value);
-  if (text === undefined) throw new UsageError(`${where}: expected one value or a list of values`);
+  const written = textOf(value);
+  if (written === undefined) throw new UsageError(`${where}: expected one value or a list of values`);
   if (context.assignments.some((earlier) => earlier.name === name)) {
     throw new UsageError(`${where}: set twice; it appears above under another name`);
   }
+  const text = context.table[name]!.kind === 'boolean' ? String(yamlBoolean(written) ?? written) : written;
   // `wal-dir:` and `wal-dir: ""` mean the default, in the file as in the environment.
   if (text !== '') context.assignments.push({ name, text, origin: { kind: 'file', path: context.path, line, key } });
 }
@@ -102,15 +105,9 @@ function readSetting(context: FileContext, { key, line, value }: Setting): void 
  * The original text of a scalar (`0x10` and `1e3` stay unchanged); the elements of a list, joined
  * by commas.
  */
-function textOf(node: Node | null): string | undefined {
-  if (node === null) return '';
-  if (isScalar(node)) {
-    if (node.value === null) return '';
-    return typeof node.value === 'string' ? node.value : (node.source ?? String(node.value));
-  }
-  if (isSeq(node)) {
-    const parts = node.items.map((item) => (isAlias(item) ? undefined : textOf(item as Node)));
-    return parts.includes(undefined) ? undefined : parts.join(',');
-  }
-  return undefined;
+function textOf(tree: Tree): string | undefined {
+  if ('fields' in tree) return undefined;
+  if ('text' in tree) return tree.text;
+  const parts = tree.items.map(textOf);
+  return parts.includes(undefined) ? undefined : parts.join(',');
 }

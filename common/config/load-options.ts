@@ -2,6 +2,7 @@
 // --config-file, default. Errors are UsageErrors that name the setting and its origin. Pure except
 // for `readFile`.
 
+import { FileProblem } from '../files/file-problem.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
 import { type Assignment, describeOrigin, type Origin, usageErrorAt } from './assignment.ts';
@@ -99,6 +100,7 @@ function loadFile(table: OptionTable, stronger: readonly Assignment[], sources: 
   try {
     text = sources.readFile!(path.text);
   } catch (error) {
+    if (error instanceof FileProblem) throw new UsageError(error.in(path.text));
     const reason = messageOf(error);
     throw usageErrorAt(path.origin, `cannot read ${path.text}: ${reason}`);
   }

@@ -2,6 +2,7 @@
 // date. A file that cannot be used changes nothing: the earlier tokens stay valid, and the log says
 // why.
 
+import { decodeText } from '../files/user-text.ts';
 import type { Logger } from '../log.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { StartError, UsageError } from '../runtime/role.ts';
@@ -83,7 +84,7 @@ export function openTokenSource(
 
 function linesOf(bytes: Buffer, { flag, path }: FileSetting): ReturnType<typeof readTokenLines> {
   try {
-    return readTokenLines(bytes.toString());
+    return readTokenLines(decodeText(bytes));
   } catch (error) {
     throw new StartError(`${flag} ${path}: ${(error as Error).message}`, { cause: error });
   }

@@ -1,8 +1,9 @@
 // Reads and checks the files named in the TLS settings. Errors name the setting and the path.
 
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { FileProblem } from '../files/file-problem.ts';
+import { readUserBytes, readUserBytesLater } from '../files/user-file.ts';
+import { decodePem } from '../files/user-text.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { StartError } from '../runtime/role.ts';
 import { type RevokedSerials, readRevocationList } from '../x509/revocation-list.ts';
@@ -20,7 +21,7 @@ const bytesMax = 16 * 1024 * 1024;
 /** At the start, when there is nothing yet that waiting could delay. */
 export function readAtStart(setting: FileSetting): Buffer {
   try {
-    return withinLimit(readFileSync(setting.path), setting);
+    return decodePem(readUserBytes(setting.path, bytesMax));
   } catch (error) {
     throw unreadable(setting, error);
   }
@@ -28,19 +29,14 @@ export function readAtStart(setting: FileSetting): Buffer {
 
 export async function readLater(setting: FileSetting): Promise<Buffer> {
   try {
-    return withinLimit(await readFile(setting.path), setting);
+    return decodePem(await readUserBytesLater(setting.path, bytesMax));
   } catch (error) {
     throw unreadable(setting, error);
   }
 }
 
-function withinLimit(bytes: Buffer, setting: FileSetting): Buffer {
-  if (bytes.length > bytesMax) throw problem(setting, `larger than ${bytesMax} bytes`);
-  return bytes;
-}
-
 function unreadable(setting: FileSetting, error: unknown): StartError {
-  return error instanceof StartError ? error : problem(setting, `cannot be read: ${messageOf(error)}`, error);
+  return problem(setting, error instanceof FileProblem ? error.message : `cannot be read: ${messageOf(error)}`, error);
 }
 
 function problem({ flag, path }: FileSetting, what: string, cause?: unknown): StartError {

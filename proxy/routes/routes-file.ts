@@ -4,7 +4,8 @@
 // being written: a change counts when two checks have found the same content, and an empty file
 // only on SIGHUP.
 
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
+import { readUserTextLater } from '../../common/files/user-file.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
@@ -74,7 +75,7 @@ export class RoutesFile {
     try {
       const seen = await fingerprintOf(path);
       if (!force && seen === this.#fingerprint) return;
-      const text = await readFile(path, 'utf8');
+      const text = await readUserTextLater(path);
       if (!force && text !== this.#unsettled) {
         this.#unsettled = text;
         return;
@@ -105,7 +106,7 @@ interface Content {
 
 async function readRoutes(options: RoutesFileOptions): Promise<Content> {
   const fingerprint = await fingerprintOf(options.path);
-  return { routes: parse(await readFile(options.path, 'utf8'), options), fingerprint };
+  return { routes: parse(await readUserTextLater(options.path), options), fingerprint };
 }
 
 /** Throws an Error that says what is wrong. */

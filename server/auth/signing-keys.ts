@@ -2,7 +2,8 @@
 // with a public key alone, it only checks them.
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readUserBytes } from '../../common/files/user-file.ts';
+import { decodePem } from '../../common/files/user-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import type { JwtSettings } from './auth-token-setting.ts';
 import type { SigningKeys } from './signed-tokens.ts';
@@ -41,7 +42,7 @@ export function readSigningKeys(settings: JwtSettings): SigningKeys {
 
 function keyOf(path: string, parse: (bytes: Buffer) => KeyObject): KeyObject {
   try {
-    return parse(readFileSync(path));
+    return parse(decodePem(readUserBytes(path)));
   } catch (error) {
     throw refusal(`${path}: ${(error as Error).message}`);
   }

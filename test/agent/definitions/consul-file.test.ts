@@ -62,12 +62,10 @@ test('problems have the line and the names of the file, and the file defines not
     'web.json:4: service.port: expected a whole number from 1 to 65535, got "80"',
   ]);
   t.deepEqual(read({ services: [{ name: 'a' }, { name: 'a' }], checks: [{ ttl: '5s', service_id: 'b' }] }).problems, [
-    'web.json:11: checks[0].name: is required',
     'web.json:6: services[1].ID: another service in this file has the id "a"',
+    'web.json:11: checks[0].name: is required',
   ]);
-  t.deepEqual(read({ service: { name: 'web' }, datacenter: 'dc1' }).problems, [
-    'web.json:5: datacenter: unknown field',
-  ]);
+  t.deepEqual(read({ service: { name: 'web' }, colour: 'red' }).problems, ['web.json:5: colour: unknown field']);
 });
 
 test('a problem costs only the service to which it belongs', (t) => {
@@ -78,7 +76,7 @@ test('a problem costs only the service to which it belongs', (t) => {
       { name: 'y', service_id: 'd', typo: 5 },
       { name: 'mem', ttl: '1m' },
     ],
-    datacenter: 'dc1',
+    colour: 'red',
   });
   t.deepEqual(
     services.map(({ id }) => id),

@@ -24,7 +24,8 @@ async function opened(t: ExecutionContext, clock: Clock, contents: Record<string
   for (const [name, text] of Object.entries(contents)) await writeFile(join(path, name), text);
   const loads: Record<string, string>[] = [];
   const onFiles = (files: ReadonlyMap<string, FileContent>): void => {
-    const texts = [...files].map(([name, content]) => [name, 'text' in content ? content.text : `! ${content.error}`]);
+    const read = [...files].filter(([, content]) => !('isSkipped' in content));
+    const texts = read.map(([name, content]) => [name, 'text' in content ? content.text : `! ${content.error}`]);
     loads.push(Object.fromEntries(texts) as Record<string, string>);
   };
   const directory = await openDefinitionDirectory({ directory: path, clock, log: silentLogger, onFiles });

@@ -26,7 +26,7 @@ const api = 'service: api\nid: api-1\nport: 81\n';
 test('a broken file leaves the others registered', (t) => {
   t.deepEqual(loader()({ 'api.yaml': api, 'broken.yaml': 'service: [', 'web.yaml': web }), {
     services: ['api-1 81 (api.yaml)', 'web-1 80 (web.yaml)'],
-    problems: ['broken.yaml:1: Flow sequence in block collection must be sufficiently indented and end with a ]'],
+    problems: ['broken.yaml:1: is not valid YAML: the indentation is wrong, or a bracket is not closed'],
   });
 });
 

@@ -138,7 +138,7 @@ test('a file may list several services, in YAML and in JSON', (t) => {
 const broken: readonly [title: string, file: string, text: string, expected: readonly string[]][] = [
   ['an empty file', 'a.yaml', '', ['a.yaml: is empty; expected a service']],
   ['a comment only', 'a.yaml', '# nothing\n', ['a.yaml: is empty; expected a service']],
-  ['no mapping', 'a.yaml', '- web\n', ['a.yaml:1: expected a mapping with service, id, address …, got ["web"]']],
+  ['no mapping', 'a.yaml', '- web\n', ['a.yaml:1: expected a mapping with service or services, got a list']],
   ['required fields', 'a.yaml', 'id: x\n', ['a.yaml:1: service: is required']],
   [
     'a misspelt field, with the line and the right name',
@@ -268,18 +268,18 @@ const broken: readonly [title: string, file: string, text: string, expected: rea
     ['a.yaml:2: service: unknown field; did you mean services?'],
   ],
   [
-    'several documents',
+    'an id in two documents',
     'a.yaml',
-    'service: a\nport: 1\n---\nservice: b\nport: 2\n',
-    ['a.yaml: has several documents; list the services under services:'],
+    'service: a\nport: 1\n---\nservice: a\nport: 1\n',
+    ['a.yaml:4: another service in this file has the id "host-a-a-1"'],
   ],
   [
     'bad YAML, with the line',
     'a.yaml',
     'service: web\nport: [80\n',
-    ['a.yaml:3: Flow sequence in block collection must be sufficiently indented and end with a ]'],
+    ['a.yaml:3: is not valid YAML: the indentation is wrong, or a bracket is not closed'],
   ],
-  ['a key twice', 'a.yaml', 'service: web\nport: 80\nport: 81\n', ['a.yaml:3: Map keys must be unique']],
+  ['a key twice', 'a.yaml', 'service: web\nport: 80\nport: 81\n', ['a.yaml:3: sets a key for the second time']],
 ];
 
 for (const [title, file, text, expected] of broken) {
@@ -299,9 +299,9 @@ test('a service with a problem costs the others in its file nothing', (t) => {
   t.is(found.length, 3);
 });
 
-test('a .json file must be JSON, not only YAML; the line is counted from where V8 says', (t) => {
+test('a .json file must be JSON, not only YAML, and the problem has its line', (t) => {
   const [problem, ...more] = problems('a.json', '{\n  "service": "web",\n  port: 80\n}');
-  t.regex(problem!, /^a\.json:3: is not valid JSON: Expected double-quoted property name in JSON at position 24/);
+  t.regex(problem!, /^a\.json:3: is not valid JSON: look for a missing or extra comma/);
   t.deepEqual(more, []);
 });
 
@@ -312,9 +312,7 @@ test('bounds: bytes of a file, aliases that multiply, tags, checks', (t) => {
   for (const [from, to] of ['ab', 'bc', 'cd', 'de', 'ef'].map((pair) => [...pair])) {
     levels.push(`${to}: &${to} [${new Array(9).fill(`*${from}`).join(',')}]`);
   }
-  t.deepEqual(problems('a.yaml', levels.join('\n')), [
-    'a.yaml: Excessive alias count indicates a resource exhaustion attack',
-  ]);
+  t.deepEqual(problems('a.yaml', levels.join('\n')), ['a.yaml:6: has more than 300000 names and values']);
   const tags = JSON.stringify(Array.from({ length: 129 }, (_, index) => `t${index}`));
   t.deepEqual(problems('a.yaml', `service: web\nport: 80\ntags: ${tags}\n`), [
     'a.yaml:3: tags: at most 128 entries are allowed, got 129',

@@ -1,0 +1,200 @@
+// Reads YAML into trees. The library parses; aliases and merge keys are resolved here, because that
+// is where a small file can become a huge value. Time and memory are linear in the size of the
+// text and of the result, which both have a limit.
+
+import {
+  Composer,
+  CST,
+  type ErrorCode,
+  isAlias,
+  isMap,
+  isPair,
+  isScalar,
+  isSeq,
+  Lexer,
+  LineCounter,
+  type ParsedNode,
+  Parser,
+  type YAMLMap,
+} from 'yaml';
+import {
+  type Document,
+  documentLimits,
+  type RepeatedKey,
+  type Tree,
+  tooDeep,
+  tooManyKeys,
+  tooManyParts,
+} from './document-tree.ts';
+import { FileProblem } from './file-problem.ts';
+
+/** Values, punctuation, blanks and comments. */
+const lexemesMax = 3 * documentLimits.parts;
+const documentsMax = 10_000;
+
+/** The library's own messages may quote the text. */
+const reasons: Partial<Record<ErrorCode, string>> = {
+  BAD_DQ_ESCAPE: 'a backslash in double quotes begins no valid escape; use single quotes',
+  BAD_INDENT: 'the indentation is wrong, or a bracket is not closed',
+  BAD_SCALAR_START: 'a value begins with a reserved character; put it in quotes',
+  BLOCK_AS_IMPLICIT_KEY: 'the indentation is wrong, or a value with ": " needs quotes',
+  MISSING_CHAR: 'a quote, bracket, comma, colon or blank is missing',
+  MULTILINE_IMPLICIT_KEY: 'a colon is missing, or the indentation is wrong',
+  TAB_AS_INDENT: 'tabs are not allowed as indentation',
+};
+
+/** Leaves out documents without content. Throws a FileProblem. */
+export function readYaml(text: string): readonly Document[] {
+  const lines = new LineCounter();
+  const lineAt = (offset: number): number => lines.linePos(offset).line;
+  const budget = { parts: documentLimits.parts, characters: documentLimits.characters };
+  const documents: Document[] = [];
+  let count = 0;
+  // The library's test for repeated keys is quadratic. A `%YAML 1.1` line must not change types.
+  const composer = new Composer({ uniqueKeys: false, schema: 'core', resolveKnownTags: false, merge: false });
+  for (const { contents, errors, warnings } of composer.compose(tokensOf(text, lines))) {
+    const [error] = errors;
+    if (error !== undefined) {
+      const reason = reasons[error.code] ?? 'unexpected text';
+      throw new FileProblem(`is not valid YAML: ${reason}`, lineAt(Math.max(0, error.pos[0])));
+    }
+    const tag = warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
+    if (tag !== undefined) {
+      throw new FileProblem('has an unknown tag; put a value that begins with "!" in quotes', lineAt(tag.pos[0]));
+    }
+    if (++count > documentsMax) throw new FileProblem(`has more than ${documentsMax} documents`);
+    const builder = new TreeBuilder(lineAt, budget);
+    const tree = builder.build(contents, 1, 0);
+    if (!('value' in tree) || tree.value !== null) documents.push({ tree, repeated: builder.repeated });
+  }
+  return documents;
+}
+
+/** Stops at a limit before the parser has spent memory on the rest. */
+function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  let [lexemes, scalars] = [0, 0];
+  for (const lexeme of new Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) {
+      if (token.type === 'error') throw new FileProblem('is not valid YAML: unexpected text', lines.lineStarts.length);
+      yield token;
+    }
+    const line = lines.lineStarts.length;
+    const open = parser.stack.at(-1);
+    if (parser.stack.length > documentLimits.depth + 2) throw tooDeep(line);
+    if (lexeme === CST.SCALAR) scalars++;
+    if (++lexemes > lexemesMax || scalars > documentLimits.parts) throw tooManyParts(line);
+    const isMapping = open?.type === 'block-map' || (open?.type === 'flow-collection' && open.start.source === '{');
+    if (isMapping && open.items.length > documentLimits.keysPerMapping + 1) throw tooManyKeys(line);
+  }
+  yield* parser.end();
+}
+
+interface Budget {
+  parts: number;
+  characters: number;
+}
+
+/** A tree, and what one more use of it costs. */
+interface Anchored extends Readonly<Budget> {
+  readonly tree: Tree;
+  readonly height: number;
+}
+
+class TreeBuilder {
+  readonly repeated: RepeatedKey[] = [];
+  readonly #lineAt: (offset: number) => number;
+  readonly #budget: Budget;
+  /** `open`: its content is being read. */
+  readonly #anchors = new Map<string, Anchored | 'open'>();
+  /** The greatest depth within the node that is being read. */
+  #deepest = 0;
+
+  constructor(lineAt: (offset: number) => number, budget: Budget) {
+    this.#lineAt = lineAt;
+    this.#budget = budget;
+  }
+
+  /** `parentLine` is used for a node that is absent. */
+  build(node: ParsedNode | null, parentLine: number, depth: number): Tree {
+    if (node === null) return { line: parentLine, value: null, text: '' };
+    const line = this.#lineAt(node.range[0]);
+    if (isAlias(node)) return this.#alias(node.source, line, depth);
+    const { parts, characters } = this.#budget;
+    const deepestBefore = this.#deepest;
+    this.#deepest = depth;
+    if (node.anchor !== undefined) this.#anchors.set(node.anchor, 'open');
+    const tree = this.#content(node, line, depth);
+    this.#spend({ parts: 1, characters: 'text' in tree ? tree.text.length : 0 }, line);
+    if (node.anchor !== undefined) {
+      const cost = { parts: parts - this.#budget.parts, characters: characters - this.#budget.characters };
+      this.#anchors.set(node.anchor, { tree, height: this.#deepest - depth, ...cost });
+    }
+    this.#deepest = Math.max(this.#deepest, deepestBefore);
+    return tree;
+  }
+
+  #content(node: ParsedNode, line: number, depth: number): Tree {
+    if (depth > documentLimits.depth) throw tooDeep(line);
+    if (isMap(node)) return { line, fields: this.#fields(node as YAMLMap.Parsed, line, depth + 1) };
+    if (isSeq(node)) {
+      return { line, items: node.items.map((item) => this.build(isPair(item) ? null : item, line, depth + 1)) };
+    }
+    const { value = null, source = '' } = isScalar(node) ? node : {};
+    if (typeof value === 'number' || typeof value === 'boolean') return { line, value, text: source };
+    return value === null ? { line, value, text: '' } : { line, value: String(value), text: String(value) };
+  }
+
+  #alias(name: string, line: number, depth: number): Tree {
+    const anchored = this.#anchors.get(name);
+    if (anchored === undefined) {
+      throw new FileProblem('has an alias without an anchor; put a value that begins with "*" in quotes', line);
+    }
+    if (anchored === 'open') throw new FileProblem('has an alias inside its own anchor', line);
+    this.#deepest = Math.max(this.#deepest, depth + anchored.height);
+    if (this.#deepest > documentLimits.depth) throw tooDeep(line);
+    this.#spend(anchored, line);
+    return { ...anchored.tree, line };
+  }
+
+  /** Own keys win over merged ones, and earlier mappings of a merge over later ones. */
+  #fields({ items }: YAMLMap.Parsed, mappingLine: number, depth: number): ReadonlyMap<string, Tree> {
+    const fields = new Map<string, Tree>();
+    const own = new Set<string>();
+    for (const pair of items) {
+      const key = this.build(pair.key, mappingLine, depth);
+      const { line } = key;
+      if (!('text' in key))
+        throw new FileProblem('has a key that is not text; is a {{ template }} not filled in?', line);
+      const value = this.build(pair.value, line, depth);
+      if (key.text === '<<' && isScalar(pair.key) && pair.key.type === 'PLAIN') {
+        for (const merged of 'items' in value ? value.items : [value]) {
+          if (!('fields' in merged)) throw new FileProblem('"<<" needs a mapping, or a list of mappings', line);
+          for (const [name, field] of merged.fields) if (!fields.has(name)) fields.set(name, field);
+        }
+      } else {
+        if (own.has(key.text)) this.repeated.push({ key: key.text, line });
+        own.add(key.text);
+        fields.set(key.text, { ...value, line });
+      }
+      if (fields.size > documentLimits.keysPerMapping) throw tooManyKeys(line);
+    }
+    return fields;
+  }
+
+  #spend({ parts, characters }: Readonly<Budget>, line: number): void {
+    this.#budget.parts -= parts;
+    this.#budget.characters -= characters;
+    if (this.#budget.parts < 0) throw tooManyParts(line);
+    if (this.#budget.characters < 0) {
+      throw new FileProblem(`has aliases that expand to more than ${documentLimits.characters} characters`, line);
+    }
+  }
+}
+
+/** The words of YAML 1.1, which are text in 1.2. They count where true or false is expected. */
+export function yamlBoolean(text: string): boolean | undefined {
+  if (/^(?:y|yes|on)$/i.test(text)) return true;
+  return /^(?:n|no|off)$/i.test(text) ? false : undefined;
+}
