@@ -5,6 +5,7 @@ import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { ListenAddress } from '../common/serve/client-port.ts';
 import { openTokenSource, type TokenSource } from '../common/serve/token-source.ts';
 import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
+import { foreignLayoutsOf } from '../registry/catalog/foreign-options.ts';
 import { dockerSocket } from './docker/docker-options.ts';
 import { type Identity, resolveDatacenter, resolveIdentity } from './identity.ts';
 import type { AgentValues } from './options.ts';
@@ -20,8 +21,18 @@ export interface AgentSettings {
   readonly tokens: TokenSource;
 }
 
+/** What can be judged without the host. Throws a UsageError. */
+export function checkSettings(values: AgentValues): void {
+  wantsTls(values);
+  foreignLayoutsOf(values);
+  resolveIdentity({ node: values.node, address: values.advertise }, '--advertise');
+  resolveDatacenter(values.datacenter);
+  webhookSettings({ ...values, webhookSecretFile: '' });
+}
+
 /** Throws a UsageError or StartError. */
 export function readSettings(values: AgentValues, environment: RoleEnvironment): AgentSettings {
+  checkSettings(values);
   const tls = wantsTls(values) ? { tls: readServerTls({ ...values, alpn: ['http/1.1'] }) } : {};
   return {
     identity: resolveIdentity({ node: values.node, address: values.advertise }, '--advertise'),

@@ -19,6 +19,7 @@ import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime
 import { urlOf } from '../common/serve/client-port.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
+import { foreignLayoutsOf } from '../registry/catalog/foreign-options.ts';
 import { openRegistryCopy } from '../registry/catalog/registry-copy.ts';
 import { registerRegistryMetrics } from '../registry/catalog/registry-metrics.ts';
 import { createKeeper } from '../registry/create-keeper.ts';
@@ -44,6 +45,7 @@ import { udpPorts } from './sync/udp-ports.ts';
 import { postJson } from './webhooks/post-json.ts';
 import { startWebhooks } from './webhooks/webhooks.ts';
 
+export { checkSettings as check } from './agent-settings.ts';
 export { options } from './options.ts';
 
 /** Limits for the programs of checks: each costs as much as a hundred sockets. */
@@ -121,7 +123,9 @@ async function connect(setup: Setup): Promise<Cluster> {
   const parts = { service: client, clock, random, log };
   const keeper = closers.own(createKeeper({ ...parts, name: `agent on ${identity.node}` }));
   const copy = await openRegistryCopy({ ...parts, values: { ...values, staleFor: staleForMs } });
-  const registry = closers.own(new RegistryReader({ ...parts, keeper, copy }));
+  const registry = closers.own(
+    new RegistryReader({ ...parts, keeper, copy, foreignLayouts: foreignLayoutsOf(values) }),
+  );
   closers.own(copy);
   return { client, sockets, registry, keeper };
 }

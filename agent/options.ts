@@ -4,6 +4,7 @@ import { browserOptions } from '../common/config/browser-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
+import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { dropExpired } from '../registry/catalog/registry-options.ts';
 import { dockerOptions } from './docker/docker-options.ts';
 import { webhookOptions } from './webhooks/webhooks.ts';
@@ -90,6 +91,7 @@ export const options = defineOptions({
     section,
     help: 'address of services without their own (default: the local address of the route to the cluster)',
   },
+  ...foreignOptions,
   ...dockerOptions,
   ...webhookOptions,
   ...listenerTlsOptions,

@@ -11,7 +11,7 @@ import { Catalog } from '../registry/catalog/catalog.ts';
 import { CatalogFeed, type Freshness } from '../registry/catalog/catalog-feed.ts';
 import type { RegistryCopy } from '../registry/catalog/registry-copy.ts';
 import type { Keeper } from '../registry/keeper/keeper.ts';
-import { rollcallLayout } from '../registry/model/key-layout.ts';
+import { type KeyLayout, rollcallLayout } from '../registry/model/key-layout.ts';
 import { Refusal } from './api/refusal.ts';
 import type { WrittenChanges } from './sync/written-changes.ts';
 
@@ -27,6 +27,8 @@ export interface RegistryReaderOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  /** Registries of other systems, to read beside our own. */
+  readonly foreignLayouts?: readonly KeyLayout[];
   readonly keeper?: Keeper;
   readonly copy?: RegistryCopy | undefined;
 }
@@ -46,7 +48,7 @@ export class RegistryReader implements RegistryView {
   constructor(options: RegistryReaderOptions) {
     const { clock, log } = options;
     this.#clock = clock;
-    this.catalog = new Catalog([rollcallLayout()], ({ key, problem, modRevision }) =>
+    this.catalog = new Catalog([rollcallLayout(), ...(options.foreignLayouts ?? [])], ({ key, problem, modRevision }) =>
       log.warn('cannot read a registry value; omitting it from answers', { key, problem, modRevision }),
     );
     this.#feed = new CatalogFeed({ ...options, catalog: this.catalog, staleForMs, onChange: () => this.#changed() });

@@ -12,6 +12,7 @@ export interface CommandSummary {
 }
 
 export const devSummary = 'server, agent, dns and proxy in one process, to try things out';
+export const validateSummary = 'checks definition files, routes and settings, without a cluster';
 export const runSummary = 'wraps one process: registers it, passes signals on, deregisters it';
 
 export function roleHelp(name: RoleName, table: OptionTable): string {
@@ -47,6 +48,7 @@ export function overview(verbs: readonly CommandSummary[]): string {
     ...verbs.map(line),
     '',
     'Other:',
+    line({ name: 'validate', summary: validateSummary }),
     line({ name: 'help', summary: 'shows this text, or the help of a command' }),
     '',
     'rollcall COMMAND --help shows the help of a command.',

@@ -18,7 +18,7 @@ import { verbEnvironment } from './verb-environment.ts';
 const context: RunContext = { shell: processShell, clock: realClock, random: systemRandom };
 
 /** Commands that are neither a role nor a client verb. */
-const ownCommands = ['dev', 'run', 'help'] as const;
+const ownCommands = ['dev', 'run', 'validate', 'help'] as const;
 
 async function dispatch(argv: readonly string[]): Promise<number> {
   const [word, ...rest] = argv;
@@ -26,6 +26,7 @@ async function dispatch(argv: readonly string[]): Promise<number> {
   if (role !== undefined) return (await import('./run-role.ts')).runRole(role, rest, context);
   if (word === 'dev') return (await import('./dev.ts')).runDev(rest, context);
   if (word === 'run') return (await import('./run-wrapped.ts')).runWrapped(rest, context);
+  if (word === 'validate') return (await import('./validate.ts')).runValidate(rest, context);
   if (word === '--version') return processShell.print(versionText());
   const { verbSummaries, runVerb, isVerb } = await import('../cli/main.ts');
   switch (word) {

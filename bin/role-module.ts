@@ -1,11 +1,19 @@
 // What bin/ expects of `<role>/main.ts`, which it imports on demand: the option table, and a start
 // function.
 
+import type { Origin } from '../common/config/assignment.ts';
 import type { OptionTable, OptionValues } from '../common/config/option.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 
 export interface RoleModule<T extends OptionTable = OptionTable> {
   readonly options: T;
+  /** Replaces values that cannot work as they are by close ones, with a warning for each. */
+  adapt?(
+    values: OptionValues<T>,
+    origins: ReadonlyMap<string, Origin>,
+  ): { readonly values: OptionValues<T>; readonly warnings: readonly string[] };
+  /** Throws a UsageError for settings that do not go together. Opens no file and no port. */
+  check?(values: OptionValues<T>): void;
   /** What to print instead of starting the role, if the settings ask for that. */
   print?(values: OptionValues<T>): string | undefined;
   /**

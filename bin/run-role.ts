@@ -5,7 +5,6 @@ import type { commonOptions } from '../common/config/common-options.ts';
 import type { Environment } from '../common/config/environment.ts';
 import { environmentNames, loadOptions } from '../common/config/load-options.ts';
 import type { OptionTable, OptionValues } from '../common/config/option.ts';
-import { readUserText } from '../common/files/user-file.ts';
 import { keepSockets, keepSocketsOnRequest } from '../common/listener/kept-sockets.ts';
 import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
@@ -16,7 +15,8 @@ import { versionText } from '../common/version-text.ts';
 import { createLogger } from '../common/winston-log.ts';
 import { roleHelp } from './help.ts';
 import type { ProcessShell } from './process-shell.ts';
-import { isForeignVariable, loadRole, type RoleName, roles, roleTable } from './roles.ts';
+import { loadRoleSettings } from './role-settings.ts';
+import { loadRole, type RoleName, roles, roleTable } from './roles.ts';
 import { supervise } from './supervise.ts';
 
 export interface RunContext {
@@ -30,13 +30,7 @@ export async function runRole(name: RoleName, argv: readonly string[], context: 
   const module = await loadRole(name);
   const table = roleTable(module);
   const { prefixes } = roles[name];
-  const loaded = loadOptions(table, {
-    argv,
-    env: shell.env,
-    prefixes,
-    foreign: name === 'server' ? isForeignVariable : () => false,
-    readFile: readUserText,
-  });
+  const loaded = loadRoleSettings(name, module, { argv, env: shell.env });
   if (loaded.wantsHelp) return shell.print(roleHelp(name, table));
   if (loaded.wantsVersion) return shell.print(versionText());
   const text = module.print?.(loaded.values as never);

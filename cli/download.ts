@@ -2,6 +2,8 @@
 // with etcdctl.
 
 import { open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { syncDirectory } from '../common/runtime/durable-files.ts';
 
 export interface Download {
   /** Appends to what was written before. */
@@ -30,6 +32,7 @@ export async function beginDownload(path: string): Promise<Download> {
       await handle.sync();
       await handle.close();
       await rename(part, path);
+      await syncDirectory(dirname(path));
     },
     async discard() {
       await handle.close();

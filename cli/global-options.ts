@@ -3,6 +3,7 @@
 
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { userOptions } from '../common/config/user-options.ts';
+import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 
 const section = 'Global';
 const tlsFile = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
@@ -86,6 +87,7 @@ export const globalOptions = defineOptions({
     section,
     help: 'accept endpoints without TLS from SRV records',
   },
+  ...foreignOptions,
 });
 
 export type GlobalValues = OptionValues<typeof globalOptions>;

@@ -11,6 +11,7 @@ import { readEnvironmentFile } from '../common/files/environment-file.ts';
 import { FileProblem } from '../common/files/file-problem.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
+import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { type GlobalValues, globalOptions } from './global-options.ts';
 
 export const hostSettingsPath = '/etc/rollcall/rollcall.env';
@@ -25,6 +26,7 @@ const read = {
   cert: globalOptions.cert,
   key: globalOptions.key,
   'insecure-skip-tls-verify': globalOptions['insecure-skip-tls-verify'],
+  ...foreignOptions,
 } as const;
 
 /** The settings that the file may have. */

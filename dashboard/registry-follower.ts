@@ -7,7 +7,7 @@ import type { Clock, Timer } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import { Catalog } from '../registry/catalog/catalog.ts';
 import { CatalogFeed, type Freshness } from '../registry/catalog/catalog-feed.ts';
-import { rollcallLayout } from '../registry/model/key-layout.ts';
+import { type KeyLayout, rollcallLayout } from '../registry/model/key-layout.ts';
 import type { RegistryView } from './dashboard.ts';
 
 const lingerMs = 30_000;
@@ -19,10 +19,12 @@ export interface RegistryFollowerOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  /** Registries of other systems, to read beside our own. */
+  readonly foreignLayouts?: readonly KeyLayout[];
 }
 
 export class RegistryFollower implements RegistryView {
-  readonly catalog = new Catalog([rollcallLayout()]);
+  readonly catalog: Catalog;
   readonly #options: RegistryFollowerOptions;
   readonly #listeners = new Set<() => void>();
   #feed: CatalogFeed | undefined;
@@ -30,6 +32,7 @@ export class RegistryFollower implements RegistryView {
 
   constructor(options: RegistryFollowerOptions) {
     this.#options = options;
+    this.catalog = new Catalog([rollcallLayout(), ...(options.foreignLayouts ?? [])]);
   }
 
   get freshness(): Freshness {

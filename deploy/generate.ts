@@ -6,10 +6,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadRole, type RoleName, roleNames, roles, roleTable } from '../bin/roles.ts';
 import { environmentSample } from '../common/config/option-text.ts';
+import { definitionSchema } from './definition-schema.ts';
 import { type GeneratedFile, referencePages } from './reference.ts';
 
 export async function deployFiles(): Promise<GeneratedFile[]> {
-  const files: GeneratedFile[] = [];
+  const files: GeneratedFile[] = [{ path: 'deploy/schema/service-definition.json', text: definitionSchema() }];
   for (const name of roleNames) {
     const table = roleTable(await loadRole(name));
     const sample = environmentSample({ command: `rollcall ${name}`, table, prefixes: roles[name].prefixes });

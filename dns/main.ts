@@ -45,7 +45,7 @@ import { AnsweringThreads, startThread } from './threads/answering-threads.ts';
 import { dotAlpn, type TlsSecurity } from './tls-listener.ts';
 import { zoneOf } from './zone.ts';
 
-export { options } from './options.ts';
+export { options, readSettings as check } from './options.ts';
 
 /**
  * How long the role waits for the registry before it listens. Queries may be waiting since a

@@ -18,7 +18,7 @@ import { serveService } from '../common/serve/serve-service.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { addV2MembersRoutes } from '../common/v2-api/v2-members-routes.ts';
-import { withSlash } from '../registry/catalog/registry-options.ts';
+import { layoutsOf, withSlash } from '../registry/catalog/registry-options.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { namespaceService } from './front/namespace-service.ts';
 import type { ProxyValues } from './options.ts';
@@ -30,6 +30,12 @@ import { UpstreamProbe } from './upstream-probe.ts';
 import { addV2ForwardingRoutes } from './v2-forwarding.ts';
 
 export { options } from './options.ts';
+
+export function check(values: ProxyValues): void {
+  if (values.discoverySrv === '') refuseLoop(values);
+  wantsTls(values);
+  layoutsOf(values);
+}
 
 /**
  * How long an upstream connection may be silent before it is probed. etcd rejects pings that are

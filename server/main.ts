@@ -41,7 +41,12 @@ import { PeerLinks } from './peer-links.ts';
 import { runsAsProxy } from './proxy-mode/choose-mode.ts';
 import { proxyInstead } from './proxy-mode/proxy-instead.ts';
 
+export { adaptSettings as adapt } from './options/adapt-settings.ts';
 export { options } from './options/server-options.ts';
+
+export function check(values: ServerValues): void {
+  (values.proxy === 'off' ? serverConfig : proxyModeConfig)(values);
+}
 
 /**
  * How long calls in progress may continue after a stop was requested; longer than `CoreNode.settle`
@@ -121,7 +126,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
   let served: ServedService | undefined;
   const dashboard = nodeDashboard(
     node,
-    { name: config.name, needsCertificate: config.node.clientCertAuth },
+    { name: config.name, needsCertificate: config.node.clientCertAuth, foreignLayouts: config.foreignLayouts },
     environment,
   );
   let peers: PeerPort | undefined;

@@ -156,6 +156,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['agent/store/data-directory.ts', 'the files of --data-dir'],
   ['agent/webhooks/webhooks.ts', 'the file with the secret'],
   ['cli/certificates/certificate-directory.ts', 'certificates and keys'],
+  ['cli/backup-directory.ts', 'snapshot files'],
   ['cli/child-command.ts', 'a child process'],
   ['cli/download.ts', 'the file that a snapshot is saved to'],
   ['cli/secret-files.ts', 'password and token files'],

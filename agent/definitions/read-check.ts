@@ -12,7 +12,7 @@ const kinds = Object.keys(checkTargetKeys) as readonly Kind[];
 const commonFields = Object.keys(checkKeys);
 const probeFields = [...commonFields, ...Object.keys(probeKeys)];
 const tlsFields = Object.keys(tlsKeys);
-const fieldsByKind: Readonly<Record<Kind, readonly string[]>> = {
+export const fieldsByKind: Readonly<Record<Kind, readonly string[]>> = {
   http: [...probeFields, ...Object.keys(httpKeys), ...tlsFields.filter((field) => field !== 'tls')],
   tcp: [...probeFields, ...tlsFields],
   udp: probeFields,

@@ -5,6 +5,7 @@ import { type Explanation, explain as explainService, goneForMs } from '../../re
 import { exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
+import { readAllLayouts } from './all-layouts.ts';
 import { serviceNameOf, usageError } from './arguments.ts';
 import { columns } from './columns.ts';
 import { foundElsewhere } from './elsewhere.ts';
@@ -12,7 +13,7 @@ import { explanationText } from './explanation-text.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
 import { probePorts } from './port-probes.ts';
-import { readRegistry, readServiceNames } from './registry-read.ts';
+import { readServiceNames } from './registry-read.ts';
 import { judgedServices } from './service-rows.ts';
 
 export const explain = defineVerb({
@@ -33,13 +34,15 @@ const probesMax = 100;
 
 async function explainOne(session: Session, service: string, id: string | undefined): Promise<number> {
   const { clock, out, printer } = session;
-  const { instances, unreadable: allUnreadable } = await readRegistry(session, service);
+  const { instances, unreadable: allUnreadable } = await readAllLayouts(session, service);
   const unreadable = allUnreadable.filter(({ key }) => id === undefined || key.endsWith(`/${id}`));
   const nowMs = clock.wallMs();
   const entries = await readJournalIfPossible(session, nowMs - goneForMs);
   const serviceNames = instances.length === 0 ? await readServiceNames(session) : [];
   // As in DNS, the case of a name does not matter.
-  const sameName = serviceNames.find((name) => name.toLowerCase() === service.toLowerCase());
+  const sameName = [...serviceNames, ...instances.map(({ instance }) => instance.service).slice(0, 1)].find(
+    (name) => instances.length > 0 || name.toLowerCase() === service.toLowerCase(),
+  );
   if (sameName !== undefined && sameName !== service) return explainOne(session, sameName, id);
   const known = instances.map(({ instance, lease, isUnchecked }) => ({ instance, leaseId: lease, isUnchecked }));
   const explanation = explainService({ service, id, instances: known, entries, serviceNames, nowMs });
@@ -60,7 +63,7 @@ async function explainOne(session: Session, service: string, id: string | undefi
 /** The services that have a problem. */
 async function explainAll(session: Session): Promise<number> {
   const { clock, out, printer } = session;
-  const { instances, unreadable } = await readRegistry(session);
+  const { instances, unreadable } = await readAllLayouts(session);
   const nowMs = clock.wallMs();
   const entries = await readJournalIfPossible(session, nowMs - goneForMs);
   const services = judgedServices(instances, entries, nowMs);
@@ -85,7 +88,7 @@ async function explainAll(session: Session): Promise<number> {
 }
 
 async function nothingFound(session: Session, { service, similar }: Explanation, id: string | undefined) {
-  const instances = (await readRegistry(session)).instances.map(({ instance }) => instance);
+  const instances = (await readAllLayouts(session)).instances.map(({ instance }) => instance);
   const entries = await readJournalIfPossible(session, 0);
   const missing =
     id === undefined ? `service "${service}" does not exist` : `service "${service}" has no instance "${id}"`;

@@ -7,10 +7,11 @@ import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';
+import { readAllLayouts } from './all-layouts.ts';
 import { journalStart, readJournal, readJournalIfPossible } from './journal-read.ts';
 import { printService } from './output.ts';
 import { pastMoment } from './past-moment.ts';
-import { type ListedInstance, readRegistry } from './registry-read.ts';
+import type { ListedInstance } from './registry-read.ts';
 import { type JudgedService, judgedRow, judgedServices, type ServiceSummary } from './service-rows.ts';
 
 export const serviceList = defineVerb({
@@ -20,7 +21,7 @@ export const serviceList = defineVerb({
   options: { at: textFlag('', 'TIME', 'the services as they were at 14:05, at 2026-03-01T12:00:00Z, or 2h ago') },
   async run({ values, session }) {
     const atMs = values.at === '' ? undefined : pastMoment('--at', values.at, session.clock.wallMs());
-    const { instances, unreadable } = await readRegistry(session);
+    const { instances, unreadable } = await readAllLayouts(session);
     const list =
       atMs === undefined ? await presentSummaries(session, instances) : await pastSummaries(session, instances, atMs);
     printService(session, {

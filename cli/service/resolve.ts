@@ -4,10 +4,10 @@ import { printableLine } from '../../common/printable-text.ts';
 import { isServing } from '../../registry/model/instance.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { defineVerb, textFlag } from '../verb.ts';
+import { readAllLayouts } from './all-layouts.ts';
 import { serviceNameOf } from './arguments.ts';
 import { serviceHint } from './known-names.ts';
 import { placeOf } from './place.ts';
-import { readRegistry } from './registry-read.ts';
 
 export const serviceResolve = defineVerb({
   name: 'service resolve',
@@ -16,7 +16,7 @@ export const serviceResolve = defineVerb({
   options: { tag: textFlag('', 'TAG', 'only instances with this tag') },
   async run({ args, values, session }) {
     const service = serviceNameOf(args, 'service resolve');
-    const { instances, unreadable } = await readRegistry(session, service);
+    const { instances, unreadable } = await readAllLayouts(session, service);
     for (const { key, problem } of unreadable) session.out.complain(`unreadable: ${key}: ${problem}`);
     const passing = instances
       .map(({ instance }) => instance)

@@ -6,11 +6,11 @@ import { ExitError, exitCodes } from '../exit-error.ts';
 import { hex16 } from '../format/go-number.ts';
 import { timeText } from '../format/wall-time.ts';
 import { defineVerb, noOptions } from '../verb.ts';
+import { readAllLayouts } from './all-layouts.ts';
 import { serviceNameOf } from './arguments.ts';
 import { serviceHint } from './known-names.ts';
 import { printService } from './output.ts';
 import { placeOf } from './place.ts';
-import { readRegistry } from './registry-read.ts';
 
 /** `critical (unchecked)`: it was never checked, so it has not failed. */
 function statusText({ status, hold }: Instance, isUnchecked: boolean): string {
@@ -25,7 +25,7 @@ export const serviceShow = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     const service = serviceNameOf(args, 'service show');
-    const { instances, unreadable } = await readRegistry(session, service);
+    const { instances, unreadable } = await readAllLayouts(session, service);
     if (instances.length === 0 && unreadable.length === 0) {
       throw new ExitError(
         exitCodes.error,

@@ -8,10 +8,10 @@ import { problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';
+import { readAllLayouts } from './all-layouts.ts';
 import { usageError } from './arguments.ts';
 import { serviceHint } from './known-names.ts';
 import { placeOf } from './place.ts';
-import { readRegistry } from './registry-read.ts';
 
 const section = 'Flags';
 /** The pause between two reads doubles from the first to the second. */
@@ -73,7 +73,7 @@ async function awaited(session: Session, { service, isWanted, count, timeoutMs }
   const endMs = clock.monotonicMs() + timeoutMs;
   for (let pause: number = pauseMs.min; ; pause = Math.min(2 * pause, pauseMs.max)) {
     try {
-      const instances = (await readRegistry(session, service)).instances
+      const instances = (await readAllLayouts(session, service)).instances
         .map(({ instance }) => instance)
         .filter(isWanted);
       if (instances.filter(isServing).length >= count || clock.monotonicMs() >= endMs) return instances;

@@ -3,53 +3,84 @@
 
 import { createHash, type Hash } from 'node:crypto';
 import { SnapshotRequest, type SnapshotResponse } from '../../common/api/generated/messages.ts';
+import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { hasHash, hashBytes } from '../../common/snapshot/integrity-hash.ts';
+import { newBackupPath, pruneBackups } from '../backup-directory.ts';
 import { beginDownload, type Download } from '../download.ts';
 import { badArgs, exitCodes, orExit } from '../exit-error.ts';
 import { sizeText } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, noOptions } from '../verb.ts';
+import { snapshotSources } from '../snapshot-sources.ts';
+import { defineVerb, integerFlag } from '../verb.ts';
 
 /** Bytes that were received but not written yet; above this, the server is asked to pause. */
 const waitingBytesMax = 4 * 1024 * 1024;
 
+const standardOutput = '-';
+
 export const snapshotSave = defineVerb({
   name: 'snapshot save',
-  usage: 'FILE',
+  usage: 'FILE | - | --keep N DIR',
   summary: "saves one member's state to a file",
-  options: noOptions,
-  async run({ args, given, session }) {
-    const [path, ...others] = args;
-    if (path === undefined || others.length > 0) throw badArgs('snapshot save expects one argument <filename>');
+  details: 'Of several endpoints, the most current member is asked first. "-" writes to standard output.',
+  options: { keep: integerFlag('save a new file in DIR, and keep the newest N that are whole') },
+  async run({ args, given, session, values: { keep } }) {
+    const [target, ...others] = args;
+    if (target === undefined || others.length > 0) throw badArgs('snapshot save expects one argument <filename>');
+    if (given.has('keep') && (keep < 1 || target === standardOutput)) {
+      throw badArgs('--keep expects a number from 1, and a directory');
+    }
+    const { clock, out } = session;
     // Has no deadline unless one was given, because the duration depends on the amount of data.
     const timeoutMs = given.has('command-timeout') ? session.global.commandTimeout : undefined;
-    const version = await orExit(save(session, path, timeoutMs), exitCodes.interrupted);
-    session.out.write(`Snapshot saved at ${path}\n`);
-    if (version !== '') session.out.write(`Server version ${version}\n`);
+    const path = keep > 0 ? await orExit(newBackupPath(target, clock.wallMs()), exitCodes.io) : target;
+    const version = await orExit(saveFromAny(session, path, timeoutMs), exitCodes.interrupted);
+    if (path === standardOutput) return 0;
+    out.write(`Snapshot saved at ${path}\n`);
+    if (version !== '') out.write(`Server version ${version}\n`);
+    if (keep === 0) return 0;
+    const { removed, damaged } = await orExit(pruneBackups(target, path, keep), exitCodes.io);
+    for (const file of removed) out.write(`Removed ${file}\n`);
+    for (const file of damaged) out.complain(`Warning: ${file} is damaged or unreadable, and does not count`);
     return 0;
   },
 });
 
 /** Returns the server's storage version; empty before etcd 3.6. */
-async function save(session: Session, path: string, timeoutMs: number | undefined): Promise<string> {
-  const { endpoints } = session;
-  if (endpoints.length !== 1) {
-    throw new Error(`snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`);
-  }
-  const download = await beginDownload(path);
-  try {
-    const version = await new Fetching(session, download).run(timeoutMs);
-    await download.complete();
-    return version;
-  } catch (error) {
-    await download.discard();
-    throw error;
+async function saveFromAny(session: Session, path: string, timeoutMs: number | undefined): Promise<string> {
+  const { out } = session;
+  const sources = await snapshotSources(session);
+  let isPrinted = false;
+  const printing: Download = {
+    async write(bytes) {
+      isPrinted = true;
+      out.write(bytes);
+    },
+    async complete() {},
+    async discard() {},
+  };
+  for (let index = 0; ; index++) {
+    const { client, endpoint, lacksLeader } = sources[index]!;
+    if (lacksLeader) out.complain(`Warning: ${endpoint} has no leader, so its state may be old`);
+    const download = path === standardOutput ? printing : await beginDownload(path);
+    try {
+      const version = await new Fetching({ client, out }, download).run(timeoutMs);
+      await download.complete();
+      return version;
+    } catch (error) {
+      await download.discard();
+      if (isPrinted || index === sources.length - 1) throw error;
+      out.complain(`Warning: no snapshot from ${endpoint}: ${messageOf(error)}`);
+    }
   }
 }
 
+type Connection = { readonly client: ClusterClient } & Pick<Session, 'out'>;
+
 class Fetching {
-  readonly #session: Session;
+  readonly #connection: Connection;
   readonly #download: Download;
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
@@ -62,13 +93,13 @@ class Fetching {
   /** The newest bytes, which are the hash if nothing follows. */
   #tail: Buffer = Buffer.alloc(0);
 
-  constructor(session: Session, download: Download) {
-    this.#session = session;
+  constructor(connection: Connection, download: Download) {
+    this.#connection = connection;
     this.#download = download;
   }
 
   async run(timeoutMs: number | undefined): Promise<string> {
-    const { client, out } = this.#session;
+    const { client, out } = this.#connection;
     const stream = consumeStream<SnapshotRequest, SnapshotResponse>(
       (call, outbound) => client.snapshot(call, outbound),
       { timeoutMs, peer: 'cli' },

@@ -114,7 +114,7 @@ fi
 const prerm = `#!/bin/sh
 set -e
 if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
-  systemctl --no-reload disable --now ${units}
+  systemctl --no-reload disable --now ${units} rollcall-backup.timer
 fi
 `;
 

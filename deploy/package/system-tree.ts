@@ -73,6 +73,7 @@ export async function systemTree(
     tree.file(`etc/rollcall/${name}`, await read(`deploy/env/${name}`), mode);
   }
   tree.directory('etc/rollcall/services');
+  tree.file('usr/share/rollcall/service-definition.json', await read('deploy/schema/service-definition.json'));
   tree.file('usr/lib/sysusers.d/rollcall.conf', await read('deploy/package/sysusers.conf'));
   for (const [shell, path] of completions) {
     tree.file(path, execFileSync(process.execPath, [join(root, 'bin/rollcall'), 'completion', shell]));

@@ -4,9 +4,8 @@
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { quoted } from '../model/dns-label.ts';
-import { grpcNamingLayout, skydnsLayout } from '../model/foreign-layouts.ts';
 import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
+import { foreignLayoutsOf, foreignOptions, withSlash } from './foreign-options.ts';
 
 const section = 'Registry';
 
@@ -26,20 +25,7 @@ export const registryOptions = defineOptions({
     section,
     help: 'key prefix of the registry',
   },
-  'skydns-prefix': {
-    kind: 'string',
-    default: '',
-    placeholder: 'KEY',
-    section,
-    help: 'also read services of SkyDNS, CoreDNS or external-dns under this prefix, for example /skydns/local/',
-  },
-  'grpc-prefix': {
-    kind: 'string',
-    default: '',
-    placeholder: 'KEY',
-    section,
-    help: 'also read services of gRPC naming (etcd clientv3/naming) under this prefix',
-  },
+  ...foreignOptions,
   'drop-expired': dropExpired(
     'return no instance whose agent went silent, although many of its service did at once and it still accepts connections',
   ),
@@ -64,23 +50,8 @@ export type RegistryValues = OptionValues<typeof registryOptions>;
 
 /** The layouts to read. Throws a UsageError if their prefixes overlap. */
 export function layoutsOf(values: Omit<RegistryValues, 'staleFor' | 'dataDir'>): KeyLayout[] {
-  const ownLayout = (prefix: string): KeyLayout => rollcallLayout(prefix, !values.dropExpired);
-  const wanted = [
-    { flag: 'prefix', prefix: values.prefix, create: ownLayout },
-    { flag: 'skydns-prefix', prefix: values.skydnsPrefix, create: skydnsLayout },
-    { flag: 'grpc-prefix', prefix: values.grpcPrefix, create: grpcNamingLayout },
-  ];
   if (values.prefix === '') throw new UsageError('--prefix is empty; expected a key prefix such as /rollcall/');
-  const used = wanted.filter(({ prefix }) => prefix !== '').map((row) => ({ ...row, prefix: withSlash(row.prefix) }));
-  for (const [index, { flag, prefix }] of used.entries()) {
-    const other = used.slice(index + 1).find((row) => row.prefix.startsWith(prefix) || prefix.startsWith(row.prefix));
-    if (other === undefined) continue;
-    throw new UsageError(`--${flag} ${quoted(prefix)} and --${other.flag} ${quoted(other.prefix)} overlap`);
-  }
-  return used.map(({ prefix, create }) => create(prefix));
+  return [rollcallLayout(withSlash(values.prefix), !values.dropExpired), ...foreignLayoutsOf(values, values.prefix)];
 }
 
-/** A prefix in the form that key layouts have. */
-export function withSlash(prefix: string): string {
-  return prefix.endsWith('/') ? prefix : `${prefix}/`;
-}
+export { withSlash };

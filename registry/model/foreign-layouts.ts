@@ -1,8 +1,7 @@
 // Key layouts of other systems, each enabled by its prefix, so that existing registrations in an
-// etcd are found without changes: SkyDNS (CoreDNS, registrator, external-dns) and etcd's gRPC
-// naming (clientv3/naming). We only read them and never write to them.
+// etcd are found without changes: SkyDNS (CoreDNS, registrator, external-dns), etcd's gRPC naming
+// (clientv3/naming), go-zero and Kratos. We only read them and never write to them.
 
-import { messageOf } from '../../common/runtime/error-text.ts';
 import { quoted } from './dns-label.ts';
 import { instanceBytesMax } from './instance.ts';
 import { type ParsedInstance, parseHostPort, parseInstanceValue } from './instance-value.ts';
@@ -31,7 +30,11 @@ export function skydnsLayout(prefix: string): KeyLayout {
           ? `key has ${labels.length} labels under the prefix, more than ${skydnsDepthMax}`
           : labels.map((label) => segmentProblem('label', label)).find((found) => found !== undefined);
       if (problem !== undefined) return { kind: 'problem', problem };
-      const reading = skydnsInstance(value, { service, id: [leaf, ...above].join('-'), tags: above });
+      const fields = jsonObject(value);
+      if (typeof fields === 'string') return { kind: 'problem', problem: fields };
+      // A TXT record, such as those in which external-dns notes what it owns.
+      if (!fields.host && typeof fields.text === 'string') return { kind: 'other' };
+      const reading = skydnsInstance(fields, { service, id: [leaf, ...above].join('-'), tags: above });
       return instanceReading(withSlot(reading, [leaf, ...above].join('/')));
     },
   };
@@ -43,16 +46,14 @@ interface SkydnsPlace {
   readonly tags: readonly string[];
 }
 
-function skydnsInstance(value: Buffer, { service, id, tags }: SkydnsPlace): ParsedInstance {
-  const fields = jsonObject(value);
-  if (typeof fields === 'string') return { problem: fields };
+function skydnsInstance(fields: Record<string, unknown>, { service, id, tags }: SkydnsPlace): ParsedInstance {
   const { host, port, priority, weight, text, ttl, group } = fields;
   const mapped = {
-    address: host,
-    port,
+    address: scalar(host),
+    port: scalar(port),
     // CoreDNS's defaults for absent and zero values.
-    priority: priority === undefined || priority === 0 ? 10 : priority,
-    weight: weight === undefined || weight === 0 ? 100 : weight,
+    priority: priority === undefined || priority === 0 ? 10 : scalar(priority),
+    weight: weight === undefined || weight === 0 ? 100 : scalar(weight),
     meta: {
       ...(typeof text === 'string' && text !== '' ? { text } : {}),
       ...(typeof group === 'string' && group !== '' ? { group } : {}),
@@ -70,11 +71,7 @@ function skydnsInstance(value: Buffer, { service, id, tags }: SkydnsPlace): Pars
  * itself.
  */
 export function grpcNamingLayout(prefix: string): KeyLayout {
-  const ownName =
-    prefix
-      .split('/')
-      .filter((part) => part !== '')
-      .at(-1) ?? 'grpc';
+  const ownName = lastPart(prefix) ?? 'grpc';
   return {
     name: 'grpc',
     prefix,
@@ -84,44 +81,131 @@ export function grpcNamingLayout(prefix: string): KeyLayout {
         .split('/')
         .filter((part) => part !== '');
       const id = parts.at(-1) ?? '';
-      const service = parts.at(-2) ?? ownName;
+      // Some programs put the address into the target as well: `NAME/ADDR/ADDR`.
+      const serviceAt = parts.at(-2) === id && id.includes(':') ? -3 : -2;
+      const service = parts.at(serviceAt) ?? ownName;
       const problem = segmentProblem('service', service) ?? segmentProblem('instance id', id);
       if (problem !== undefined) return { kind: 'problem', problem };
       const fields = jsonObject(value);
       if (typeof fields === 'string') return { kind: 'problem', problem: fields };
       // Op 1 is Delete (naming.Update), so the record declares itself deleted.
-      if (fields.Op === 1) return { kind: 'other' };
-      const place = parts.slice(0, -2).join('/');
+      if (fields.op === 1) return { kind: 'other' };
+      const place = parts
+        .slice(0, -1)
+        .filter((_, index) => index !== parts.length + serviceAt)
+        .join('/');
       return instanceReading(withSlot(grpcInstance(fields, service, id), place === '' ? id : `${place}/${id}`));
     },
   };
 }
 
 function grpcInstance(fields: Record<string, unknown>, service: string, id: string): ParsedInstance {
-  const address = fields.Addr;
+  const address = fields.addr;
   if (typeof address !== 'string') return { problem: 'field Addr is missing; expected "host:port"' };
   const place = parseHostPort(address);
   if ('problem' in place) return { problem: `field Addr: ${quoted(address)} is not host:port` };
-  const metadata = fields.Metadata;
+  const metadata = fields.metadata;
   const meta = metadata === undefined || metadata === null ? {} : { metadata: asText(metadata) };
   return parseInstanceValue(JSON.stringify({ ...place, protocol: 'grpc', meta }), { service, id });
 }
 
-function asText(value: unknown): string {
-  return typeof value === 'string' ? value : JSON.stringify(value);
+/**
+ * go-zero: `<key>/<lease or id>` has the value `host:port`. The keys share no prefix, so each is a
+ * layout, and its last part is the service.
+ */
+export function goZeroLayout(prefix: string): KeyLayout {
+  const service = lastPart(prefix) ?? 'go-zero';
+  return {
+    name: 'go-zero',
+    prefix,
+    read(key, value): Reading {
+      const id = key.slice(prefix.length);
+      const problem = segmentProblem('service', service) ?? segmentProblem('instance id', id);
+      if (problem !== undefined) return { kind: 'problem', problem };
+      const place = value.length > instanceBytesMax ? undefined : parseHostPort(value.toString().trim());
+      if (place === undefined || 'problem' in place) return { kind: 'problem', problem: 'value is not host:port' };
+      const parsed = parseInstanceValue(JSON.stringify({ ...place, protocol: 'grpc' }), { service, id });
+      return instanceReading(withSlot(parsed, `${prefix}${id}`));
+    },
+  };
 }
 
-/** The value as a JSON object, or the reason why it is not one. */
+/**
+ * Kratos: `<prefix><name>/<id>` has `{"version":…,"metadata":{…},"endpoints":["grpc://host:port"]}`.
+ * A key is one instance, at its HTTP endpoint or else its first one. Meta has all of them:
+ * `grpc_endpoint`.
+ */
+export function kratosLayout(prefix: string): KeyLayout {
+  return {
+    name: 'kratos',
+    prefix,
+    read(key, value): Reading {
+      const [service = '', ...rest] = key.slice(prefix.length).split('/');
+      const id = rest.join('/');
+      const problem = segmentProblem('service', service) ?? segmentProblem('instance id', id);
+      if (problem !== undefined) return { kind: 'problem', problem };
+      const fields = jsonObject(value);
+      if (typeof fields === 'string') return { kind: 'problem', problem: fields };
+      return instanceReading(kratosInstance(fields, service, id));
+    },
+  };
+}
+
+function kratosInstance(fields: Record<string, unknown>, service: string, id: string): ParsedInstance {
+  const endpoints = (Array.isArray(fields.endpoints) ? fields.endpoints : []).flatMap((text: unknown) => {
+    const [, scheme, authority = ''] = /^([a-z]{1,16}):\/\/([^/?#]*)/.exec(typeof text === 'string' ? text : '') ?? [];
+    const place = parseHostPort(authority);
+    return scheme === undefined || 'problem' in place ? [] : { scheme, authority, place };
+  });
+  const chosen = endpoints.find(({ scheme }) => scheme.startsWith('http')) ?? endpoints[0];
+  if (chosen === undefined) return { problem: 'field endpoints has no URL such as grpc://host:port' };
+  const { metadata, version } = fields;
+  const own = typeof metadata === 'object' && metadata !== null ? Object.entries(metadata) : [];
+  const meta = Object.fromEntries([
+    ...own.map(([name, content]) => [name, asText(content)]),
+    ...(typeof version === 'string' && version !== '' ? [['version', version]] : []),
+    ...endpoints.toReversed().map(({ scheme, authority }) => [`${scheme}_endpoint`, authority]),
+  ]);
+  // Its balancers take the weight from there.
+  const weight = /^[1-9]\d{0,3}$/.test(meta.weight ?? '') ? Number(meta.weight) : undefined;
+  return parseInstanceValue(JSON.stringify({ ...chosen.place, protocol: chosen.scheme, meta, weight }), {
+    service,
+    id,
+  });
+}
+
+/** A wrong value need not be kept, and could be nested too deeply to be written again. */
+function scalar(value: unknown): unknown {
+  return typeof value === 'object' ? {} : value;
+}
+
+function lastPart(prefix: string): string | undefined {
+  return prefix.split('/').findLast((part) => part !== '');
+}
+
+function asText(value: unknown): string {
+  try {
+    return typeof value === 'string' ? value : JSON.stringify(value);
+  } catch {
+    return '(nested too deeply)';
+  }
+}
+
+/**
+ * The value as a JSON object, or the reason why it is not one. As in Go, the case of names does not
+ * matter, and null is no value.
+ */
 function jsonObject(value: Buffer): Record<string, unknown> | string {
   if (value.length > instanceBytesMax) return `value has ${value.length} bytes, more than ${instanceBytesMax}`;
+  let parsed: unknown;
   try {
-    const parsed: unknown = JSON.parse(value.toString());
-    if (typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed))
-      return parsed as Record<string, unknown>;
-    return 'value is JSON but not an object';
-  } catch (error) {
-    return `value is not valid JSON: ${messageOf(error)}`;
+    parsed = JSON.parse(value.toString());
+  } catch {
+    return 'value is not valid JSON';
   }
+  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) return 'value is JSON but not an object';
+  const given = Object.entries(parsed).filter(([, content]) => content !== null);
+  return Object.fromEntries(given.map(([name, content]) => [name.toLowerCase(), content]));
 }
 
 function withSlot(parsed: ParsedInstance, slot: string): ParsedInstance {

@@ -1,5 +1,5 @@
 // Decides which keys contain instances and nodes. Our own layout is
-// `<prefix>services/<service>/<id>` and `<prefix>nodes/<name>` with prefix `/rollcall/`; two
+// `<prefix>services/<service>/<id>` and `<prefix>nodes/<name>` with prefix `/rollcall/`;
 // layouts of other systems are read if their prefixes are set (foreign-layouts.ts). A layout
 // converts one key and its value into a reading; it has no state.
 
@@ -22,7 +22,7 @@ export type Reading =
   | { readonly kind: 'other' };
 
 export interface KeyLayout {
-  /** For logs: `rollcall`, `skydns`, `grpc`. */
+  /** For logs: `rollcall`, `skydns`, `grpc`, `go-zero`, `kratos`. */
   readonly name: string;
   /** All keys of the layout start with it, so one watch covers them. */
   readonly prefix: string;

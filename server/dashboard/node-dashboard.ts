@@ -13,7 +13,7 @@ import { productVersion } from '../../common/version.ts';
 import { Dashboard, type PageCaller } from '../../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
 import { RegistryFollower } from '../../dashboard/registry-follower.ts';
-import { defaultPrefix } from '../../registry/model/key-layout.ts';
+import { defaultPrefix, type KeyLayout } from '../../registry/model/key-layout.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { LentCredentials } from './lent-credentials.ts';
 import { statusOf } from './member-status.ts';
@@ -28,13 +28,17 @@ export interface NodeDashboard {
 /** `needsCertificate`: clients must have one. */
 export function nodeDashboard(
   node: CoreNode,
-  { name, needsCertificate }: { readonly name: string; readonly needsCertificate: boolean },
+  {
+    name,
+    needsCertificate,
+    foreignLayouts = [],
+  }: { readonly name: string; readonly needsCertificate: boolean; readonly foreignLayouts?: readonly KeyLayout[] },
   environment: RoleEnvironment,
 ): NodeDashboard {
   const { service } = node;
   const credentials = new LentCredentials();
   const lent = credentials.over(service);
-  const registry = new RegistryFollower({ ...environment, service: lent });
+  const registry = new RegistryFollower({ ...environment, service: lent, foreignLayouts });
   const dashboard = new Dashboard({
     hello: {
       version: productVersion,

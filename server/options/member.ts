@@ -69,11 +69,8 @@ export const memberOptions = defineOptions({
     kind: 'size',
     default: '1536KiB',
     min: 1,
-    // Members cannot send each other more, as a log entry or as a row of a snapshot
-    // (peer/limits.ts).
-    max: 30 * 1024 * 1024,
     section,
-    help: 'size limit of a request',
+    help: 'size limit of a request; more than 30MiB counts as 30MiB',
   },
   'max-concurrent-streams': {
     kind: 'integer',

@@ -8,7 +8,7 @@ import { tlsOptions } from './tls-options.ts';
 
 const section = 'Security';
 const perClient = { section, kind: 'integer', min: 0 } as const;
-const base = { section, hidden: true, status: 'refused' } as const;
+const base = { section, hidden: true, status: 'ignored' } as const;
 
 export const securityOptions = defineOptions({
   ...tlsOptions,

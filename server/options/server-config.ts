@@ -8,6 +8,8 @@ import { formatDuration, parseDuration } from '../../common/config/units.ts';
 import { formatUnixUrl, parseUnixUrl } from '../../common/config/unix-url.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import type { BrowserRules } from '../../common/serve/browser-policy.ts';
+import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
+import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import type { AuditFilesOptions } from '../audit/audit-files.ts';
 import { type AuthTokenSettings, parseAuthToken } from '../auth/auth-token-setting.ts';
 import { type BootstrapConfig, bootstrapConfig } from '../bootstrap/bootstrap-source.ts';
@@ -55,6 +57,8 @@ export interface ServerConfig {
   readonly browsers: Required<BrowserRules>;
   readonly authToken: AuthTokenSettings;
   readonly bcryptCost: number;
+  /** Registries of other systems that the dashboard shows. */
+  readonly foreignLayouts: readonly KeyLayout[];
   /** Undefined: no audit log. */
   readonly auditLog: (AuditFilesOptions & { readonly reads: boolean }) | undefined;
 }
@@ -131,6 +135,7 @@ export function serverConfig(values: ServerValues): ServerConfig {
     concurrentStreamsMax: values.maxConcurrentStreams || undefined,
     authToken: parseAuthToken(values.authToken),
     bcryptCost: values.bcryptCost,
+    foreignLayouts: foreignLayoutsOf(values),
     auditLog:
       values.auditLog === ''
         ? undefined

@@ -6,6 +6,7 @@
 // generate`, which updates the samples in deploy/.
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { foreignOptions } from '../../registry/catalog/foreign-options.ts';
 import { clusteringOptions } from './clustering.ts';
 import { compatibleOptions } from './compatible.ts';
 import { memberOptions } from './member.ts';
@@ -17,6 +18,7 @@ export const options = defineOptions({
   ...clusteringOptions,
   ...proxyModeOptions,
   ...securityOptions,
+  ...foreignOptions,
   ...compatibleOptions,
 });
 

@@ -8,8 +8,8 @@ const file = { kind: 'string', default: '', placeholder: 'FILE', section } as co
 const names = { kind: 'list', default: '', placeholder: 'NAME,…', section } as const;
 const flag = { kind: 'boolean', default: false, section } as const;
 const version = { kind: 'string', placeholder: 'VERSION', section } as const;
-/** Flags of etcd 2, which etcd 3 ignores. */
-const formerFile = { ...file, hidden: true, status: 'refused' } as const;
+/** Flags of etcd 2; adapt-settings.ts gives them their meaning. */
+const formerFile = { ...file, hidden: true } as const;
 
 /** etcd's configuration file nests these: `client-transport-security: {cert-file: …}`. */
 const client = (key: string): readonly [string] => [`client-transport-security.${key}`];
@@ -39,7 +39,7 @@ export const tlsOptions = defineOptions({
     fileKeys: client('auto-tls'),
     help: 'serve clients with a self-signed certificate: encrypted, but clients cannot verify the server',
   },
-  'ca-file': { ...formerFile, fileKeys: client('ca-file'), because: 'use --trusted-ca-file', help: 'CA of clients' },
+  'ca-file': { ...formerFile, fileKeys: client('ca-file'), help: 'CA of clients' },
   'peer-cert-file': { ...file, fileKeys: peer('cert-file'), help: 'certificate for https peer URLs' },
   'peer-key-file': { ...file, fileKeys: peer('key-file'), help: 'key of that certificate' },
   'peer-trusted-ca-file': {
@@ -83,7 +83,6 @@ export const tlsOptions = defineOptions({
   'peer-ca-file': {
     ...formerFile,
     fileKeys: peer('ca-file'),
-    because: 'use --peer-trusted-ca-file',
     help: 'CA of members',
   },
   'self-signed-cert-validity': {

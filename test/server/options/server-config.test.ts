@@ -1,3 +1,4 @@
+import { requestBytesMax } from '../../../server/options/adapt-settings.ts';
 import test from 'ava';
 import { commonOptions } from '../../../common/config/common-options.ts';
 import { loadOptions } from '../../../common/config/load-options.ts';

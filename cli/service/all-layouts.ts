@@ -1,0 +1,28 @@
+// Reads our registry together with those of other systems, for commands that only look. Commands
+// that change keys use registry-read.ts alone, because we never write to other layouts.
+
+import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
+import { dnsLabel } from '../../registry/model/dns-label.ts';
+import type { Session } from '../session.ts';
+import { type RegistryContent, readRegistry, readRows } from './registry-read.ts';
+
+/** Reads all services, or one. Instances of other layouts come last. */
+export async function readAllLayouts(session: Session, service?: string): Promise<RegistryContent> {
+  const layouts = foreignLayoutsOf(session.global);
+  const own = await readRegistry(session, service);
+  const [instances, unreadable] = [[...own.instances], [...own.unreadable]];
+  for (const layout of layouts) {
+    for (const { key: bytes, value, lease } of (await readRows(session, layout.prefix)).rows) {
+      const key = bytes.toString();
+      const reading = layout.read(key, value);
+      if (reading.kind === 'problem' && (service === undefined || key.split('/').includes(service))) {
+        unreadable.push({ key, problem: reading.problem });
+      }
+      if (reading.kind !== 'instance') continue;
+      const { instance } = reading;
+      const isWanted = service === undefined || dnsLabel(instance.service) === dnsLabel(service);
+      if (isWanted) instances.push({ key, instance, lease, isUnchecked: false });
+    }
+  }
+  return { instances, unreadable };
+}
