@@ -86,9 +86,7 @@ function readDocuments(
   const files = documents.map(({ tree, value }): FileDefinitions => {
     const options = { lineOf: lineOf.bind(undefined, tree), wasAccepted, warnings };
     const reader = new FieldReader(source, options, problems);
-    const file = isConsulFile(value)
-      ? readConsulFile(value, reader, defaults)
-      : { services: readServices(withoutEmptyFields(value), reader, defaults) };
+    const file = isConsulFile(value) ? readConsulFile(value, reader, defaults) : readOwnFile(value, reader, defaults);
     const services = file.services.filter(
       ({ id }) => !ids.has(id) || reader.fail([], `another service in this file has the id "${id}"`),
     );
@@ -116,6 +114,14 @@ export function firstOf(problems: readonly Problem[], countMax: number): readonl
   const more = `${problems.length - countMax} more`;
   const rest = { ...next, field: '', message: `${more} problems` };
   return [...problems.slice(0, countMax), next.isWarning ? noEffect(rest, `${more} fields`) : rest];
+}
+
+function readOwnFile(value: unknown, reader: FieldReader, defaults: DefinitionDefaults): FileDefinitions {
+  const before = reader.problems.length;
+  const services = readServices(withoutEmptyFields(value), reader, defaults);
+  // It may be a file of Consul in which `check` has a typing error.
+  const isUnknown = services.length === 0 && reader.problems.length > before;
+  return { services, incomplete: isUnknown ? mentionedServices(JSON.stringify(value)) : [] };
 }
 
 /** `tags:` without a value is the same as no `tags`. In `meta` and `headers`, it is empty text. */

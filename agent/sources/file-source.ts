@@ -59,7 +59,12 @@ export class FileSource {
     this.#contents = contents;
     const { services, nodeChecks, problems } = this.#files.load(contents);
     const lines = new Set(problems.map(formatProblem));
-    for (const problem of lines) if (!this.#problems.has(problem)) log.error('invalid service definition', { problem });
+    for (const each of problems) {
+      const problem = formatProblem(each);
+      if (this.#problems.has(problem)) continue;
+      if (each.isWarning) log.warn('a part of the definitions is not used', { problem });
+      else log.error('invalid service definition', { problem });
+    }
     this.#problems = lines;
     onProblems([...lines]);
     const counts = { files: contents.size, services: services.length, problems: problems.length };

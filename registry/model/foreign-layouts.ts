@@ -131,7 +131,7 @@ export function goZeroLayout(prefix: string): KeyLayout {
 }
 
 /**
- * Kratos: `<prefix><name>/<id>` has `{"version":…,"metadata":{…},"endpoints":["grpc://host:port"]}`.
+ * Kratos: `<prefix><name>/<id>` has `{"version":…,"endpoints":["grpc://host:port"]}`.
  * A key is one instance, at its HTTP endpoint or else its first one. Meta has all of them:
  * `grpc_endpoint`.
  */

@@ -5,7 +5,7 @@ import { describeOrigin, type Origin } from '../../common/config/assignment.ts';
 import { formatSize, parseDuration } from '../../common/config/units.ts';
 import type { ServerValues } from './server-options.ts';
 
-/** Members cannot send each other more, as a log entry or as a row of a snapshot (peer/limits.ts). */
+/** Members cannot send each other more, as a log entry or a row of a snapshot (peer/limits.ts). */
 export const requestBytesMax = 30 * 1024 * 1024;
 
 /** Suites that Go knows and HTTP/2 prohibits (RFC 9113, appendix A). */
@@ -46,7 +46,7 @@ export function adaptSettings(
   }
   for (const { name, former, present, cert, use } of formerCaFlags) {
     if (given[former] === '') continue;
-    // etcd 3.3 demands certificates with it. Later versions ignore it, which would let everybody in.
+    // etcd 3.3 demands certificates with it. Ignoring it, as later ones do, lets everybody in.
     if (given[present] === '' && given[cert] !== '') change(name, { [present]: given[former] }, `taken as ${use}`);
     else change(name, {}, `ignored: use ${use}, with a certificate`);
   }

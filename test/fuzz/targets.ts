@@ -4,6 +4,7 @@
 import { agentTargets } from './agent-targets.ts';
 import { apiTargets } from './api-targets.ts';
 import { diskTargets } from './disk-targets.ts';
+import { fileTargets } from './file-targets.ts';
 import { proxyTargets } from './proxy-targets.ts';
 import type { FuzzTarget } from './target.ts';
 import { textTargets } from './text-targets.ts';
@@ -14,6 +15,7 @@ export const fuzzTargets: readonly FuzzTarget[] = [
   ...wireTargets,
   ...diskTargets,
   ...agentTargets,
+  ...fileTargets,
   ...proxyTargets,
   ...textTargets,
 ];

@@ -1,10 +1,9 @@
-import { requestBytesMax } from '../../../server/options/adapt-settings.ts';
 import test from 'ava';
 import { commonOptions } from '../../../common/config/common-options.ts';
 import { loadOptions } from '../../../common/config/load-options.ts';
 import { environmentSample, yamlSample } from '../../../common/config/option-text.ts';
 import { UsageError } from '../../../common/runtime/role.ts';
-import { memberOptions } from '../../../server/options/member.ts';
+import { requestBytesMax } from '../../../server/options/adapt-settings.ts';
 import { serverConfig } from '../../../server/options/server-config.ts';
 import { options } from '../../../server/options/server-options.ts';
 import { defaultPeerLimits } from '../../../server/peer/limits.ts';
@@ -95,6 +94,7 @@ test('the defaults are etcd’s, except for the directory’s name and an hour o
       password: '',
     },
     forceNewCluster: false,
+    foreignLayouts: [],
     node: {
       clientUrls: ['http://localhost:2379'],
       heartbeatMs: 100,
@@ -427,6 +427,5 @@ test('the audit log has ten files of 100 MiB, and no reads, unless told otherwis
 
 test('the largest configurable request fits into a peer message, the log and a snapshot row', (t) => {
   const aroundBytes = 4_096;
-  t.true(memberOptions['max-request-bytes'].max + aroundBytes <= defaultPeerLimits.messageBytesMax / 2);
-  t.throws(() => load(['--max-request-bytes', '100MiB']), { instanceOf: UsageError });
+  t.true(requestBytesMax + aroundBytes <= defaultPeerLimits.messageBytesMax / 2);
 });

@@ -1,0 +1,42 @@
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { cleanEnvironment, memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
+
+function validate(t: ExecutionContext, files: Record<string, string | Buffer>, ...args: string[]) {
+  const cwd = memoryDirectory(t);
+  for (const [name, content] of Object.entries(files)) writeFileSync(join(cwd, name), content);
+  const options = { cwd, env: cleanEnvironment(), encoding: 'utf8' } as const;
+  const { status, stdout } = spawnSync(process.execPath, [rollcallBin, 'validate', ...args], options);
+  return { status, lines: stdout.trimEnd().split('\n') };
+}
+
+test('a directory of Consul is valid, and what has no effect is named', (t) => {
+  const files = { 'consul.hcl': 'datacenter = "a"', 'WEB.HCL': 'service { name = "web" }', 'web.toml': '' };
+  t.deepEqual(validate(t, files, '.'), {
+    status: 0,
+    lines: [
+      'consul.hcl:1: warning: datacenter: has no effect: it is a setting of Consul; use --datacenter',
+      'web.toml: warning: has no effect: only files named *.yaml, *.yml, *.json or *.hcl are read',
+      'valid; services: 1, errors: 0, warnings: 2',
+    ],
+  });
+  t.is(validate(t, files, '--strict', '.').status, 1);
+});
+
+test('errors of every kind of file have file and line', (t) => {
+  const files = {
+    'a.yaml': Buffer.from('service: a\ntags: [köln]', 'latin1'),
+    routes: '# a\n\nnonsense\n',
+    env: 'ROLLCALL_NAME=a\n\n\nROLLCALL_ELECTION_TIMEOUT=100\n',
+  };
+  const args = ['-w', 'json', 'a.yaml', 'gone', '--routes-file=routes', '--role=server', '--env-file=env'];
+  const { status, lines } = validate(t, files, ...args);
+  const { problems } = JSON.parse(lines[0]!) as { problems: { file: string; line: number | null }[] };
+  t.is(status, 1);
+  t.deepEqual(
+    problems.map(({ file, line }) => `${file}:${line}`),
+    ['gone:null', 'a.yaml:2', 'routes:3', 'env:4'],
+  );
+});
