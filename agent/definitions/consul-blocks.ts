@@ -17,7 +17,9 @@ export function serviceFromFile(value: unknown, path: FieldPath, reader: FieldRe
       return isMapping(check) && /s$/i.test(name) ? [check].filter((it) => Object.keys(it).length > 0) : check;
     }
     const object = objectField.test(name) ? joined(content) : content;
-    return /^(?:tagged|connect)/i.test(name) && isMapping(object) ? mapFields(object, (_, each) => joined(each)) : object;
+    return /^(?:tagged|connect)/i.test(name) && isMapping(object)
+      ? mapFields(object, (_, each) => joined(each))
+      : object;
   });
   const fields = new ConsulFields(service);
   warnOf(fields, ['Token', 'Locality'], path, reader);

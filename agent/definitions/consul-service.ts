@@ -81,7 +81,7 @@ function metaProblem(key: string, content: unknown): string | undefined {
   return undefined;
 }
 
-/** If there are weights, Consul requires the one of passing instances, and the other may be 0. */
+/** If a request has weights, Consul requires that of passing instances; the other may be 0. */
 function weights(service: ConsulFields, path: FieldPath, reader: FieldReader): Record<string, unknown> {
   const given = service.get('Weights');
   if (given === undefined) return {};
@@ -92,7 +92,7 @@ function weights(service: ConsulFields, path: FieldPath, reader: FieldReader): R
   }
   const fields = new ConsulFields(given);
   fields.refuse(place, reader, weightFields, none);
-  const weight = fields.get('Passing') ?? 0;
+  const weight = fields.get('Passing') ?? (reader.isFile ? 1 : 0);
   if (weight === 0) reader.fail([...place, fields.written('Passing')], 'must be at least 1');
   return { weight, warning_weight: fields.get('Warning') ?? 0 };
 }

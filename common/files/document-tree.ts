@@ -36,6 +36,7 @@ export interface Document {
 export const documentLimits = {
   depth: 64,
   keysPerMapping: 1000,
+  itemsPerList: 20_000,
   /** Names and values, with every alias expanded. */
   parts: 300_000,
   /** Their characters. */

@@ -45,6 +45,17 @@ const reasons: Partial<Record<ErrorCode, string>> = {
 
 /** Leaves out documents without content. Throws a FileProblem. */
 export function readYaml(text: string): readonly Document[] {
+  // The library creates an Error for every mistake, and their stack traces would take seconds.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    return documentsOf(text);
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}
+
+function documentsOf(text: string): readonly Document[] {
   const lines = new LineCounter();
   const lineAt = (offset: number): number => lines.linePos(offset).line;
   const budget = { parts: documentLimits.parts, characters: documentLimits.characters };
@@ -87,6 +98,9 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
     if (++lexemes > lexemesMax || scalars > documentLimits.parts) throw tooManyParts(line);
     const isMapping = open?.type === 'block-map' || (open?.type === 'flow-collection' && open.start.source === '{');
     if (isMapping && open.items.length > documentLimits.keysPerMapping + 1) throw tooManyKeys(line);
+    if (open !== undefined && 'items' in open && open.items.length > documentLimits.itemsPerList + 1) {
+      throw new FileProblem(`has a list with more than ${documentLimits.itemsPerList} entries`, line);
+    }
   }
   yield* parser.end();
 }

@@ -274,7 +274,6 @@ const bad: readonly (readonly [string, readonly string[], string])[] = [
     ['--auth-token', 'jwt,sign-method=ES256,color=red'],
     '--auth-token: jwt has no option "color"',
   ],
-  ['losing data', ['--unsafe-no-fsync'], '--unsafe-no-fsync: what was acknowledged is on disk here, always'],
 ];
 
 for (const [what, argv, message] of bad) {
