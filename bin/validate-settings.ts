@@ -24,13 +24,13 @@ export async function settingsFindings(
   const places = new Map<string, Place>();
   for (const file of envFiles) {
     try {
-      const { variables, lines, ignored } = readEnvironmentFile(readUserText(file));
+      const { variables, lines, warnings } = readEnvironmentFile(readUserText(file));
       for (const [name, line] of lines) {
         env.set(name, variables[name]!);
         places.set(name, { file, line });
       }
-      for (const { line, reason } of ignored) {
-        findings.push({ file, line, severity: 'warning', field: '', message: `has no effect: ${reason}` });
+      for (const { line, message } of warnings) {
+        findings.push({ file, line, severity: 'warning', field: '', message });
       }
     } catch (error) {
       return [findingOf(file, error)];

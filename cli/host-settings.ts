@@ -50,7 +50,7 @@ export interface HostSettings<Values = GlobalValues> {
   readonly hasUser: boolean;
   /** `denied`: there is a file, but this user may not read it. */
   readonly access: 'none' | 'read' | 'denied';
-  /** About lines that systemd ignores. */
+  /** About lines that do not do what they seem to. */
   readonly warnings?: readonly string[];
 }
 
@@ -74,7 +74,7 @@ export function withHostSettings<Values extends ClusterValues>(
     if (error instanceof FileProblem) throw new UsageError(error.in(hostSettingsPath));
     return { ...none, access: (error as NodeJS.ErrnoException).code === 'EACCES' ? 'denied' : 'none' };
   }
-  const { variables: env, ignored } = readEnvironmentFile(text);
+  const { variables: env, warnings } = readEnvironmentFile(text);
   const hasCluster = (env.ROLLCALL_ENDPOINTS ?? '') !== '' || (env.ROLLCALL_DISCOVERY_SRV ?? '') !== '';
   const memberPrefix = (env.ROLLCALL_LISTEN_CLIENT_URLS ?? '') === '' ? 'ETCD_' : prefix;
   const memberVariable = environmentName(memberPrefix, 'listen-client-urls');
@@ -96,7 +96,7 @@ export function withHostSettings<Values extends ClusterValues>(
     ),
     hasUser: (env.ROLLCALL_USER ?? '') !== '',
     access: 'read',
-    warnings: ignored.map(({ line, reason }) => `${hostSettingsPath}:${line}: has no effect: ${reason}`),
+    warnings: warnings.map(({ line, message }) => `${hostSettingsPath}:${line}: ${message}`),
   };
 }
 

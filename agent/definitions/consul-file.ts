@@ -45,12 +45,13 @@ export function isConsulFile(value: unknown): value is Fields {
   const file = new ConsulFields(value);
   const [service, services] = [file.get('service'), file.get('services')];
   if (service !== undefined) return typeof service === 'object';
+  const names = Object.keys(value);
+  const isOurs = names.some((name) => ['id', 'address', 'port', 'tags', 'meta'].includes(name));
+  if (isOurs && services === undefined) return false;
   if (file.get('check') !== undefined || file.get('checks') !== undefined || isMapping(services)) return true;
   if (Array.isArray(services) && services.length > 0) {
     return services.some((each) => new ConsulFields(each).get('Name') !== undefined);
   }
-  const names = Object.keys(value);
-  const isOurs = names.some((name) => ['id', 'address', 'port', 'tags', 'meta'].includes(name));
   const isSetting = (name: string): boolean => consulSettingWarning(name) !== undefined;
   return !isOurs && (names.some(isSetting) || names.every((name) => known.includes(name.toLowerCase())));
 }

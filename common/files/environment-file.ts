@@ -5,15 +5,16 @@ export interface EnvironmentFile {
   readonly variables: Readonly<Record<string, string>>;
   /** Where each variable was set last. */
   readonly lines: ReadonlyMap<string, number>;
-  /** Lines without effect, and why. */
-  readonly ignored: readonly { readonly line: number; readonly reason: string }[];
+  /** Lines that do not do what they seem to. */
+  readonly warnings: readonly { readonly line: number; readonly message: string }[];
 }
 
 /** `text` has LF as its line end. */
 export function readEnvironmentFile(text: string): EnvironmentFile {
   const variables = new Map<string, string>();
   const lines = new Map<string, number>();
-  const ignored: { line: number; reason: string }[] = [];
+  const warnings: { line: number; message: string }[] = [];
+  const noEffect = (line: number, why: string) => warnings.push({ line, message: `has no effect: ${why}` });
   for (let at = 0, line = 1; at < text.length; ) {
     const lineEnd = text.indexOf('\n', at);
     let end = lineEnd < 0 ? text.length : lineEnd;
@@ -22,26 +23,29 @@ export function readEnvironmentFile(text: string): EnvironmentFile {
     if (/^(?:[#;]|$)/.test(content.trimStart())) {
       // A comment or an empty line.
     } else if (equals < 0) {
-      ignored.push({ line, reason: 'it is not NAME=VALUE' });
+      noEffect(line, 'it is not NAME=VALUE');
     } else {
       const name = content.slice(0, equals).trim();
       const read = readValue(text, at + equals + 1);
       end = read.end;
       if (/^[A-Za-z_]\w*$/.test(name)) {
         const earlier = lines.get(name);
-        if (earlier !== undefined) ignored.push({ line: earlier, reason: `${name} is set again in line ${line}` });
+        if (earlier !== undefined) noEffect(earlier, `${name} is set again in line ${line}`);
         variables.set(name, read.value);
         lines.set(name, line);
+        if ((/[ \t]#/.test(read.value) && !/["']$/.test(content.trimEnd())) || /["'][ \t]#/.test(content)) {
+          warnings.push({ line, message: `"#" begins no comment here: it is part of the value of ${name}` });
+        }
       } else {
-        ignored.push({ line, reason: /^export\s/.test(name) ? 'systemd knows no "export"' : 'the name is not valid' });
+        noEffect(line, /^export\s/.test(name) ? 'systemd knows no "export"' : 'the name is not valid');
       }
       if (read.isOpen && end > lineEnd + 1 && lineEnd >= 0) {
-        ignored.push({ line: line + 1, reason: 'a quote in the line before is not closed, so the rest is its value' });
+        noEffect(line + 1, 'a quote in the line before is not closed, so the rest is its value');
       }
     }
     for (; at <= end; at++) if (text[at] === '\n') line++;
   }
-  return { variables: Object.fromEntries(variables), lines, ignored };
+  return { variables: Object.fromEntries(variables), lines, warnings };
 }
 
 /** Quotes count at the start of the value and after other quotes; elsewhere they are text. */

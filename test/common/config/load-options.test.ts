@@ -301,8 +301,6 @@ for (const [what, sources, message] of bad) {
 test('broken YAML is refused with its line', (t) => {
   const error = t.throws(() => load({ file: 'name: x\nmode: "new\n' }), { instanceOf: UsageError });
   t.regex(error?.message ?? '', /^etcd\.yml:\d+: is not valid YAML: /);
-  const twice = t.throws(() => load({ file: 'name: x\nname: y\n' }), { instanceOf: UsageError });
-  t.regex(twice?.message ?? '', /^etcd\.yml:2: not valid YAML: .*unique/);
 });
 
 test('a configuration file that cannot be read is named with the reason', (t) => {

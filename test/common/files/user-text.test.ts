@@ -41,7 +41,7 @@ test('a file without an end is refused at the limit', async (t) => {
 });
 
 test('environment files have the rules of systemd', (t) => {
-  const { variables, lines, ignored } = readEnvironmentFile(
+  const { variables, lines, warnings } = readEnvironmentFile(
     [
       ...['  ', '  # a', '; b', '[member]', ' A = one two  ', 'B=a,\\', 'b', `C="x \\" \\n" 'y`, `z'`],
       ...['D=a # b', 'export E=1', 'F=a"b"\\ ', 'G='],
@@ -50,7 +50,7 @@ test('environment files have the rules of systemd', (t) => {
   t.deepEqual(variables, { A: 'one two', B: 'a,b', C: 'x " \\ny\nz', D: 'a # b', F: 'a"b" ', G: '' });
   t.is(lines.get('D'), 10);
   t.deepEqual(
-    ignored.map(({ line }) => line),
-    [4, 11],
+    warnings.map(({ line }) => line),
+    [4, 10, 11],
   );
 });
