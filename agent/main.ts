@@ -38,6 +38,7 @@ import { udpPorts } from './sync/udp-ports.ts';
 import { postJson } from './webhooks/post-json.ts';
 import { startWebhooks } from './webhooks/webhooks.ts';
 
+export { checkSettings as check } from './agent-settings.ts';
 export { options } from './options.ts';
 
 /** Limits for the programs of checks: each costs as much as a hundred sockets. */

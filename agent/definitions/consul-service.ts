@@ -81,7 +81,7 @@ function metaProblem(key: string, content: unknown): string | undefined {
   return undefined;
 }
 
-/** If there are weights, Consul requires the one of passing instances, and the other may be 0. */
+/** If a request has weights, Consul requires that of passing instances; the other may be 0. */
 function weights(service: ConsulFields, path: FieldPath, reader: FieldReader): Record<string, unknown> {
   const given = service.get('Weights');
   if (given === undefined) return {};
@@ -92,7 +92,7 @@ function weights(service: ConsulFields, path: FieldPath, reader: FieldReader): R
   }
   const fields = new ConsulFields(given);
   fields.refuse(place, reader, weightFields, none);
-  const weight = fields.get('Passing') ?? 0;
+  const weight = fields.get('Passing') ?? (reader.isFile ? 1 : 0);
   if (weight === 0) reader.fail([...place, fields.written('Passing')], 'must be at least 1');
   return { weight, warning_weight: fields.get('Warning') ?? 0 };
 }
@@ -113,14 +113,23 @@ function translateChecks(
   }
   const isEmpty = (value: unknown): boolean =>
     isMapping(value) && Object.values(value).every((each) => !each || parseDuration(String(each)) === 0);
+  const singlePath = [...path, service.written('Check')];
+  // HCL may repeat the block.
+  const singles =
+    reader.isFile && Array.isArray(single)
+      ? single.map((value: unknown, index) => ({ at: [...singlePath, index], value }))
+      : [{ at: singlePath, value: single }];
   const given = [
-    ...(single === undefined || isEmpty(single) ? [] : [{ at: [...path, service.written('Check')], value: single }]),
+    ...singles.filter(({ value }) => value !== undefined && !isEmpty(value)),
     ...list.map((value: unknown, index) => ({ at: [...listPath, index], value })),
   ];
   const byId = new Map<unknown, TranslatedCheck>();
   for (const [index, { at, value }] of given.entries()) {
     const check = translateCheck(value, at, reader, `service:${id}${given.length === 1 ? '' : `:${index + 1}`}`);
-    if (check !== undefined) byId.set(check.fields.id, check);
+    if (check === undefined) continue;
+    const replaced = byId.get(check.fields.id);
+    if (replaced !== undefined) reader.warn(replaced.originOf([]), 'a later check has the same id');
+    byId.set(check.fields.id, check);
   }
   return [...byId.values()];
 }
