@@ -5,6 +5,7 @@ import type { KeeperTask } from './keeper/change-stream.ts';
 import { ForgetDrains } from './keeper/forget-drains.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
+import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { failsCheck } from './keeper/repeat-check.ts';
 import { tcpReach } from './keeper/tcp-reach.ts';
@@ -18,6 +19,7 @@ export function createKeeper(
   const tasks: readonly KeeperTask[] = [
     new HoldInstances({ ...options, ...probes, prefix }),
     new ForgetDrains({ ...options, prefix }),
+    new ListNames({ ...options, prefix }),
     journalTask({ ...options, prefix, reach: probes.reach }),
   ];
   return new Keeper({ ...options, tasks });

@@ -1,0 +1,25 @@
+// The directory of service names: one empty key for each service that has instances, written by the
+// keeper. It changes only when a service appears or disappears. Readers that follow a part of the
+// registry find in it which names lead to a DNS label, and that other names are not worth a read.
+
+import { RangeRequest, RequestOp, type ResponseOp } from '../../common/api/generated/messages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { registryPrefix } from './keeper-keys.ts';
+import { defaultPrefix } from './key-layout.ts';
+
+/**
+ * `/rollcall/registry/names/`, followed by a name. The key that is only this prefix says that a
+ * keeper has listed all services.
+ */
+export function namesPrefix(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}names/`;
+}
+
+/** Asks whether there is a key with this prefix. */
+export function anyKeyBelow(prefix: string | Buffer): RequestOp {
+  return RequestOp.create({ requestRange: RangeRequest.create({ ...prefixRange(prefix), limit: 1, keysOnly: true }) });
+}
+
+export function hasKey({ responseRange }: ResponseOp): boolean {
+  return (responseRange?.kvs.length ?? 0) > 0;
+}
