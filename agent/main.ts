@@ -151,7 +151,11 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     programGate: new ProbeGate({ clock, ...programLimits }),
     lookup: probeLookup(clock),
     onUndecided: (reason) => late.undecided(reason),
-    readHealth: healthReader({ node, service: (id) => opened.agent.service(id), catalog: () => registry.current() }),
+    readHealth: healthReader({
+      node,
+      service: (id) => opened.agent.service(id),
+      catalog: (need) => registry.current(need),
+    }),
     self: { node, datacenter, httpHost: address.host, httpPort: address.port, version: productVersion },
   });
   if (data.files !== undefined) registerDiskMetrics(metrics, data.files);

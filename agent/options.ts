@@ -5,7 +5,7 @@ import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
-import { dropExpired } from '../registry/catalog/registry-options.ts';
+import { dropExpired, followOptions } from '../registry/catalog/registry-options.ts';
 import { dockerOptions } from './docker/docker-options.ts';
 import { webhookOptions } from './webhooks/webhooks.ts';
 
@@ -92,6 +92,7 @@ export const options = defineOptions({
     help: 'address of services without their own (default: the local address of the route to the cluster)',
   },
   ...foreignOptions,
+  ...followOptions,
   ...dockerOptions,
   ...webhookOptions,
   ...listenerTlsOptions,

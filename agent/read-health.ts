@@ -1,7 +1,7 @@
 // Reads the present health of a service or a node, for alias checks: of this agent from memory, of
 // others from the registry.
 
-import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Catalog, Need } from '../registry/catalog/catalog.ts';
 import { dnsLabel } from '../registry/model/dns-label.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { nodeNameOf } from '../registry/model/node.ts';
@@ -19,13 +19,13 @@ export interface HealthSources {
   /** Looks up a service of this agent by its id. */
   readonly service: (id: string) => LocalService | undefined;
   /** Rejects if the registry cannot be read. */
-  readonly catalog: () => Promise<Catalog>;
+  readonly catalog: (need?: Need) => Promise<Catalog>;
 }
 
 export function healthReader({ node: ownNode, service: localService, catalog }: HealthSources): ReadHealth {
   const found = new Map<string, FoundInstance>();
   return async ({ node = ownNode, service }) => {
-    if (service === undefined) return nodeHealth(await catalog(), node);
+    if (service === undefined) return nodeHealth(await catalog('nodes'), node);
     if (node.toLowerCase() === ownNode.toLowerCase()) return localHealth(service, localService);
     const registry = await catalog();
     const key = JSON.stringify([node, service]);

@@ -4,7 +4,7 @@
 
 import type { Clock } from '../common/runtime/clock.ts';
 import type { RegistryView } from '../dashboard/dashboard.ts';
-import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Catalog, Need } from '../registry/catalog/catalog.ts';
 import type { CatalogFeed, Freshness } from '../registry/catalog/catalog-feed.ts';
 import type { HostRegistry } from '../registry/host-registry.ts';
 import { Refusal } from './api/refusal.ts';
@@ -41,7 +41,7 @@ export class RegistryReader implements RegistryView {
   }
 
   get freshness(): Freshness {
-    return this.#feed.freshness;
+    return this.#feed.follower?.isWhole === false ? 'loading' : this.#feed.freshness;
   }
 
   get problem(): string | undefined {
@@ -51,7 +51,8 @@ export class RegistryReader implements RegistryView {
   follow(onChange: () => void): () => void {
     this.#registry.read();
     this.#followers.add(onChange);
-    return () => this.#followers.delete(onChange);
+    const release = this.#feed.follower?.holdWhole();
+    return () => this.#followers.delete(onChange) && release?.();
   }
 
   /** Answers will include these changes. */
@@ -61,41 +62,60 @@ export class RegistryReader implements RegistryView {
 
   /** Whether the catalog is in sync with the cluster and has the changes of this agent. */
   get isCurrent(): boolean {
-    return this.lostForMs === 0 && this.#hasOwn();
+    return this.lostForMs === 0 && this.#hasOwn('everything');
   }
 
   /**
    * Rejects with a Refusal if the registry cannot be read, or not yet. Waits a moment for changes
    * of this agent, so that its clients read their own writes.
    */
-  async current(): Promise<Catalog> {
+  async current(need: Need = 'everything'): Promise<Catalog> {
     this.#registry.read();
+    // So that the first read is the right one.
+    if (need === 'everything') void this.#feed.need(need);
     if (!this.catalog.complete && this.#feed.problem === undefined) await this.#changes(loadWaitMs);
-    if (!this.#hasOwn()) await this.#awaitOwn();
-    if (this.catalog.complete && this.#feed.freshness !== 'expired') return this.catalog;
+    const deadlineMs = this.#clock.monotonicMs() + ownWaitMs;
+    if (this.#own?.isPending === true) await this.#ownWritten();
+    const isMet = this.#feed.follower === undefined || (await this.#read(need));
+    if (this.lostForMs === 0 && !this.#hasOwn(need)) await this.#until(() => this.#hasOwn(need, false), deadlineMs);
+    if (isMet && this.catalog.complete && this.#feed.freshness !== 'expired') return this.catalog;
     const reason = this.#feed.problem ?? 'it has not arrived yet';
     const advice = /permission denied/.test(reason) ? '; "rollcall auth setup" lets every agent read it' : '';
     throw new Refusal(500, `the agent cannot read the registry: ${reason}${advice}`);
   }
 
   /** Resolves when the catalog has this revision of the store, or after `waitMs`. */
-  async reached(revision: number, waitMs: number): Promise<void> {
-    const deadlineMs = this.#clock.monotonicMs() + waitMs;
-    for (let leftMs = waitMs; this.catalog.revision < revision && leftMs > 0; ) {
-      await this.#changes(leftMs);
-      leftMs = deadlineMs - this.#clock.monotonicMs();
-    }
+  reached(revision: number, waitMs: number): Promise<void> {
+    return this.#until(() => this.catalog.revision >= revision, this.#clock.monotonicMs() + waitMs);
   }
 
-  #hasOwn(): boolean {
+  async #until(isDone: () => boolean, deadlineMs: number): Promise<void> {
+    while (!isDone() && this.#clock.monotonicMs() < deadlineMs)
+      await this.#changes(deadlineMs - this.#clock.monotonicMs());
+  }
+
+  /** Instances are shown with their nodes, but can do without. */
+  async #read(need: Need): Promise<boolean> {
+    if (typeof need === 'string') return this.#feed.need(need);
+    const exists = (this.#own?.revisionOf(need.service) ?? 0) > 0;
+    const [isMet] = await Promise.all([this.#feed.need({ ...need, exists }), this.#feed.need('nodes')]);
+    return isMet;
+  }
+
+  #hasOwn(need: Need, countsPending = true): boolean {
     const own = this.#own;
-    return own === undefined || (!own.isPending && this.catalog.revision >= own.revision);
+    if (own === undefined) return true;
+    if (countsPending && own.isPending) return false;
+    const { follower } = this.#feed;
+    if (follower?.isWhole !== false) return this.catalog.revision >= own.revision;
+    // The revision of a part stands still while other services change.
+    if (typeof need === 'string') return need === 'nodes' || this.catalog.revision >= own.revision;
+    return (follower.revisionOf(need.service) ?? 0) >= own.revisionOf(need.service);
   }
 
-  async #awaitOwn(): Promise<void> {
+  async #ownWritten(): Promise<void> {
     const own = this.#own!;
     const { latest } = own;
-    const deadlineMs = this.#clock.monotonicMs() + ownWaitMs;
     await new Promise<void>((resolve) => {
       const look = (): void => {
         if (!own.includes(latest)) return;
@@ -110,7 +130,6 @@ export class RegistryReader implements RegistryView {
       const forget = own.onPass(look);
       look();
     });
-    if (this.lostForMs === 0) await this.reached(own.revision, deadlineMs - this.#clock.monotonicMs());
   }
 
   /** Resolves when the registry has been read or changed, or after `waitMs`. */

@@ -29,7 +29,7 @@ export function sessionChecks(node: string, own: OwnServices, registry: Registry
       const isSame = (other: string): boolean => other.toLowerCase() === name.toLowerCase();
       if (isSame(node)) return node;
       // Sessions can be listed without the registry.
-      const catalog = await registry.current().catch(() => undefined);
+      const catalog = await registry.current('nodes').catch(() => undefined);
       const known = catalog?.node(dnsLabel(name))?.name;
       return known !== undefined && isSame(known) ? known : name;
     },

@@ -37,6 +37,8 @@ export interface Answer {
 export interface Refusal {
   readonly rcode: Rcode;
   readonly extendedError: ExtendedError | undefined;
+  /** What the answer needs is being read. When this resolves with true, ask again. */
+  readonly until?: Promise<boolean>;
 }
 
 export function isEmpty(records: AnswerRecords): boolean {

@@ -106,6 +106,7 @@ export async function serve(
     catalog,
     bootstrap,
     hosts,
+    need: values.follow === 'all' ? undefined : feed.need.bind(feed),
     get freshness(): Freshness {
       return feed.freshness;
     },

@@ -2,7 +2,7 @@
 // (RFC 2308, RFC 8020), ANY (RFC 8482 section 4.1). owners.ts decides which names exist and what
 // they own, fit.ts how an answer is truncated.
 
-import type { Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { CatalogFeed, Freshness } from '../registry/catalog/catalog-feed.ts';
 import type { Versioned } from '../registry/catalog/selection.ts';
 import { type Answer, type AnswerRecords, isEmpty, type Question, type Refusal } from './answer.ts';
 import { localhostOwner } from './localhost-owner.ts';
@@ -15,6 +15,8 @@ import { negativeSoa, zoneOf } from './zone.ts';
 
 export interface ZoneView extends Sources {
   readonly freshness: Freshness;
+  /** `CatalogFeed.need`; absent if the catalog always has everything. */
+  readonly need?: CatalogFeed['need'] | undefined;
 }
 
 /** The types that an owner may have. ANY returns the first one that it has. */
@@ -38,6 +40,21 @@ const labelsMax = 12;
 
 /** `view.zone` is any of the zones. Reverse names lead to names in that one. */
 export function resolve(view: ZoneView, question: Question): Answer | Refusal {
+  if (view.need === undefined) return lookUp(view, question);
+  const { result, needs } = view.catalog.needsOf(() => lookUp(view, question));
+  for (const need of needs) {
+    const isMet = view.need(need);
+    if (isMet === true) continue;
+    const isOurs = zoneOf(view.zone, question.name) !== undefined;
+    const without = isOurs
+      ? refusal(Rcode.SERVFAIL, ExtendedError.NOT_READY)
+      : refusal(Rcode.REFUSED, ExtendedError.NOT_AUTHORITATIVE);
+    return isMet === false ? without : { ...without, until: isMet };
+  }
+  return result;
+}
+
+function lookUp(view: ZoneView, question: Question): Answer | Refusal {
   const zone = zoneOf(view.zone, question.name);
   if (zone === undefined) return outsideDomain(view, question);
   return insideDomain(zone === view.zone ? view : { ...view, zone }, question);

@@ -75,6 +75,10 @@ const verdictRcodes: Readonly<Record<Exclude<Verdict, 'ok' | 'drop'>, Rcode>> = 
   badvers: Rcode.BADVERS,
 };
 
+/** Queries that wait for the first read of a service, and how many reads one of them may need. */
+const waitingMax = 4_096;
+const waitsMax = 3;
+
 const noOpt = Buffer.alloc(0);
 
 const noRecursor: Refusal = { rcode: Rcode.SERVFAIL, extendedError: ExtendedError.NO_REACHABLE_AUTHORITY };
@@ -96,6 +100,7 @@ export class Responder {
   readonly #query = new Query();
   readonly #opts = new Map<number, Buffer>();
   #cachedFreshness: Freshness;
+  #waiting = 0;
 
   constructor({ view, clock, random, stats, udpOctetsMax, isLocal, host, forwarder, cacheBounds }: ResponderOptions) {
     this.#view = view;
@@ -110,8 +115,8 @@ export class Responder {
   }
 
   /**
-   * The response to `packet`, or undefined if there must be none. Only foreign names take time;
-   * their promise never rejects. The caller owns the returned buffer.
+   * The response to `packet`, or undefined if there must be none. Only foreign names and first
+   * uses take time; their promise never rejects. The caller owns the returned buffer.
    */
   respond(packet: Buffer, client: Client): Buffer | Promise<Buffer> | undefined {
     const stats = this.#stats;
@@ -149,7 +154,8 @@ export class Responder {
     };
   }
 
-  #answer(query: Query, client: Client): Buffer | Promise<Buffer> {
+  /** `waits`: how often this query has waited for the catalog. */
+  #answer(query: Query, client: Client, waits = 0): Buffer | Promise<Buffer> {
     const view = this.#view;
     const { freshness } = view;
     if (freshness !== this.#cachedFreshness) {
@@ -166,13 +172,31 @@ export class Responder {
       // The last two octets of the key are the type; the rest is the name.
       const question = { name: query.key.slice(0, -2), type: query.type };
       const made = this.#cache.add(query.key, question, recipient, () => resolve(view, question));
-      if ('rcode' in made) return this.#forward(query, client, made) ?? this.#refuse(query, made);
+      if ('rcode' in made) return this.#wait(query, client, made, waits) ?? this.#decline(query, client, made);
       kept = made;
     } else {
       this.#stats.cacheHits++;
     }
     this.#count(kept, freshness);
     return this.#personalize(query, kept, opt);
+  }
+
+  #decline(query: Query, client: Client, refusal: Refusal): Buffer | Promise<Buffer> {
+    return this.#forward(query, client, refusal) ?? this.#refuse(query, refusal);
+  }
+
+  /** Undefined if there is nothing to wait for, or no room. */
+  #wait({ packet }: Query, client: Client, refusal: Refusal, waits: number): Promise<Buffer> | undefined {
+    if (refusal.until === undefined || this.#waiting >= waitingMax || waits >= waitsMax) return undefined;
+    // A copy, because the query and its packet are reused.
+    const kept = Buffer.from(packet);
+    this.#waiting++;
+    return refusal.until.then((isMet) => {
+      this.#waiting--;
+      const query = this.#query;
+      query.read(kept);
+      return isMet ? this.#answer(query, client, waits + 1) : this.#decline(query, client, refusal);
+    });
   }
 
   #ask(main: MainThread, query: Query, client: Client): Buffer | Promise<Buffer> {

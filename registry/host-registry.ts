@@ -33,6 +33,7 @@ export class HostRegistry {
   readonly #keeper: Keeper;
   readonly #presence: ReaderPresence;
   readonly #copy: RegistryCopy | undefined;
+  readonly #followServices: readonly string[];
   readonly #listeners = new Set<() => void>();
   readonly #answering: Answering[] = [];
   #isReading = false;
@@ -48,6 +49,7 @@ export class HostRegistry {
       log.warn('cannot read a registry value; omitting it from answers', { key, problem, modRevision });
     });
     this.#copy = copy;
+    this.#followServices = values.followServices;
     this.#keeper = createKeeper({ ...options, prefix });
     this.#presence = new ReaderPresence({
       ...options,
@@ -56,12 +58,14 @@ export class HostRegistry {
         return Math.max(0, ...answering.map(({ ttlSeconds = 0 }) => ttlSeconds));
       },
       revision: () => this.catalog.revision,
+      follows: () => this.feed.follower?.drainedRevisions,
       openTraffic: () => answering.flatMap(({ openTraffic }) => openTraffic?.() ?? []),
     });
     this.feed = new CatalogFeed({
       ...options,
       catalog: this.catalog,
       copy,
+      follow: values.follow,
       keeper: this.#keeper,
       presence: this.#presence,
       staleForMs: values.staleFor,
@@ -85,6 +89,7 @@ export class HostRegistry {
     if (this.#isReading) return;
     this.#isReading = true;
     this.feed.start();
+    for (const name of this.#followServices) this.feed.follower?.keep(name);
   }
 
   /** The same, for a role whose clients a drain must wait for. */
@@ -97,6 +102,7 @@ export class HostRegistry {
   /** Becomes a candidate for the keeper. */
   campaign(): void {
     this.#keeper.start();
+    if (this.#followServices.length > 0) this.read();
   }
 
   /** Reports each change of the catalog or its freshness, until the result is called. */

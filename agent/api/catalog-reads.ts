@@ -1,7 +1,7 @@
 // What each of Consul's catalog and health endpoints answers, and which part of the catalog wakes
 // its blocked clients. Pure: the catalog and the query in, JSON values out.
 
-import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { Catalog, Need } from '../../registry/catalog/catalog.ts';
 import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
 import type { Member } from '../../registry/catalog/selection.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
@@ -165,6 +165,12 @@ export function subscribeTo(catalog: Catalog, { wakes }: CatalogRead, name: stri
   return () => {
     for (const end of ends) end();
   };
+}
+
+/** What the catalog must have for the answer. */
+export function needOf({ wakes }: CatalogRead, name: string): Need {
+  if (wakes === 'service' || wakes === 'definition') return { service: name };
+  return wakes !== 'node' && wakes.every((part) => part === 'nodes') ? 'nodes' : 'everything';
 }
 
 /** The catalog's name for all services that look the same in DNS. */

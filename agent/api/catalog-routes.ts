@@ -5,9 +5,9 @@ import type { Context } from 'koa';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import type { Routes } from '../../common/serve/routes.ts';
-import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { Catalog, Need } from '../../registry/catalog/catalog.ts';
 import { AnswerCache, compressedOctetsMin } from './answer-cache.ts';
-import { answerTo, type CatalogRead, catalogReads, indexOf, subscribeTo } from './catalog-reads.ts';
+import { answerTo, type CatalogRead, catalogReads, indexOf, needOf, subscribeTo } from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import type { LongPoll } from './long-polls.ts';
@@ -16,8 +16,8 @@ import { Refusal } from './refusal.ts';
 import { checkFilter } from './sample-rows.ts';
 
 export interface RegistrySource {
-  /** Rejects with a Refusal if the registry cannot be read. */
-  current(): Promise<Catalog>;
+  /** Rejects with a Refusal if the registry cannot be read. Needs everything by default. */
+  current(need?: Need): Promise<Catalog>;
   /** For how long the cluster has been unavailable; 0 while it is not. */
   readonly lostForMs: number;
   /** Whether an answer that was built before is still right if the catalog has not changed. */
@@ -55,13 +55,14 @@ export function addCatalogRoutes(
       const isNearAgent = context.query.near === '_agent';
       const query = readQuery(isNearAgent ? { ...context.query, near: ownNode() } : context.query);
       checkFilter(read, query.filter);
-      const catalog = await registry.current();
+      const need = needOf(read, name);
+      const catalog = await registry.current(need);
       if (query.index > 0) await waiting.whileKnown({ catalog, read, name, query, context });
       const { near, nodeMeta, passing, peer, pretty, tags } = query;
       const { filter } = context.query;
       const key = JSON.stringify([read.path, name, passing, tags, nodeMeta, near, peer, filter, pretty]);
       // The cluster may have gone in the meantime.
-      await registry.current();
+      await registry.current(need);
       if (!answers.has(catalog.version, key) && !turns.hasRoom()) await turns.next();
       if (!context.writable) return;
       const { lostForMs } = registry;
@@ -104,7 +105,7 @@ export function addCatalogRoutes(
     context.body = [datacenter];
   });
   router.get('/v1/agent/members', 'read', async (context) => {
-    const nodes = [...(await registry.current()).nodes()];
+    const nodes = [...(await registry.current('nodes')).nodes()];
     const withAgents = nodes.filter(({ external }) => external === undefined);
     context.body = withAgents.map((node) => agentMember(node, datacenter));
   });

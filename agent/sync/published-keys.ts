@@ -68,7 +68,7 @@ export class PublishedKeys {
     const outcome = await this.#put(put).catch((error: unknown) => {
       throw withAdvice(error, key);
     });
-    this.#options.written.at(outcome.modRevision);
+    this.#options.written.at(outcome.modRevision, key);
     if (isNew) this.#logClaim(put, record, outcome);
   }
 
@@ -118,7 +118,7 @@ export class PublishedKeys {
 
   async delete(key: string, leaseId: bigint): Promise<void> {
     const { counters, log, service, written } = this.#options;
-    written.at(await deleteOwned(service, key, { leaseId, note: this.#noteFor(key) }));
+    written.at(await deleteOwned(service, key, { leaseId, note: this.#noteFor(key) }), key);
     this.#reasons.delete(key);
     counters.deletes++;
     this.#known.delete(key);

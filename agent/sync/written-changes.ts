@@ -1,11 +1,18 @@
 // How far the registrar has carried out what it was asked for, so that a client of the agent reads
 // its own writes: it registers a service and finds it in the next answer, as with Consul.
 
+import { labelOfService } from '../../registry/follow/name-directory.ts';
+import { parseKey } from '../../registry/model/key-layout.ts';
+
+const servicesMax = 1_000;
+
 export class WrittenChanges {
   /** Numbers of changes: asked for, and in the cluster. */
   #asked = 0;
   #done = 0;
   #revision = 0;
+  /** By label; the oldest come first. */
+  readonly #byService = new Map<string, number>();
   /** The last pass failed, or there is no lease: nobody should wait. */
   #isStalled = true;
   readonly #waiting = new Set<() => void>();
@@ -24,8 +31,19 @@ export class WrittenChanges {
     this.#asked++;
   }
 
-  at(revision: number): void {
+  /** The same for one service; 0 if it has not been written lately. */
+  revisionOf(service: string): number {
+    return this.#byService.get(labelOfService(service)) ?? 0;
+  }
+
+  at(revision: number, key: string): void {
     this.#revision = Math.max(this.#revision, revision);
+    const parsed = parseKey(key);
+    if (parsed.kind !== 'instance') return;
+    const label = labelOfService(parsed.service);
+    this.#byService.delete(label);
+    this.#byService.set(label, revision);
+    if (this.#byService.size > servicesMax) this.#byService.delete(this.#byService.keys().next().value!);
   }
 
   /** A pass begins. Call the returned function at its end. */

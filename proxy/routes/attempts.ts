@@ -112,8 +112,16 @@ export class Attempts implements LegOwner {
   }
 
   start(): void {
-    this.#scheduleTick();
-    if (!this.#openNext()) this.#giveUp('');
+    const { target } = this.#plan;
+    const begin = (isKnown: boolean): void => {
+      if (this.#isOver) return;
+      this.#scheduleTick();
+      if (!isKnown) this.#abort({ kind: 'no instance', cause: '', absence: 'loading' });
+      else if (!this.#openNext()) this.#giveUp('');
+    };
+    const known = 'service' in target ? this.#context.balancer.knows(target) : true;
+    if (typeof known === 'boolean') begin(known);
+    else void known.then(begin);
   }
 
   answered(leg: Leg): void {

@@ -3,6 +3,7 @@
 // whose turn it is, and the callers report to each `Attempt` what happened.
 
 import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { CatalogFeed } from '../../registry/catalog/catalog-feed.ts';
 import type { OpenTraffic } from '../../registry/catalog/reader-presence.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
 import { dnsLabel, instanceLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
@@ -40,6 +41,8 @@ export interface BalancerOptions extends AttemptEnvironment {
   readonly catalog: Catalog;
   /** Whether the catalog is too old to be used. */
   readonly isExpired: () => boolean;
+  /** Absent if the catalog always has everything. */
+  readonly need?: CatalogFeed['need'];
   /** The IP addresses of a host name; undefined while they are not known. */
   readonly resolve: (host: string) => readonly string[] | undefined;
 }
@@ -54,6 +57,11 @@ export class Balancer {
 
   constructor(options: BalancerOptions) {
     this.#options = options;
+  }
+
+  /** Whether the catalog has the service, or a promise of that while it is being read. */
+  knows(destination: Destination): boolean | Promise<boolean> {
+    return this.#options.need?.(destination) ?? true;
   }
 
   /**

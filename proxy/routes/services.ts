@@ -27,6 +27,7 @@ export function followServices(registry: HostRegistry, { clock, random, log }: R
   const probes = new FrozenProbes(clock);
   const balancer = new Balancer({
     catalog,
+    need: (need) => !catalog.complete || feed.need(need),
     thawed: (place) => probes.thawed(place),
     isExpired: () => feed.freshness === 'expired',
     resolve: (host) => hosts.addresses(host.toLowerCase()),

@@ -55,6 +55,11 @@ export class CatalogChanges {
     return this.#subscribers.add(label, listener);
   }
 
+  /** Whether anybody has subscribed to this service. */
+  isAwaited(label: string): boolean {
+    return this.#subscribers.has(label);
+  }
+
   /** Like `subscribe`, for a part of the catalog. */
   subscribeToPart(part: CatalogPart, listener: () => void): () => void {
     return this.#subscribers.add(partLabel(part), listener);

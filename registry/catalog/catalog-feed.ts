@@ -5,17 +5,19 @@
 // state.
 
 import type { Service } from '../../common/api/generated/service.ts';
-import { createMirror, type Mirror, type MirrorState } from '../../common/client/mirror.ts';
+import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { Follower } from '../follow/follower.ts';
 import type { Keeper } from '../keeper/keeper.ts';
 import { formatKey, formatRefusal } from '../model/key-format.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
-import type { Catalog } from './catalog.ts';
+import type { Catalog, Need } from './catalog.ts';
 import type { HostAddresses } from './host-addresses.ts';
 import type { ReaderPresence } from './reader-presence.ts';
 import type { RegistryCopy } from './registry-copy.ts';
+import { decisionMaxMs } from './silent-instances.ts';
 
 /**
  * How current the catalog is. `loading`: not complete yet. `live`: in sync with the cluster.
@@ -27,12 +29,14 @@ export type Freshness = 'loading' | 'live' | 'stale' | 'expired';
 export interface CatalogFeedOptions {
   readonly service: Service;
   readonly catalog: Catalog;
+  /** Which part of our own layout to read; default: `all`. */
+  readonly follow?: 'all' | 'used' | 'auto' | undefined;
   /** Resolves the host names in the catalog; left out if nobody needs their addresses. */
   readonly hosts?: HostAddresses;
   /** How long the last known state may be used while the cluster is unavailable. */
   readonly staleForMs: number;
   /** Saves the registry for the next process, and has what the last one saved. */
-  readonly copy?: Pick<RegistryCopy, 'read' | 'keep'> | undefined;
+  readonly copy?: Pick<RegistryCopy, 'read' | 'keep' | 'usedLabels'> | undefined;
   /** This process's candidacy for the keeper of the registry. */
   readonly keeper?: Pick<Keeper, 'see'>;
   /** Confirms that drained instances are no longer returned. */
@@ -44,18 +48,15 @@ export interface CatalogFeedOptions {
   readonly log: Logger;
 }
 
-/**
- * How long to wait for the keeper's decision about instances whose leases expired. It takes
- * milliseconds, or some seconds if the keeper has died at the same time.
- */
-const decisionMaxMs = 10_000;
 /** How long a starting process waits for the cluster before it uses the saved copy. */
 const loadMsMax = 1_000;
 const noSilentInstances = { hasKeeper: true, undecidedCount: 0 };
 
 export class CatalogFeed {
   readonly #options: CatalogFeedOptions;
-  readonly #mirrors: Mirror[] = [];
+  readonly #mirrors: Pick<Mirror, 'close'>[] = [];
+  /** Undefined if the catalog always has everything. */
+  follower: Follower | undefined;
   readonly #states = new Map<KeyLayout, MirrorState>();
   #freshness: Freshness = 'loading';
   #expiry: Timer | undefined;
@@ -97,13 +98,21 @@ export class CatalogFeed {
     return this.#lostAtMs === undefined ? 0 : this.#options.clock.monotonicMs() - this.#lostAtMs;
   }
 
+  /**
+   * Whether the catalog has what an answer needs, or a promise of that while it is being read. That
+   * says nothing about its freshness.
+   */
+  need(need: Need): boolean | Promise<boolean> {
+    return this.follower?.need(need) ?? true;
+  }
+
   /** Starts reading and returns at once. */
   start(): void {
-    const { service, catalog, onChange, clock, random, log } = this.#options;
+    const { service, catalog, copy, follow = 'all', onChange, presence, clock, random, log } = this.#options;
     for (const layout of catalog.layouts) this.#states.set(layout, 'loading');
     for (const layout of catalog.layouts) {
       const marker = Buffer.from(formatKey(layout.prefix));
-      const mirror = createMirror(service, {
+      const options = {
         clock,
         random,
         log,
@@ -122,10 +131,18 @@ export class CatalogFeed {
           this.#onConnection(layout, state, error);
           onChange?.();
         },
-      });
-      this.#mirrors.push(mirror);
+      } satisfies MirrorOptions;
+      const { holdsExpired } = layout;
+      if (follow === 'all' || holdsExpired === undefined) {
+        this.#mirrors.push(createMirror(service, options));
+        continue;
+      }
+      const earlier = copy?.usedLabels() ?? Promise.resolve([]);
+      const onFollowed = (): void => presence?.changed();
+      this.follower = new Follower({ ...options, service, catalog, holdsExpired, mode: follow, earlier, onFollowed });
+      this.#mirrors.push(this.follower);
     }
-    if (this.#options.copy !== undefined) this.#patience = clock.after(loadMsMax, () => void this.#useCopy());
+    if (copy !== undefined) this.#patience = clock.after(loadMsMax, () => void this.#useCopy());
   }
 
   close(): void {
@@ -210,12 +227,17 @@ export class CatalogFeed {
     patience.cancel();
     const { catalog, clock, copy, hosts, log, onChange, staleForMs } = this.#options;
     this.#isReadingCopy = true;
-    const saved = await copy!.read(catalog.layouts.map(({ prefix }) => prefix));
+    const { follower } = this;
+    const saved = await copy!.read(
+      catalog.layouts.map(({ prefix }) => prefix),
+      follower !== undefined,
+    );
     this.#isReadingCopy = false;
     if (this.#isClosed) return;
     if (saved !== undefined && !catalog.complete) {
       const { entries, revision, ageMs } = saved;
       catalog.restore(entries, revision);
+      if (follower !== undefined) follower.isWhole = saved.isWhole;
       hosts?.follow(catalog.hostNames);
       this.#freshness = 'stale';
       this.#lostAtMs = clock.monotonicMs() - ageMs;

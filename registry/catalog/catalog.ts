@@ -32,6 +32,12 @@ export interface CatalogEntry extends Revisions {
   readonly reading: Extract<Reading, { readonly kind: 'instance' | 'node' }>;
 }
 
+/**
+ * What the catalog must have for an answer. `service` is a name or a label; `exists` says that the
+ * asker knows that.
+ */
+export type Need = 'everything' | 'nodes' | { readonly service: string; readonly exists?: boolean };
+
 /** The entry in the catalog for a stored key. */
 type Held =
   | { readonly layout: KeyLayout; readonly kind: 'instance'; readonly entry: ServiceEntry; readonly member: Member }
@@ -62,6 +68,8 @@ export class Catalog implements Versioned {
   readonly #aboveNodes = new Map<string, number>();
   readonly #unreadable = new Map<string, UnreadableEntry>();
   #addresses: AddressIndex | undefined;
+  /** Set during `needsOf`. */
+  #needs: Need[] | undefined;
 
   /** `onUnreadable` is called once for every unreadable value, and again only after a new write. */
   constructor(layouts: readonly KeyLayout[], onUnreadable: (entry: UnreadableEntry) => void = () => {}) {
@@ -92,12 +100,25 @@ export class Catalog implements Versioned {
     return this.#loaded.size === this.#layouts.length;
   }
 
+  /** Runs `read`, and returns what its lookups have needed, in their order. */
+  needsOf<T>(read: () => T): { readonly result: T; readonly needs: readonly Need[] } {
+    const needs: Need[] = [];
+    this.#needs = needs;
+    try {
+      return { result: read(), needs };
+    } finally {
+      this.#needs = undefined;
+    }
+  }
+
   /** Looks up a service by its DNS label, or by its own name if that is a label of 63 octets. */
   service(label: string): ServiceEntry | undefined {
+    this.#needs?.push({ service: label });
     return this.#services.get(label.length > serviceOctetsMax ? dnsLabel(label, serviceOctetsMax) : label);
   }
 
   services(): Iterable<ServiceEntry> {
+    this.#needs?.push('everything');
     return this.#services.values();
   }
 
@@ -113,26 +134,31 @@ export class Catalog implements Versioned {
 
   /** Looks up a node by its DNS label. */
   node(label: string): RecordedNode | undefined {
+    this.#needs?.push('nodes');
     return this.#nodes.get(label);
   }
 
   /** Looks up a node by its DNS label, or by its own name if that has dots. */
   nodeNamed(name: string): RecordedNode | undefined {
+    this.#needs?.push('nodes');
     const node = this.#nodes.get(dnsLabel(name));
     return node !== undefined && namesBelow(node.name).includes(name) ? node : undefined;
   }
 
   /** Whether the names of any nodes end with `.name`. */
   hasNodeBelow(name: string): boolean {
+    this.#needs?.push('nodes');
     return (this.#aboveNodes.get(`.${name}`) ?? 0) > 0;
   }
 
   nodes(): Iterable<RecordedNode> {
+    this.#needs?.push('nodes');
     return this.#nodes.values();
   }
 
   /** The nodes and instances at an IP address, given as 4 or 16 octets. */
   at(address: Buffer): Iterable<Occupant> {
+    this.#needs?.push('everything');
     if (this.#addresses === undefined) {
       this.#addresses = new AddressIndex();
       for (const held of this.#held.values()) if (held.kind !== 'problem') this.#addresses.add(held);
@@ -192,6 +218,18 @@ export class Catalog implements Versioned {
   /** Applies changes in order. */
   apply(layout: KeyLayout, events: readonly Event[], revision: number): void {
     this.#apply(layout, layout === this.#holding ? this.silent!.changes(events) : events, revision);
+  }
+
+  /** One service has been added as it was at `revision`. Its earlier deletions were not seen. */
+  wasRead(label: string, revision: number): void {
+    const entry = this.#services.get(label);
+    if (entry === undefined) {
+      this.changes.serviceLeft(label, revision);
+    } else {
+      this.#touch(entry, revision);
+      this.#define(entry, revision);
+    }
+    this.changes.applied(revision);
   }
 
   /** Drops the instances whose leases expired and about which nobody has decided. */

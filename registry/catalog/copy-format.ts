@@ -10,8 +10,8 @@ import { parseInstanceValue } from '../model/instance-value.ts';
 import { formatNode, parseNodeValue } from '../model/node.ts';
 import type { CatalogEntry } from './catalog.ts';
 
-/** Increases when older versions could misread a copy. */
-export const copyFormat = 1;
+/** Increases when older versions could misread a copy. They would take a part for the whole. */
+export const copyFormats = { whole: 1, part: 2 } as const;
 
 export interface CopyHeader {
   readonly format: number;
@@ -21,6 +21,8 @@ export interface CopyHeader {
   readonly endpoints: readonly string[];
   /** Those of the key layouts. */
   readonly prefixes: readonly string[];
+  /** The labels of the services in use; absent with `--follow all`. */
+  readonly used?: readonly string[] | undefined;
   readonly revision: number;
   readonly savedAt: SavedTime;
   /** How long before `savedAt` the registry was last in sync with the cluster. */

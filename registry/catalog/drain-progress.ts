@@ -6,7 +6,8 @@ import type { Call } from '../../common/api/call.ts';
 import { RangeRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { type OpenTraffic, parseReaderRecord, readersPrefix } from './reader-presence.ts';
+import { drainedPrefix } from '../model/drained-instances.ts';
+import { type OpenTraffic, parseReaderRecord, type ReaderRecord, readersPrefix } from './reader-presence.ts';
 
 export interface DrainProgress {
   /** How many have confirmed it. */
@@ -31,8 +32,30 @@ export async function drainProgress(
   call: Call,
 ): Promise<DrainProgress> {
   const { kvs } = await service.range(RangeRequest.create({ ...prefixRange(readersPrefix()) }), call);
-  const readers = kvs.flatMap(({ value }) => parseReaderRecord(value) ?? []);
-  const missing = readers.filter((reader) => reader.revision < revision).map(({ name }) => name);
+  const names = [...new Set(instances.map((instance) => instance.service))];
+  const followedBy = ({ follows = {} }: ReaderRecord): string[] => names.filter((name) => Object.hasOwn(follows, name));
+  const readers = kvs
+    .flatMap(({ value }) => parseReaderRecord(value) ?? [])
+    .filter((reader) => reader.follows === undefined || followedBy(reader).length > 0);
+  const marked = new Map<string, number>();
+  for (const name of new Set(readers.flatMap(followedBy))) {
+    const marks = await service.range(
+      RangeRequest.create({ ...prefixRange(drainedPrefix(name)), keysOnly: true }),
+      call,
+    );
+    marked.set(
+      name,
+      marks.kvs.reduce(
+        (newest, { modRevision }) => (modRevision <= revision ? Math.max(newest, modRevision) : newest),
+        0,
+      ),
+    );
+  }
+  const isBehind = (reader: ReaderRecord): boolean =>
+    reader.follows === undefined
+      ? reader.revision < revision
+      : followedBy(reader).some((name) => reader.follows![name]! < marked.get(name)!);
+  const missing = readers.filter(isBehind).map(({ name }) => name);
   const drained = new Set(instances.map(nameOf));
   const open = readers.flatMap(({ name, open = [] }) => open.map((traffic) => ({ ...traffic, reader: name })));
   return {

@@ -41,6 +41,11 @@ export interface ReaderRecord {
   readonly revision: number;
   /** How long clients may go on using an answer. */
   readonly ttlSeconds: number;
+  /**
+   * If it follows only these services: for each, the revision of the newest mark that its answers
+   * contain. That counts instead of `revision`.
+   */
+  readonly follows?: Readonly<Record<string, number>> | undefined;
   /** Absent if there is none, and in the records of older proxies. */
   readonly open?: readonly OpenTraffic[];
 }
@@ -53,6 +58,7 @@ export interface ReaderPresenceOptions extends Pick<ReaderRecord, 'name' | 'ttlS
   readonly prefix?: string;
   /** The revision of the answers at this moment; 0 before there are any. */
   readonly revision: () => number;
+  readonly follows?: () => ReaderRecord['follows'];
   readonly openTraffic?: () => readonly OpenTraffic[];
 }
 
@@ -60,12 +66,24 @@ export function readersPrefix(prefix: string = defaultPrefix): string {
   return `${prefix}answering/`;
 }
 
+/** `/rollcall/answering/dns-on-host-a~`, the prefix of the records with this name. */
+export function readerRecordsOf(name: string, prefix: string = defaultPrefix): string {
+  return `${readersPrefix(prefix)}${name.replaceAll(' ', '-')}~`;
+}
+
 /** Undefined if the value is not a record. */
 export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
   try {
-    const { name, revision, ttlSeconds, open } = JSON.parse(value.toString()) as Partial<Record<string, unknown>>;
+    const { name, revision, ttlSeconds, open, follows } = JSON.parse(value.toString()) as Partial<
+      Record<string, unknown>
+    >;
     if (typeof name !== 'string' || typeof revision !== 'number') return undefined;
-    const record = { name, revision, ttlSeconds: typeof ttlSeconds === 'number' ? ttlSeconds : 0 };
+    const record = {
+      name,
+      revision,
+      ttlSeconds: typeof ttlSeconds === 'number' ? ttlSeconds : 0,
+      ...(typeof follows === 'object' && follows !== null && { follows: follows as Record<string, number> }),
+    };
     return Array.isArray(open) ? { ...record, open: open.filter(isOpenTraffic) } : record;
   } catch {
     return undefined;
@@ -136,8 +154,14 @@ export class ReaderPresence {
       this.#isWanted = false;
       const lease = this.#lease.leaseId;
       const open = this.#openTraffic();
-      const record: ReaderRecord = { name, revision: revision(), ttlSeconds, ...(open.length > 0 && { open }) };
-      const key = Buffer.from(`${readersPrefix(prefix)}${name.replaceAll(' ', '-')}~${lease.toString(16)}`);
+      const record: ReaderRecord = {
+        name,
+        revision: revision(),
+        ttlSeconds,
+        follows: this.#options.follows?.(),
+        ...(open.length > 0 && { open }),
+      };
+      const key = Buffer.from(readerRecordsOf(name, prefix) + lease.toString(16));
       const put = PutRequest.create({ key, value: Buffer.from(JSON.stringify(record)), lease });
       try {
         await service.put(put, outgoingCall({ timeoutMs: callTimeoutMs }));

@@ -23,7 +23,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { realDisk } from '../../common/runtime/real-disk.ts';
 import type { CatalogEntry } from './catalog.ts';
 import type { CatalogFeed } from './catalog-feed.ts';
-import { type CopyHeader, copyFormat, formatEntry, parseEntry } from './copy-format.ts';
+import { type CopyHeader, copyFormats, formatEntry, parseEntry } from './copy-format.ts';
 import type { RegistryValues } from './registry-options.ts';
 
 const fileName = 'registry.gz';
@@ -71,11 +71,12 @@ export interface RegistryCopyOptions {
 export interface RestoredRegistry {
   readonly entries: readonly CatalogEntry[];
   readonly revision: number;
+  readonly isWhole: boolean;
   /** How long ago it was last in sync with the cluster. */
   readonly ageMs: number;
 }
 
-type FollowedRegistry = Pick<CatalogFeed, 'catalog' | 'lostForMs'>;
+type FollowedRegistry = Pick<CatalogFeed, 'catalog' | 'lostForMs'> & Partial<Pick<CatalogFeed, 'follower'>>;
 
 /** Never rejects: without a usable directory there is no copy, and the log says so. */
 export async function openRegistryCopy(
@@ -90,8 +91,8 @@ export async function openRegistryCopy(
     .read(path)
     .then(formatOf)
     .catch(() => 0);
-  if (format > copyFormat) {
-    const text = `the saved copy of the registry has format ${format}, and this rollcall knows only format ${copyFormat}`;
+  if (format > copyFormats.part) {
+    const text = `the saved copy of the registry has format ${format}, and this rollcall knows only formats up to ${copyFormats.part}`;
     log.warn(`${text}: it is neither used nor replaced until you delete it`, { path, ...consequence });
     return undefined;
   }
@@ -139,8 +140,19 @@ export class RegistryCopy {
     this.#savedAtMs = options.clock.monotonicMs();
   }
 
+  /** The services that the last process used. Never rejects. */
+  async usedLabels(): Promise<readonly string[]> {
+    const { medium } = this.#options;
+    try {
+      const [header = ''] = linesOf(await medium.decompress(await medium.read(this.#path)));
+      return (JSON.parse(header) as CopyHeader).used?.map(String) ?? [];
+    } catch {
+      return []; // they are followed from their next use
+    }
+  }
+
   /** Undefined if there is no copy, or none that may be used. Then the log has the reason. */
-  async read(prefixes: readonly string[]): Promise<RestoredRegistry | undefined> {
+  async read(prefixes: readonly string[], takesPart = false): Promise<RestoredRegistry | undefined> {
     const { clock, log, medium } = this.#options;
     try {
       const bytes = await medium.decompress(await medium.read(this.#path));
@@ -149,6 +161,8 @@ export class RegistryCopy {
       const ageMs = header.ageMs + msSince(header.savedAt, this.#home, clock);
       const problem = this.#problemOf(header, prefixes, ageMs);
       if (problem !== undefined) throw new Error(problem);
+      const isWhole = header.format === copyFormats.whole;
+      if (!isWhole && !takesPart) throw new Error('it has only the services that were in use, not all');
       const entries: CatalogEntry[] = [];
       let count = 0;
       for (const line of lines) {
@@ -156,7 +170,7 @@ export class RegistryCopy {
         if (entry !== undefined) entries.push(entry);
         if (++count % entriesPerTurn === 0) await this.#nextTurn();
       }
-      return { entries, revision: header.revision, ageMs };
+      return { entries, revision: header.revision, ageMs, isWhole };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       log.warn('ignoring the saved copy of the registry', { path: this.#path, reason: messageOf(error) });
@@ -185,7 +199,8 @@ export class RegistryCopy {
   #problemOf({ format, ...saved }: CopyHeader, prefixes: readonly string[], ageMs: number): string | undefined {
     const { service, values } = this.#options;
     const { staleFor } = values;
-    if (format !== copyFormat) return 'another version of Rollcall has written it';
+    if (format !== copyFormats.whole && format !== copyFormats.part)
+      return 'another version of Rollcall has written it';
     if (!this.#names().some((name) => saved.endpoints.includes(name)))
       return `it is of the cluster at ${saved.endpoints.join(', ')}, which the settings do not name`;
     const clusterId = service.clusterId?.toString(16) ?? saved.clusterId;
@@ -238,14 +253,15 @@ export class RegistryCopy {
     }
   }
 
-  async *#textOf({ catalog, lostForMs }: FollowedRegistry): AsyncGenerator<string> {
+  async *#textOf({ catalog, follower, lostForMs }: FollowedRegistry): AsyncGenerator<string> {
     const { clock, service } = this.#options;
     const learned = service.endpointStatus?.().map(({ endpoint }) => placeOf(endpoint)) ?? [];
     const header: CopyHeader = {
-      format: copyFormat,
+      format: follower?.isWhole === false ? copyFormats.part : copyFormats.whole,
       clusterId: service.clusterId?.toString(16) ?? '',
       endpoints: [...new Set([...this.#names(), ...learned])],
       prefixes: catalog.layouts.map(({ prefix }) => prefix),
+      used: follower?.usedLabels,
       revision: catalog.revision,
       savedAt: timeToSave(this.#home, clock),
       ageMs: lostForMs,

@@ -6,7 +6,7 @@ import { defaultValues } from '../../common/config/load-options.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
-import { foreignLayoutsOf, foreignOptions, withSlash } from './foreign-options.ts';
+import { type ForeignValues, foreignLayoutsOf, foreignOptions, withSlash } from './foreign-options.ts';
 
 const section = 'Registry';
 
@@ -17,6 +17,25 @@ const staleForMsMax = 24 * 86_400_000;
 export function dropExpired(help: string) {
   return { kind: 'boolean', default: false, section, help } as const;
 }
+
+/** Also options of the agent. */
+export const followOptions = defineOptions({
+  follow: {
+    kind: 'enum',
+    values: ['all', 'used', 'auto'],
+    default: 'all',
+    section,
+    help: 'which services to keep in memory; auto is all up to about 20,000 instances, and used above',
+  },
+  'follow-services': {
+    kind: 'list',
+    default: '',
+    repeatable: true,
+    placeholder: 'NAME,…',
+    section,
+    help: 'services to follow before their first use, so that they are known during an outage',
+  },
+});
 
 export const registryOptions = defineOptions({
   prefix: {
@@ -30,6 +49,7 @@ export const registryOptions = defineOptions({
   'drop-expired': dropExpired(
     'return no instance whose agent went silent, although many of its service did at once and it still accepts connections',
   ),
+  ...followOptions,
   'stale-for': {
     kind: 'duration',
     default: '24h',
@@ -53,7 +73,7 @@ export type RegistryValues = OptionValues<typeof registryOptions>;
 export const registryDefaults: RegistryValues = defaultValues(registryOptions);
 
 /** The layouts to read. Throws a UsageError if their prefixes overlap. */
-export function layoutsOf(values: Omit<RegistryValues, 'staleFor' | 'dataDir'>): KeyLayout[] {
+export function layoutsOf(values: ForeignValues & Pick<RegistryValues, 'prefix' | 'dropExpired'>): KeyLayout[] {
   if (values.prefix === '') throw new UsageError('--prefix is empty; expected a key prefix such as /rollcall/');
   return [rollcallLayout(withSlash(values.prefix), !values.dropExpired), ...foreignLayoutsOf(values, values.prefix)];
 }

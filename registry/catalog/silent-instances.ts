@@ -15,6 +15,12 @@ import { servicesPrefix } from '../model/key-layout.ts';
 import { progressOf } from '../model/progress.ts';
 import { expiries } from '../model/registry-change.ts';
 
+/**
+ * How long to wait for the keeper's decision about instances whose leases expired. It takes
+ * milliseconds, or some seconds if the keeper has died at the same time.
+ */
+export const decisionMaxMs = 10_000;
+
 /** Keys as the catalog has them: bytes in latin1. */
 type Key = string;
 
@@ -137,7 +143,7 @@ export class SilentInstances {
   }
 }
 
-function deletion(key: Buffer, modRevision: number): Event {
+export function deletion(key: Buffer, modRevision: number): Event {
   const kv = { key, value: Buffer.alloc(0), modRevision, createRevision: 0, version: 0, lease: 0n };
   return Event.create({ type: EventEventType.DELETE, kv });
 }

@@ -34,6 +34,10 @@ export class Subscribers {
     return () => this.#remove(label, subscription);
   }
 
+  has(label: string): boolean {
+    return this.#byLabel.has(label);
+  }
+
   /** The current batch changes this service. */
   touch(label: string): void {
     if (this.#byLabel.has(label)) this.#touched.add(label);

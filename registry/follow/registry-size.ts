@@ -1,0 +1,20 @@
+// Decides for `--follow auto` whether the registry is small enough to follow all of it. The limits
+// for changing differ from the first one, so that a registry at the border does not flap.
+
+import { RangeRequest } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { servicesPrefix } from '../model/key-layout.ts';
+
+const instancesMax = { atStart: 20_000, whileSmall: 22_000, whileLarge: 18_000 } as const;
+const timeoutMs = 10_000;
+
+export function isSmall(instances: number, wasSmall: boolean | undefined): boolean {
+  return instances <= instancesMax[wasSmall === undefined ? 'atStart' : wasSmall ? 'whileSmall' : 'whileLarge'];
+}
+
+export async function countInstances(service: Service, prefix: string): Promise<number> {
+  const request = RangeRequest.create({ ...prefixRange(servicesPrefix(prefix)), countOnly: true });
+  return (await service.range(request, outgoingCall({ timeoutMs }))).count;
+}
