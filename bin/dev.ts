@@ -1,18 +1,19 @@
-// `rollcall dev`, which `npm start` runs: server, agent, dns and proxy in one process, to get
-// started quickly. Each role works as it does on its own, with the flags that a user would type.
+// `rollcall dev`, which `npm start` runs: a server and a host in one process, to get started
+// quickly. Each works as it does on its own, with the flags that a user would type.
 
 import { commonOptions } from '../common/config/common-options.ts';
 import { loadOptions } from '../common/config/load-options.ts';
-import { defineOptions, type OptionValues } from '../common/config/option.ts';
+import { defineOptions, type OptionTable, type OptionValues } from '../common/config/option.ts';
 import type { Logger } from '../common/log.ts';
-import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
+import type { RunningRole } from '../common/runtime/role.ts';
 import { versionText } from '../common/version-text.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
 import { commandName } from './command-name.ts';
 import { devGuide } from './dev-guide.ts';
 import { type DevPorts, settlePorts } from './dev-ports.ts';
 import { devHelp } from './help.ts';
-import { loadRole, type RoleName } from './roles.ts';
+import type { HostValues } from './host-options.ts';
+import { loadRole } from './roles.ts';
 import { loggerFor, type RunContext } from './run-role.ts';
 import { supervise } from './supervise.ts';
 
@@ -84,12 +85,11 @@ async function settleDevPorts(values: OptionValues<typeof devOptions>): Promise<
   return { client: client!, peer: peer!, http: http!, dns: dns!, proxy: proxy!, services: services! };
 }
 
-interface DevRole extends RunningRole {
-  readonly name: RoleName;
-}
-
 /** The arguments that a user would type after `rollcall ROLE`. */
-function roleArguments(values: OptionValues<typeof devOptions>, ports: DevPorts): Readonly<Record<RoleName, string[]>> {
+function roleArguments(
+  values: OptionValues<typeof devOptions>,
+  ports: DevPorts,
+): Readonly<Record<'server' | 'host', string[]>> {
   const clientUrl = `http://${host}:${ports.client}`;
   const peerUrl = `http://${host}:${ports.peer}`;
   const directory = (name: string): string => `${values.dataDir.replace(/(?<!\/)\/+$/, '')}/${name}`;
@@ -103,26 +103,23 @@ function roleArguments(values: OptionValues<typeof devOptions>, ports: DevPorts)
       `--listen-peer-urls=${peerUrl}`,
       `--initial-advertise-peer-urls=${peerUrl}`,
     ],
-    agent: [
+    host: [
       `--endpoints=${clientUrl}`,
-      `--http-addr=${listen(ports.http)}`,
       `--data-dir=${directory('agent')}`,
+      `--domain=${values.domain}`,
+      `--http-addr=${listen(ports.http)}`,
       `--advertise=${host}`,
       ...(values.configDir === '' ? [] : [`--config-dir=${values.configDir}`]),
-    ],
-    dns: [`--endpoints=${clientUrl}`, `--listen=${listen(ports.dns)}`, `--domain=${values.domain}`, '--workers=1'],
-    proxy: [
-      `--endpoints=${clientUrl}`,
-      `--listen-addr=${listen(ports.proxy)}`,
-      `--http-listen=${listen(ports.services)}`,
-      `--domain=${values.domain}`,
+      `--dns-listen=${listen(ports.dns)}`,
+      '--dns-workers=1',
+      `--proxy-listen-addr=${listen(ports.proxy)}`,
+      `--proxy-http-listen=${listen(ports.services)}`,
     ],
   };
 }
 
 /**
- * Starts the server first, because the others are its clients. A failed start stops the roles that
- * have started.
+ * Starts the server first, because the host is its client. A failed start stops what has started.
  */
 async function startAll(
   values: OptionValues<typeof devOptions>,
@@ -131,52 +128,51 @@ async function startAll(
 ): Promise<RunningRole> {
   const ports = await settleDevPorts(values);
   const argv = roleArguments(values, ports);
-  const running: DevRole[] = [];
+  const running: RunningRole[] = [];
   const command = commandName({ script: process.argv[1] ?? '', directory: process.cwd(), env: context.shell.env });
-  const dns = { port: ports.dns, domain: values.domain };
+  const environment = {
+    clock: context.clock,
+    random: context.random,
+    log,
+    command,
+    dns: { port: ports.dns, domain: values.domain },
+  };
+  const announce = (name: string, role: RunningRole): void =>
+    void context.shell.print(`ready: ${name}: ${role.addresses.join(', ')}\n`);
+  // Environment variables are for roles that run on their own; here the flags are complete.
+  const load = (table: OptionTable, flags: readonly string[]) =>
+    loadOptions(table, { argv: flags, env: {}, prefixes: [] }).values;
   try {
-    for (const name of ['server', 'agent', 'dns', 'proxy'] as const) {
-      const role = await startRole(name, argv[name], context, { log, dns, command });
-      running.push({ ...role, name });
-      await Promise.race([role.readiness?.reached, role.failed]);
-      context.shell.print(`ready: ${name}: ${role.addresses.join(', ')}\n`);
-    }
+    const [serverModule, hostModule] = [await loadRole('server'), await import('./host.ts')];
+    const server = await serverModule.start(load(serverModule.options, argv.server), {
+      ...environment,
+      log: log.child({ role: 'server' }),
+    });
+    running.push(server);
+    await Promise.race([server.readiness?.reached, server.failed]);
+    announce('server', server);
+    running.push(await hostModule.start(load(hostModule.options, argv.host) as HostValues, environment, announce));
   } catch (error) {
-    await stopAll(running, log);
+    await stopAll(running);
     throw error;
   }
   context.shell.print(devGuide({ command, ports, domain: values.domain }));
   return {
     addresses: running.flatMap(({ addresses }) => addresses),
     failed: Promise.race(running.map(({ failed }) => failed)),
-    stop: () => stopAll(running, log),
+    stop: () => stopAll(running),
     reload: async () => {
       await Promise.all(running.map((role) => role.reload?.()));
     },
   };
 }
 
-async function startRole(
-  name: RoleName,
-  argv: readonly string[],
-  { clock, random }: RunContext,
-  { log, ...neighbors }: Pick<Required<RoleEnvironment>, 'log' | 'dns' | 'command'>,
-): Promise<RunningRole> {
-  const module = await loadRole(name);
-  // Environment variables are for roles that run on their own; here the flags above are complete.
-  const loaded = loadOptions(module.options, { argv, env: {}, prefixes: [] });
-  return module.start(loaded.values, { clock, random, log: log.child({ role: name }), ...neighbors });
-}
-
 /**
  * Stops clients before the server that they use: the agent deregisters, and the proxy finishes its
  * calls.
  */
-async function stopAll(running: readonly DevRole[], log: Logger): Promise<void> {
+async function stopAll(running: readonly RunningRole[]): Promise<void> {
   const failures: unknown[] = [];
-  for (const role of [...running.slice(1), ...running.slice(0, 1)]) {
-    await role.stop().catch((error: unknown) => failures.push(error));
-    log.info('stopped', { role: role.name });
-  }
+  for (const role of running.toReversed()) await role.stop().catch((error: unknown) => failures.push(error));
   if (failures.length > 0) throw failures[0];
 }

@@ -11,7 +11,7 @@ export interface CommandSummary {
   readonly summary: string;
 }
 
-export const devSummary = 'server, agent, dns and proxy in one process, to try things out';
+export const devSummary = 'a server and a host in one process, to try things out';
 export const validateSummary = 'checks definition files, routes and settings, without a cluster';
 export const runSummary = 'wraps one process: registers it, passes signals on, deregisters it';
 

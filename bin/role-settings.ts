@@ -7,6 +7,9 @@ import { readUserText } from '../common/files/user-file.ts';
 import type { RoleModule } from './role-module.ts';
 import { isForeignVariable, type RoleName, roles, roleTable } from './roles.ts';
 
+/** It looks like a variable of `host`. */
+const serversHostWhitelist = 'ROLLCALL_HOST_WHITELIST';
+
 /** Throws a UsageError. */
 export function loadRoleSettings(
   name: RoleName,
@@ -16,7 +19,7 @@ export function loadRoleSettings(
   const loaded = loadOptions(roleTable(module), {
     ...sources,
     prefixes: roles[name].prefixes,
-    foreign: name === 'server' ? isForeignVariable : () => false,
+    foreign: name === 'server' ? isForeignVariable : (variable) => variable === serversHostWhitelist,
     readFile: readUserText,
   });
   const adapted = module.adapt?.(loaded.values, loaded.origins);

@@ -6,7 +6,7 @@ import { commonOptions } from '../common/config/common-options.ts';
 import type { OptionTable } from '../common/config/option.ts';
 import type { RoleModule } from './role-module.ts';
 
-export const roleNames = ['server', 'agent', 'dns', 'proxy'] as const;
+export const roleNames = ['server', 'host', 'agent', 'dns', 'proxy'] as const;
 export type RoleName = (typeof roleNames)[number];
 
 export interface RoleInfo {
@@ -22,6 +22,10 @@ export const roles: Readonly<Record<RoleName, RoleInfo>> = {
   server: {
     summary: 'core node: serves the etcd v3 API from a Raft log and RocksDB',
     prefixes: ['ROLLCALL_', 'ETCD_'],
+  },
+  host: {
+    summary: 'agent, DNS responder and proxy in one process: runs on every host',
+    prefixes: ['ROLLCALL_HOST_'],
   },
   agent: {
     summary: 'sidecar: registers services, checks and heartbeats them',
@@ -40,6 +44,7 @@ export const roles: Readonly<Record<RoleName, RoleInfo>> = {
 /** Written out, because bundle.ts only follows imports that it can read. */
 const modules: Readonly<Record<RoleName, () => Promise<unknown>>> = {
   server: () => import('../server/main.ts'),
+  host: () => import('./host.ts'),
   agent: () => import('../agent/main.ts'),
   dns: () => import('../dns/main.ts'),
   proxy: () => import('../proxy/main.ts'),
@@ -61,6 +66,6 @@ export function roleTable(module: RoleModule): OptionTable {
  */
 export function isForeignVariable(variable: string): boolean {
   const parts =
-    'AGENT|DNS|PROXY|DEV|RUN|ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD|WATCH|SERVICE|INSTANCE|ADDRESS|DIST|TEST';
+    'HOST|AGENT|DNS|PROXY|DEV|RUN|ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD|WATCH|SERVICE|INSTANCE|ADDRESS|DIST|TEST';
   return new RegExp(`^ROLLCALL_(${parts})(_|$)`).test(variable);
 }

@@ -89,6 +89,7 @@ const units: Readonly<Record<RoleName, { readonly lines: readonly string[] }>> =
       ...keptSockets(64),
     ],
   },
+  host: { lines: [] },
   dns: {
     lines: ['AmbientCapabilities=CAP_NET_BIND_SERVICE', fewCapabilities, ...registryCopy('dns'), ...keptSockets(64)],
   },

@@ -5,6 +5,7 @@
 //     rollcall-agent-host-a   /rollcall/nodes/host-a                the record of its node
 //                             /rollcall/registry/leases/host-a~*    the records of its leases
 //                             /rollcall/registry/notes/host-a       why it changed them
+//                             /rollcall/answering/host-on-host-a~*  which drains its host has seen
 //                             /rollcall/services/web/host-a~*       its instances of web
 //                             /rollcall/*                           read only, for clients of its API
 //                             /rollcall-kv/*                        Consul's KV and sessions, likewise,
@@ -16,7 +17,7 @@
 
 import { PermissionType } from '../../common/api/generated/messages.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
-import { readersPrefix } from '../../registry/catalog/reader-presence.ts';
+import { readerRecordsOf, readersPrefix } from '../../registry/catalog/reader-presence.ts';
 import { journalPrefix } from '../../registry/journal/journal-batch.ts';
 import { noteKey } from '../../registry/model/change-note.ts';
 import { drainedKey } from '../../registry/model/drained-instances.ts';
@@ -101,6 +102,7 @@ export function agentAccess(agents: AgentServices, { external, kv }: ClientRight
           readRegistry,
           ...own,
           below(leaseRecordsOf(node)),
+          below(readerRecordsOf(`host on ${node}`)),
           ...store,
           ...instancesOf(node, services),
           ...drains,

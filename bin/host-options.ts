@@ -1,0 +1,96 @@
+// The settings of `rollcall host`, made from the tables of its three parts, and the way back to the
+// values of each part. Shared settings and the agent's keep their names; the others get a prefix.
+
+import { options as agentOptions } from '../agent/options.ts';
+import { clientOptions } from '../common/config/client-options.ts';
+import {
+  defineOptions,
+  type Option,
+  type OptionTable,
+  type OptionValues,
+  propertyName,
+} from '../common/config/option.ts';
+import { options as dnsOptions } from '../dns/options.ts';
+import { options as proxyOptions } from '../proxy/options.ts';
+import { registryOptions } from '../registry/catalog/registry-options.ts';
+
+const tables = { agent: agentOptions, dns: dnsOptions, proxy: proxyOptions } as const;
+
+export type PartName = keyof typeof tables;
+
+const part = (help: string) => ({ kind: 'boolean', default: true, section: 'Parts', help }) as const;
+
+const shared = defineOptions({
+  ...registryOptions,
+  ...clientOptions,
+  'data-dir': {
+    ...agentOptions['data-dir'],
+    help: "directory for registrations and a copy of the registry; an agent's can be taken over",
+  },
+  'drop-expired': agentOptions['drop-expired'],
+  follow: { ...registryOptions.follow, default: 'auto' },
+  domain: dnsOptions.domain,
+  datacenter: agentOptions.datacenter,
+  agent: part('run the agent; --agent=false turns it off'),
+  dns: part('run the DNS responder'),
+  proxy: part('run the proxy'),
+});
+
+export type HostValues = OptionValues<typeof shared>;
+
+/** What most hosts need. --help begins with these. */
+const usual = [
+  'endpoints',
+  'data-dir',
+  'config-dir',
+  'node',
+  'advertise',
+  'dns-listen',
+  'proxy-http-listen',
+  'proxy-route',
+];
+
+const titles: Readonly<Record<PartName, string>> = { agent: 'Agent', dns: 'DNS', proxy: 'Proxy' };
+
+/** `listen` of the DNS responder is `dns-listen`. */
+function hostFlag(name: PartName, flag: string): string {
+  return name === 'agent' || Object.hasOwn(shared, flag) || !Object.hasOwn(tables[name], flag)
+    ? flag
+    : `${name}-${flag}`;
+}
+
+/** A text of a part, with its flags as the host has them. */
+export function withHostFlags(name: PartName, text: string): string {
+  return text.replace(/(?<![\w-])--([a-z][a-z-]*)/g, (_, flag: string) => `--${hostFlag(name, flag)}`);
+}
+
+function rowsOf(name: PartName): (readonly [string, Option])[] {
+  const own = Object.entries<Option>(tables[name]).filter(([flag]) => !Object.hasOwn(shared, flag));
+  return own.map(([flag, option]) => {
+    const section =
+      option.section === titles[name] ? option.section : `${titles[name]}, ${option.section.toLowerCase()}`;
+    if (name === 'agent') return [flag, { ...option, section }];
+    const { aliases: _aliases, env: _env, fileKeys: _fileKeys, short: _short, ...rest } = option;
+    return [hostFlag(name, flag), { ...rest, section, help: withHostFlags(name, option.help) }];
+  });
+}
+
+function hostTable(): OptionTable {
+  const { agent, dns, proxy, domain, datacenter, ...rest } = shared;
+  const names = { domain: { ...domain, section: 'Registry' }, datacenter: { ...datacenter, section: 'Registry' } };
+  const parts = Object.fromEntries([...rowsOf('agent'), ...rowsOf('dns'), ...rowsOf('proxy')]);
+  const all: OptionTable = { agent, dns, proxy, ...rest, ...names, ...parts };
+  const first = usual.map((flag) => [flag, { ...all[flag]!, section: 'Most used' }] as const);
+  return Object.fromEntries([...first, ...Object.entries(all).filter(([flag]) => !usual.includes(flag))]);
+}
+
+export const options = hostTable();
+
+export function valuesOf<N extends PartName>(name: N, values: HostValues): OptionValues<(typeof tables)[N]> {
+  const byProperty: Readonly<Record<string, unknown>> = values;
+  const rows = Object.keys(tables[name]).map((flag) => [
+    propertyName(flag),
+    byProperty[propertyName(hostFlag(name, flag))],
+  ]);
+  return Object.fromEntries(rows);
+}

@@ -1,0 +1,96 @@
+// `rollcall host`: agent, DNS responder and proxy in one process, with one cluster client, one
+// catalog, one data directory and one set of metrics.
+
+import * as agent from '../agent/main.ts';
+import type { Closers } from '../common/runtime/closers.ts';
+import { type RoleEnvironment, type RunningRole, StartError, UsageError } from '../common/runtime/role.ts';
+import * as dns from '../dns/main.ts';
+import { readSettings } from '../dns/options.ts';
+import * as proxy from '../proxy/main.ts';
+import { withSlash } from '../registry/catalog/registry-options.ts';
+import { defaultPrefix } from '../registry/model/key-layout.ts';
+import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
+import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';
+
+export { options } from './host-options.ts';
+
+interface Part {
+  check(values: HostValues): void;
+  prepare(values: HostValues, environment: RoleEnvironment, last: Closers): PreparedRole | Promise<PreparedRole>;
+}
+
+/** The agent comes first: the lease that it takes over is running out. */
+const parts: Readonly<Record<PartName, Part>> = {
+  agent: {
+    check: (values) => agent.check(valuesOf('agent', values)),
+    prepare: (values, environment, last) => agent.prepare(valuesOf('agent', values), environment, last),
+  },
+  dns: {
+    check: (values) => dns.check(valuesOf('dns', values)),
+    prepare: (values, environment) => dns.prepare(valuesOf('dns', values), environment),
+  },
+  proxy: {
+    check: (values) => proxy.check(valuesOf('proxy', values)),
+    prepare: (values, environment) => proxy.prepare(valuesOf('proxy', values), environment),
+  },
+};
+
+function partsOf(values: HostValues): readonly PartName[] {
+  return (Object.keys(parts) as PartName[]).filter((name) => values[name]);
+}
+
+export function check(values: HostValues): void {
+  if (partsOf(values).length === 0) throw new UsageError('--agent, --dns and --proxy are all false: nothing would run');
+  if (values.agent && withSlash(values.prefix) !== defaultPrefix) {
+    throw new UsageError(`--prefix needs --agent=false, because the agent registers below ${defaultPrefix}`);
+  }
+  for (const name of partsOf(values)) {
+    try {
+      parts[name].check(values);
+    } catch (error) {
+      throw reworded(name, error);
+    }
+  }
+}
+
+export function print(values: HostValues): string | undefined {
+  return dns.print(valuesOf('dns', values));
+}
+
+/** `onStarted` is called for each part, when it listens. */
+export async function start(
+  values: HostValues,
+  environment: RoleEnvironment,
+  onStarted: (name: PartName, role: RunningRole) => void = () => {},
+): Promise<RunningRole> {
+  check(values);
+  const neighbor = values.dns ? dnsNeighbor(values) : {};
+  const roles = partsOf(values).map((name) => async (last: Closers): Promise<PreparedRole> => {
+    const fail = (error: unknown): never => {
+      throw reworded(name, error);
+    };
+    const own = { ...neighbor, ...environment, log: environment.log.child({ role: name }) };
+    const prepared = await (async () => parts[name].prepare(values, own, last))().catch(fail);
+    const start = async (shared: SharedParts): Promise<RunningRole> => {
+      const role = await prepared.start(shared).catch(fail);
+      onStarted(name, role);
+      const routes = Object.entries(role.routes ?? {}).map(([flag, declared]) => [withHostFlags(name, flag), declared]);
+      return { ...role, routes: Object.fromEntries(routes) };
+    };
+    return { ...prepared, name: prepared.name.replace(name, 'host'), start };
+  });
+  // `--drop-expired` is the agent's: it is about the services of this host.
+  return startRoles({ ...environment, values: { ...values, dropExpired: false }, roles });
+}
+
+/** For the commands on the dashboard. */
+function dnsNeighbor(values: HostValues): Pick<RoleEnvironment, 'dns'> {
+  const [{ port = 0 } = {}] = readSettings(valuesOf('dns', values)).listen;
+  return port === 0 ? {} : { dns: { port, domain: values.domain[0]! } };
+}
+
+/** The error of a part, with the names that its flags have here. */
+function reworded(name: PartName, error: unknown): unknown {
+  if (error instanceof UsageError || error instanceof StartError) error.message = withHostFlags(name, error.message);
+  return error;
+}
