@@ -8,9 +8,10 @@ import { ReaderPresence } from '../../../registry/catalog/reader-presence.ts';
 import { type CopyMedium, openRegistryCopy } from '../../../registry/catalog/registry-copy.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
-import { type Life, Machine } from './machine.ts';
+import { type Life, Machine, type Site } from './machine.ts';
 
 const startMs = 1_500;
+const wholeAfterMsMax = 60_000;
 const staleForMs = 86_400_000;
 
 const gzipAtOnce: Pick<CopyMedium, 'compress' | 'decompress'> = {
@@ -30,9 +31,19 @@ export class SimReader extends Machine {
   /** Called after every change of the catalog. */
   onChange: () => void = () => {};
 
-  /** Whether the invariants may expect this reader to know the service. */
-  follows(_service: string): boolean {
-    return true;
+  #feed: CatalogFeed | undefined;
+  readonly #follow: 'all' | 'used';
+  readonly #site: Site;
+
+  constructor(name: string, site: Site, follow: 'all' | 'used' = 'all') {
+    super(name, site);
+    this.#follow = follow;
+    this.#site = site;
+  }
+
+  /** Asks as a client does. If this is true, the reader would answer for the service. */
+  follows(service: string): boolean {
+    return this.#feed?.need({ service }) === true;
   }
 
   protected async open(life: Life) {
@@ -41,19 +52,31 @@ export class SimReader extends Machine {
     this.hasStarted = false;
     const parts = { ...life, service: this.connect(life), name: this.name };
     const keeper = createKeeper(parts, this.probes(life));
-    const presence = new ReaderPresence({ ...parts, ttlSeconds: 1, revision: () => catalog.revision });
+    const presence: ReaderPresence = new ReaderPresence({
+      ...parts,
+      ttlSeconds: 1,
+      revision: () => catalog.revision,
+      follows: () => feed.follower?.drainedRevisions,
+    });
     const values = { dataDir: '/data', staleFor: staleForMs, endpoints: this.endpoints, discoverySrv: '' };
     const copy = await openRegistryCopy({ ...parts, values }, { ...life.disk, ...gzipAtOnce });
     const feed = new CatalogFeed({
       ...parts,
       catalog,
       copy,
+      follow: this.#follow,
       keeper,
       presence,
       staleForMs,
       onChange: () => this.onChange(),
     });
+    this.#feed = feed;
     feed.start();
+    feed.need('nodes');
+    // Some processes change over to the whole registry while things happen.
+    if (this.#follow === 'used' && this.#site.random.below(4) === 0) {
+      life.clock.after(this.#site.random.below(wholeAfterMsMax), () => void feed.need('everything'));
+    }
     keeper.start();
     presence.start();
     // In two steps, because a process that was paused finds all its timers due at once.

@@ -68,7 +68,11 @@ class EdgeRun {
     const site = { timeline, journal, random, core, isListening };
     this.site = site;
     this.#hosts = Array.from({ length: 1 + random.below(3) }, (_, index) => new SimHost(index + 1, site));
-    this.#readers = [new SimReader('reader-1', site), new SimReader('reader-2', site)];
+    this.#readers = [
+      new SimReader('reader-1', site),
+      new SimReader('reader-2', site),
+      new SimReader('reader-3', site, 'used'),
+    ];
   }
 
   fail(error: Error): void {
