@@ -1,0 +1,249 @@
+import test from 'ava';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
+import { drainProgress } from '../../../registry/catalog/drain-progress.ts';
+import { isSmall } from '../../../registry/follow/registry-size.ts';
+import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import { minuteMs, World } from './world.ts';
+
+async function started({ hasKeeper = true } = {}) {
+  const world = new World();
+  world.put('web', 1);
+  world.put('db', 2);
+  world.put('Order.API', 3);
+  const keeper = hasKeeper ? world.keeper() : undefined;
+  await world.clock.runFor(5_000);
+  const reader = world.reader('used');
+  await world.clock.runFor(100);
+  return { world, keeper, reader, clock: world.clock, etcd: world.etcd };
+}
+
+function cut({ etcd }: World): void {
+  etcd.down = new TransportError('connection refused', true);
+  etcd.cut();
+}
+
+test('the keeper lists the services that exist, and writes only when one comes or goes', async (t) => {
+  const { world, clock, etcd } = await started();
+  t.deepEqual(world.names, ['', 'Order.API', 'db', 'web']);
+  world.put('web', 4);
+  etcd.delete('/rollcall/services/db/i2');
+  world.put('cache', 5);
+  await clock.runFor(100);
+  t.deepEqual(world.names, ['', 'Order.API', 'cache', 'web']);
+  t.is(etcd.rows.get('/rollcall/registry/names/web')?.version, 1);
+  etcd.delete('/rollcall/registry/names/web');
+  await clock.runFor(100);
+  t.true(world.names.includes('web'));
+});
+
+test('a service is read at its first use, once for all who ask, and others cost nothing', async (t) => {
+  const { world, reader, clock } = await started();
+  t.is(reader.feed.freshness, 'live');
+  t.deepEqual([...reader.catalog.services()], []);
+  t.is(reader.feed.need({ service: 'web' }), reader.feed.need({ service: 'web' }));
+  t.deepEqual(await reader.ask('web'), [1]);
+  t.deepEqual(await reader.ask('order-api'), [3]);
+  const before = { ...reader.calls };
+  for (let port = 10; port < 100; port++) world.put('db', port);
+  await clock.runFor(100);
+  t.deepEqual(reader.calls, before);
+  world.put('web', 4);
+  world.put('WEB', 5);
+  await clock.runFor(100);
+  t.deepEqual(reader.serving('web'), [1, 4, 5]);
+});
+
+test('the index of a service covers deletions from before its first use', async (t) => {
+  const { world, reader, etcd } = await started();
+  world.put('web', 4);
+  const revision = etcd.delete('/rollcall/services/web/i4');
+  await reader.ask('web');
+  t.true(reader.catalog.serviceRevision('web') >= revision);
+});
+
+test('without a keeper, a plain put is found', async (t) => {
+  const { world, reader, clock } = await started({ hasKeeper: false });
+  t.deepEqual(await reader.ask('web'), [1]);
+  t.deepEqual(await reader.ask('new'), []);
+  world.put('new', 7);
+  await clock.runFor(1_000);
+  t.deepEqual(await reader.ask('new'), [7]);
+});
+
+test('a client that waits for a service is woken when it appears', async (t) => {
+  const { world, reader, clock } = await started();
+  t.deepEqual(await reader.ask('new'), []);
+  let seen: number[] = [];
+  reader.catalog.changes.subscribe('new', () => (seen = reader.serving('new')));
+  world.put('new', 7);
+  await clock.runFor(100);
+  t.deepEqual(seen, [7]);
+});
+
+test('random names cause few reads and no watches, and hide no service', async (t) => {
+  const { reader, clock, etcd } = await started();
+  await reader.ask('web');
+  const [{ reads }, watches] = [reader.calls, etcd.watches];
+  for (let second = 0; second < 10; second++) {
+    for (let count = 0; count < 10_000; count++) void reader.feed.need({ service: `random-${second}-${count}` });
+    await clock.runFor(1_000);
+  }
+  t.true(reader.calls.reads - reads <= 150);
+  t.is(etcd.watches, watches);
+  t.deepEqual(reader.feed.follower?.usedLabels, ['web']);
+  t.deepEqual([await reader.ask('web'), await reader.ask('db')], [[1], [2]]);
+});
+
+test('without a keeper, a name beyond the budget is an error, not an absence', async (t) => {
+  const { reader } = await started({ hasKeeper: false });
+  for (let count = 0; count < 200; count++) void reader.feed.need({ service: `random-${count}` });
+  t.false(reader.feed.need({ service: 'web' }));
+});
+
+test('during an outage, used services are answered, and others are errors', async (t) => {
+  const { world, reader, clock, etcd } = await started();
+  await reader.ask('web');
+  cut(world);
+  await clock.runFor(10_000);
+  t.is(reader.feed.freshness, 'stale');
+  t.deepEqual([await reader.ask('web'), await reader.ask('db'), await reader.ask('nope')], [[1], undefined, undefined]);
+  t.false(reader.feed.need('everything'));
+  etcd.down = undefined;
+  await clock.runFor(20_000);
+  t.is(reader.feed.freshness, 'live');
+  t.deepEqual(await reader.ask('db'), [2]);
+});
+
+test('a service is dropped after a day without use, unless it is named in the settings', async (t) => {
+  const world = new World();
+  for (const [port, name] of ['web', 'db', 'cache'].entries()) world.put(name, port + 1);
+  const reader = world.reader('used', { followServices: ['cache'] });
+  await world.clock.runFor(100);
+  t.deepEqual(reader.serving('cache'), [3]);
+  await reader.ask('web');
+  await reader.ask('db');
+  const { version } = reader.catalog.service('web')!.whole();
+  // Timers are late after a pause, which spares the test a day of them.
+  world.clock.pause(12 * 60 * minuteMs);
+  await world.clock.runFor(minuteMs);
+  t.not(reader.catalog.service('web')!.whole().version, version, 'cached answers are made again');
+  await reader.ask('web');
+  world.clock.pause(13 * 60 * minuteMs);
+  await world.clock.runFor(2 * minuteMs);
+  t.deepEqual(['web', 'db', 'cache'].map(reader.serving), [[1], [], [3]]);
+  t.deepEqual(await reader.ask('db'), [2]);
+});
+
+test('everything is followed while somebody asks for it, without a gap for used services', async (t) => {
+  const { world, reader, clock } = await started();
+  await reader.ask('web');
+  const seen = new Set<number>();
+  reader.registry.onChange(() => seen.add(reader.serving('web').length));
+  t.true(await clock.outcome(Promise.resolve(reader.feed.need('everything'))));
+  t.is([...reader.catalog.services()].length, 3);
+  await reader.ask('db');
+  await clock.runFor(17 * minuteMs);
+  t.deepEqual([...reader.catalog.services()].map(({ name }) => name).sort(), ['db', 'web']);
+  t.deepEqual([...seen], [1]);
+  world.put('db', 9);
+  await clock.runFor(100);
+  t.deepEqual(reader.serving('db'), [2, 9]);
+});
+
+test('auto follows all of a small registry, and does not flap at the border', async (t) => {
+  const { world, clock } = await started();
+  const reader = world.reader('auto');
+  await clock.runFor(100);
+  t.deepEqual(reader.serving('db'), [2]);
+  t.deepEqual(
+    [20_000, 20_001].map((count) => isSmall(count, undefined)),
+    [true, false],
+  );
+  t.deepEqual([isSmall(21_000, true), isSmall(19_000, false)], [true, false]);
+  t.deepEqual([isSmall(23_000, true), isSmall(17_000, false)], [false, true]);
+});
+
+test('after a wipe of the cluster, answers and revisions are those of the new one', async (t) => {
+  const { world, reader, clock, etcd } = await started({ hasKeeper: false });
+  for (let port = 10; port < 30; port++) world.put('web', port);
+  await reader.ask('web');
+  etcd.wipe();
+  etcd.cut();
+  world.put('web', 7);
+  await clock.runFor(20_000);
+  t.deepEqual(await reader.ask('web'), [7]);
+  t.true(reader.catalog.revision <= etcd.revision);
+});
+
+test('a drain waits for the readers of its service only', async (t) => {
+  const { world, reader, clock, etcd } = await started();
+  const other = world.reader('used', { name: 'dns on b' });
+  await clock.runFor(100);
+  await Promise.all([reader.ask('web'), other.ask('db')]);
+  await clock.runFor(100);
+  etcd.put(drainedKey('web', 'i1'), formatDrainedMark(1));
+  // The command gives the revision of its last mark, which may be that of another service.
+  const revision = etcd.put(drainedKey('cache', 'i1'), formatDrainedMark(1));
+  const progress = () =>
+    drainProgress(etcd.service, { instances: [{ service: 'web', slot: 'i1' }], revision }, outgoingCall({}));
+  t.like(await progress(), { confirmed: 0, missing: ['dns on a'] });
+  await clock.runFor(100);
+  t.like(await progress(), { confirmed: 1, missing: [] });
+  t.deepEqual(reader.serving('web'), []);
+});
+
+test('in whatever order watches deliver, a held instance has no gap and a drained one does not return', async (t) => {
+  for (let seed = 1; seed <= 25; seed++) {
+    const world = new World(seed);
+    const { clock, etcd } = world;
+    world.keeper();
+    let lease = world.register('web', 1);
+    world.register('db', 2);
+    etcd.put(drainedKey('db', world.slotOf(2)), formatDrainedMark(1));
+    await clock.runFor(5_000);
+    const reader = world.reader('used', { delayMsMax: 300 });
+    await clock.runFor(1_000);
+    t.deepEqual([await reader.ask('web'), await reader.ask('db')], [[1], []]);
+    const seen = new Set<string>();
+    reader.registry.onChange(() => seen.add(`${reader.serving('web')} ${reader.serving('db')}`));
+    world.deregister('db', 2);
+    for (let round = 0; round < 5; round++) {
+      world.expire(lease);
+      await clock.runFor(world.random.below(600));
+      lease = world.register('web', 1);
+      await clock.runFor(world.random.below(600));
+    }
+    await clock.runFor(2_000);
+    t.deepEqual([...seen], ['1 '], `seed ${seed}`);
+  }
+});
+
+test('a partial and a full reader settle on the same instances', async (t) => {
+  for (let seed = 1; seed <= 25; seed++) {
+    const world = new World(seed);
+    const { clock, etcd, random } = world;
+    world.keeper();
+    world.deadPorts.add(1);
+    const [full, partial] = [world.reader('all'), world.reader('used', { delayMsMax: 300 })];
+    await clock.runFor(5_000);
+    const leases = new Map<number, bigint>();
+    const changes = [
+      (port: number) => leases.set(port, world.register('web', port)),
+      (port: number) => leases.set(port, world.register('web', port)),
+      (port: number) => world.deregister('web', port),
+      (port: number) => world.expire(leases.get(port) ?? 0n),
+      (port: number) => etcd.put(drainedKey('web', world.slotOf(port)), formatDrainedMark(1)),
+      (port: number) => etcd.delete(drainedKey('web', world.slotOf(port))),
+      () => partial.feed.need({ service: 'web' }),
+    ];
+    for (let step = 0; step < 60; step++) {
+      void changes[random.below(changes.length)]!(1 + random.below(3));
+      await clock.runFor(random.below(200));
+    }
+    await clock.runFor(15_000);
+    await partial.ask('web');
+    const [has, wanted] = [partial, full].map((reader) => reader.members('web').toSorted((a, b) => a.port - b.port));
+    t.deepEqual(has, wanted, `seed ${seed}`);
+  }
+});

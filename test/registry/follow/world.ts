@@ -1,0 +1,110 @@
+// A cluster in simulated time with a keeper, and readers whose watches each have a delay of their own.
+
+import type { Service } from '../../../common/api/generated/service.ts';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
+import { createKeeper } from '../../../registry/create-keeper.ts';
+import { HostRegistry } from '../../../registry/host-registry.ts';
+import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
+
+export const minuteMs = 60_000;
+
+export class World {
+  readonly clock = new SimulatedClock();
+  readonly etcd = new ModelEtcd(this.clock);
+  readonly deadPorts = new Set<number>();
+  readonly random;
+
+  constructor(seed = 1) {
+    this.random = seededRandom(seed);
+  }
+
+  keeper() {
+    const reach = async (_: string, port: number) =>
+      this.deadPorts.has(port) ? ('dead' as const) : ('alive' as const);
+    const parts = { service: this.etcd.service, clock: this.clock, random: this.random, log: silentLogger };
+    const keeper = createKeeper({ ...parts, name: 'keeper' }, { reach, failsCheck: async () => false });
+    keeper.start();
+    return keeper;
+  }
+
+  reader(follow: 'all' | 'used' | 'auto', { delayMsMax = 0, name = 'dns on a', followServices = [] as string[] } = {}) {
+    const { clock, etcd, random } = this;
+    const calls = { reads: 0, events: 0 };
+    const counted = <T>(answer: T): T => {
+      calls.reads++;
+      return answer;
+    };
+    const service: Service = {
+      ...etcd.service,
+      range: (request, call) => counted(etcd.service.range(request, call)),
+      txn: (request, call) => counted(etcd.service.txn(request, call)),
+      watch(call, out) {
+        const delayMs = random.below(delayMsMax + 1);
+        const send: typeof out.send = (response) => {
+          calls.events += response.events.length;
+          clock.after(delayMs, () => out.send(response));
+          return true;
+        };
+        return etcd.service.watch(
+          call,
+          Object.assign(Object.create(out), { send, fail: out.fail.bind(out), end: out.end.bind(out) }),
+        );
+      },
+    };
+    const values = { ...registryDefaults, follow, followServices, endpoints: [], discoverySrv: '' };
+    const registry = new HostRegistry({ service, values, name, clock, random, log: silentLogger });
+    registry.answer({});
+    const { catalog, feed } = registry;
+    const members = (label: string) =>
+      [...(catalog.service(label)?.whole().members() ?? [])].map(({ instance }) => instance);
+    const serving = (label: string) =>
+      (catalog.service(label)?.whole().serving ?? []).map(({ instance }) => instance.port).toSorted((a, b) => a - b);
+    /** The ports as a client gets them; undefined for an error. */
+    const ask = async (label: string) =>
+      (await clock.outcome(Promise.resolve(feed.need({ service: label })))) ? serving(label) : undefined;
+    return { registry, catalog, feed, calls, members, serving, ask };
+  }
+
+  put(service: string, port: number): number {
+    return this.etcd.put(`/rollcall/services/${service}/i${port}`, `10.0.0.1:${port}`);
+  }
+
+  slotOf(port: number): string {
+    return `host-${port}~i~1`;
+  }
+
+  /** As an agent does it, with a new lease that lasts until `expire`. */
+  register(service: string, port: number): bigint {
+    const [node, lease] = [`host-${port}`, BigInt(this.etcd.revision)];
+    this.etcd.grant(lease, 1e6);
+    this.etcd.put(
+      leaseRecordKey(node, lease),
+      formatLeaseRecord({ node, holder: 'agent', ttlSeconds: 15, since: 1 }),
+      lease,
+    );
+    this.etcd.put(
+      `/rollcall/services/${service}/${this.slotOf(port)}`,
+      JSON.stringify({ address: '10.0.0.1', port, node }),
+      lease,
+    );
+    return lease;
+  }
+
+  deregister(service: string, port: number): void {
+    this.etcd.delete(`/rollcall/services/${service}/${this.slotOf(port)}`);
+  }
+
+  expire(lease: bigint): void {
+    this.etcd.leases.delete(lease);
+    this.etcd.delete('nothing');
+  }
+
+  get names(): string[] {
+    const prefix = '/rollcall/registry/names/';
+    return Object.keys(this.etcd.values).flatMap((key) => (key.startsWith(prefix) ? key.slice(prefix.length) : []));
+  }
+}
