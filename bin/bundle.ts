@@ -6,7 +6,6 @@
 import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { type BuildOptions, build, type Metafile } from 'esbuild';
-import { inAscii, leanLibraries } from './lean-libraries.ts';
 import { sourceCommit } from './source-commit.ts';
 
 const compiled = join(import.meta.dirname, '..');
@@ -48,13 +47,9 @@ export interface ProgramFile {
 export async function programFiles(
   options: Pick<BuildOptions, 'external' | 'plugins' | 'sourcemap'> = {},
 ): Promise<{ readonly files: readonly ProgramFile[]; readonly metafile: Metafile }> {
-  const plugins = [leanLibraries, ...(options.plugins ?? [])];
   const define = { bundledCommit: JSON.stringify(sourceCommit(join(compiled, '..'))) };
-  const { metafile, outputFiles } = await build({ ...programOptions, ...options, plugins, define, write: false });
-  const files = outputFiles.map(({ path, contents, text }) => ({
-    name: basename(path),
-    contents: Buffer.from(path.endsWith('.js') ? inAscii(text) : contents),
-  }));
+  const { metafile, outputFiles } = await build({ ...programOptions, ...options, define, write: false });
+  const files = outputFiles.map(({ path, contents }) => ({ name: basename(path), contents: Buffer.from(contents) }));
   return { files, metafile };
 }
 

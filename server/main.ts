@@ -6,7 +6,6 @@ import { apiError } from '../common/api/errors.ts';
 import { keepForNext } from '../common/listener/kept-sockets.ts';
 import type { Logger } from '../common/log.ts';
 import type { HealthChecks } from '../common/operations/operations-routes.ts';
-import type { Timer } from '../common/runtime/clock.ts';
 import { collectGarbage } from '../common/runtime/collect-garbage.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import { urlOf } from '../common/serve/client-port.ts';
@@ -24,7 +23,6 @@ import { ignoredFlags } from './bootstrap/ignored-flags.ts';
 import { serverNames, systemNames } from './bootstrap/node-names.ts';
 import { type NodeDashboard, nodeDashboard } from './dashboard/node-dashboard.ts';
 import { ClusterIsFull, planFirstStart } from './first-start.ts';
-import { adaptHeapGrowth } from './heap-growth.ts';
 import { listenAddress, metricsAddress } from './listen-address.ts';
 import { ServerMetrics } from './metrics/server-metrics.ts';
 import { addV2StatsRoutes } from './metrics/v2-stats-routes.ts';
@@ -126,7 +124,6 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
   );
   let peers: PeerPort | undefined;
   const unfollow = peerTls.dialer.follow(environment);
-  const heapGrowth = adaptHeapGrowth(node.store.counts, clock);
   try {
     transport = links.connect(node);
     served = await serveClients(setup, { node, transport, dashboard });
@@ -146,7 +143,6 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
     transport?.close();
     await peers?.close();
     unfollow();
-    heapGrowth.cancel();
     await node.stop();
     throw error;
   }
@@ -159,7 +155,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
     ],
     log,
   );
-  return running(setup, { node, transport, served, peers, dashboard, unfollow, heapGrowth });
+  return running(setup, { node, transport, served, peers, dashboard, unfollow });
 }
 
 /** As in etcd, an impossible cost is replaced by the default. */
@@ -178,12 +174,11 @@ interface Parts {
   readonly dashboard: NodeDashboard;
   /** Ends the reloading of certificates for other members. */
   readonly unfollow: () => void;
-  readonly heapGrowth: Timer;
 }
 
 function running(
   { metrics, audit }: Setup,
-  { node, transport, served, peers, dashboard, unfollow, heapGrowth }: Parts,
+  { node, transport, served, peers, dashboard, unfollow }: Parts,
 ): RunningRole {
   const stop = async (): Promise<void> => {
     await node.handOver();
@@ -198,7 +193,6 @@ function running(
     transport.close();
     await peers.close();
     unfollow();
-    heapGrowth.cancel();
     await node.backing.close();
     await audit.close();
     metrics.stop();
