@@ -11,7 +11,7 @@ export default {
   workerThreads: false,
   sortTestFiles: (...files) => startsBefore(...files.map((file) => relative(resolve(tests), file))),
   // More than the cores of CI: many files wait for other processes.
-  concurrency: 4,
+  concurrency: 6,
   // Without the end of any test. Conditions have a limit of their own, far below (harness/eventually.ts).
   timeout: '4m',
 };

@@ -1,90 +1,98 @@
-// Decides which test files `npm test` and `npm run test:quick` run, and which of them share a
-// process. Starting ava and loading the same modules again takes longer than most files run.
+// Decides which suite a test file belongs to, in which order files start, and which of them share a
+// process. All paths are relative to `test`.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
-/**
- * What `npm run test:quick` leaves out: real clusters, real processes, other products. Tests in
- * other files that start a real etcd are skipped one by one (`withTools` in harness/tools.ts).
- */
-const slow = [
-  /^(access|bench|bin|cluster|compat|contract|fuzz|smoke|upgrade|server\/process)\//,
-  /^(simulation|server\/raft)\/mutations\./,
-  // These start processes, or would skip all that they have.
-  /\.integration\./,
-  /(^|\/)real-etcd\./,
-  /^proxy\/(circle|etcd3-client)\./,
-  /^cli\/(concurrency|etcdctl-compat|hostile-text|make-mirror|same-server|service|watch)\./,
-];
+/** A file belongs to the first suite with a pattern that matches it. */
+export const suites = {
+  packages: [/^smoke\/(?!dev\.)/],
+  long: [
+    /^(bench|cluster|compat|outage)\//,
+    /(^|[/.-])(mutations|long)\.test\./,
+    /^(ui|proxy\/http\/differential)\/.*\.integration\./,
+    /^contract\/(?!core\.)/,
+  ],
+  main: [/./],
+};
 
-/**
- * What a file contains if it needs a process of its own: it starts other processes, measures the
- * heap or changes what the whole process shares.
- */
-const alone =
-  /\b(withTools|withEtcd|withOpenssl|startRollcall|spawnRollcall|memoryUsage|collectGarbage|processorMs|test\.(before|after)|test\.macro|t\.snapshot)\b|process\.(chdir|umask|on|once|emit|exitCode|env\.\w+ = )/;
-
-const groupMax = 16;
-
-/**
- * What takes longest, or waits longest. It starts first, and groups, which are short, start last: no
- * file runs alone at the end.
- */
+/** What takes longest, or waits longest, starts first. Groups are short, and start last. */
 const longest = [
-  /^simulation\/simulation\./,
+  /^simulation\//,
   /^ui\/dashboard\./,
   /^compat\/(clientv3|clientv3-suite|python-etcd3|python-grpcio|kubernetes|tls|etcd3|grpc)\./,
-  /^contract\/(bad-input|core|follower|proxy)\./,
-  /^(cluster|outage)\//,
+  /^(contract|cluster|outage|access)\//,
+  /\.integration\./,
+  /^(?!groups\/)/,
+  /./,
 ];
 
-/** For ava's `sortTestFiles`; the paths are relative to the compiled `test` directory. */
+/** For ava's `sortTestFiles`. */
 export function startsBefore(one, other) {
-  const rank = (file) => {
-    const place = longest.findIndex((pattern) => pattern.test(file));
-    return place !== -1 ? place : file.startsWith('groups/') ? longest.length + 1 : longest.length;
-  };
+  const rank = (file) => longest.findIndex((pattern) => pattern.test(file));
   return rank(one) - rank(other) || (one < other ? -1 : 1);
 }
 
-/** Test files to run, relative to the project, after writing those that load several others. */
-export function testFiles({ tests, isQuick }) {
-  const groups = join(tests, 'groups');
-  rmSync(groups, { recursive: true, force: true });
-  mkdirSync(groups);
-  // The compiler leaves the output of deleted sources where it is.
-  const files = readdirSync(tests, { recursive: true })
-    .filter((file) => file.endsWith('.test.js') && existsSync(join('test', file.replace(/js$/, 'ts'))))
+/** The compiled test files of these suites. */
+export function filesOf(names) {
+  const suiteOf = (file) => Object.keys(suites).find((name) => suites[name].some((pattern) => pattern.test(file)));
+  return readdirSync('test', { recursive: true })
+    .filter((file) => file.endsWith('.test.ts') && names.includes(suiteOf(file)))
+    .map((file) => file.replace(/ts$/, 'js'))
     .sort();
-  const isSlow = (file) => slow.some((pattern) => pattern.test(file));
-  const needsOwnProcess = (file) => isSlow(file) || alone.test(readFileSync(join(tests, file), 'utf8'));
-  const single = files.filter((file) => !(isQuick && isSlow(file)) && needsOwnProcess(file));
-  return [...single, ...sharedFiles(files.filter((file) => !needsOwnProcess(file)))];
+}
 
-  /** Files of one directory load much the same modules, so they share a process. */
-  function sharedFiles(shared) {
-    const directories = new Map();
-    for (const file of shared) {
-      const name = file.includes('/') ? file.slice(0, file.indexOf('/')) : 'test';
-      directories.set(name, [...(directories.get(name) ?? []), file]);
+/** Signs that a file does more than compute, and could disturb another or be disturbed by it. */
+const ownProcessSigns = [
+  // Real time, sockets, processes and threads.
+  /'node:(child_process|dgram|https?|http2|net|tls|v8|worker_threads)'/,
+  /\b(eventually|realClock|RealClock|setTimeout|setInterval|fetch|t\.timeout)\b/,
+  /\b(withTools|withEtcd|withOpenssl|testUnless|startRollcall|spawnRollcall|spawnProgram|execute)\(/,
+  // What a whole process shares.
+  /\b(memoryUsage|collectGarbage|processorMs|plant|configureGlobal|test\.(before|after)\w*|t\.snapshot)\b/,
+  /process\.(chdir|umask|on|once|emit|exitCode|env\.\w+ = )/,
+  // Ava wants all tests declared in one turn of the event loop.
+  /^(\w[^\n{>]*)?\bawait /m,
+];
+/** Its functions that start processes are signs themselves. */
+const processHarness = 'harness/rollcall.js';
+const groupMax = 16;
+
+/**
+ * Starting ava takes longer than most files run. So files that only compute are replaced by groups:
+ * files in `tests`/groups that import several of them.
+ */
+export function grouped(tests, files) {
+  const textOf = (file) => (existsSync(join(tests, file)) ? readFileSync(join(tests, file), 'utf8') : '');
+  const onlyComputes = (file) => {
+    const used = new Set([file]);
+    for (const each of used) {
+      const text = textOf(each);
+      if (ownProcessSigns.some((sign) => sign.test(text))) return false;
+      for (const [, path] of text.matchAll(/from ['"](\.[^'"]+)/g)) {
+        const imported = join(dirname(each), path);
+        if (!imported.startsWith('..') && imported !== processHarness) used.add(imported);
+      }
     }
-    return [...directories].flatMap(([name, members]) => {
-      const size = Math.ceil(members.length / Math.ceil(members.length / groupMax));
-      return Array.from({ length: Math.ceil(members.length / size) }, (_, index) => {
-        const own = members.slice(index * size, (index + 1) * size);
-        return own.length === 1 ? own[0] : writeGroup(`${name}-${index + 1}`, own);
-      });
-    });
+    return true;
+  };
+  const shared = files.filter(onlyComputes);
+  const groups = [];
+  for (const file of shared) {
+    // Ava refuses a title that a process has already.
+    const titles = [...textOf(file).matchAll(/\btest(?:\.serial)?\(\s*(.+?['"`]),/g)].map(([, title]) => title);
+    const last = groups.at(-1);
+    if (last === undefined || last.files.length === groupMax || titles.some((title) => last.titles.includes(title)))
+      groups.push({ files: [], titles: [] });
+    groups.at(-1).files.push(file);
+    groups.at(-1).titles.push(...titles);
   }
-
-  function writeGroup(name, members) {
-    const lines = [
-      `import { addFile, runFiles } from '../harness/shared-process.js';`,
-      ...members.map((file) => `await addFile('${file}');`),
-      'runFiles();',
-    ];
-    writeFileSync(join(groups, `${name}.test.js`), `${lines.join('\n')}\n`);
-    return `groups/${name}.test.js`;
-  }
+  rmSync(join(tests, 'groups'), { recursive: true, force: true });
+  mkdirSync(join(tests, 'groups'));
+  const written = groups.map(({ files: members }) => {
+    const name = `groups/from-${members[0].replaceAll('/', '-')}`;
+    writeFileSync(join(tests, name), members.map((file) => `import '../${file}';\n`).join(''));
+    return name;
+  });
+  return [...files.filter((file) => !shared.includes(file)), ...written];
 }

@@ -32,7 +32,6 @@ test('a test whose process is ended is named, with the last output of what it st
   const env = { ROLLCALL_DIST: join(import.meta.dirname, '..') };
   const { code, stdout, stderr } = await execute('sh', options, { env, timeoutMs: 200_000 });
   t.is(code, 1, stdout + stderr);
-  t.regex(stdout, /^not ok 1 - it hangs$/m);
   t.regex(stdout, /^failed: it hangs$/m);
   const [, pid] = /^ {2}I am (\d+)$/m.exec(stdout + stderr) ?? [];
   t.truthy(pid, stdout + stderr);

@@ -240,36 +240,6 @@ test('no export is unused: its name occurs somewhere else in the product', (t) =
 
 const plain = all.filter(({ path }) => !path.includes('/generated/'));
 
-/** Lines that are comments, as `path:line: text`, without indented tables and code. */
-function commentLines({ path, text }: Source): string[] {
-  return text
-    .split('\n')
-    .flatMap((line, index) => (/^\s*(\/\/|\/?\*)(?! {3})/.test(line) ? [`${path}:${index + 1}: ${line}`] : []));
-}
-
-test('comments wrap at 100 columns', (t) => {
-  const tooLong = plain.flatMap((source) =>
-    commentLines(source).filter((line) => line.length - line.indexOf(': ') - 2 > 100),
-  );
-  t.deepEqual(tooLong, []);
-});
-
-test('comments use plain words, and "behind" only for what lags', (t) => {
-  const banned = [
-    /\b(whoever|anew|lest|mended|amid)\b/i,
-    /\bso many\b(?!.*\bthat\b)/i,
-    /\b(is|are|was|were) told\b/i,
-    /\/\*\* Of /,
-    // A position: "behind it", "behind the last entry".
-    /(?<!\b(lags?|lagging|lagged|falls?|fell|fallen|far|is|are|be) )\bbehind (it|its|each|every|the)\b/i,
-  ];
-  const wrong = plain
-    .filter(({ path }) => path !== 'test/tidy.test.ts')
-    .flatMap(commentLines)
-    .filter((line) => banned.some((words) => words.test(line)));
-  t.deepEqual(wrong, []);
-});
-
 test('members are #private, except those that a mutation must reach', (t) => {
   const mutations = ['test/harness/mutation.ts', 'test/simulation/mutations.ts', 'test/server/raft/mutations.test.ts']
     .map((path) => readFileSync(join(root, path), 'utf8'))

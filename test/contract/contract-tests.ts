@@ -4,6 +4,7 @@
 
 import test from 'ava';
 import type { Scope } from '../harness/rollcall.ts';
+import { testUnless } from '../harness/tools.ts';
 import { contract } from './cases/all-cases.ts';
 import { testHttpCases } from './http-tests.ts';
 import { impossible, runCase } from './run-case.ts';
@@ -55,18 +56,16 @@ export function testContract({ name, open, wires, older = false, olderGateway = 
   for (const [area, cases] of Object.entries(contract)) {
     for (const contractCase of cases) {
       if (contractCase.leaderOnly !== undefined && !leads) continue;
-      test.serial(`${area}: ${contractCase.title} (${name}, over ${Object.keys(wires).join(', ')})`, async (t) => {
+      const title = `${area}: ${contractCase.title} (${name}, over ${Object.keys(wires).join(', ')})`;
+      const notPlayed = older && contractCase.notIn34 !== undefined ? `not played: ${contractCase.notIn34}` : undefined;
+      // Ava fails a case that no wire plays, because it has no assertion.
+      testUnless(notPlayed).serial(title, async (t) => {
         t.timeout(240_000);
-        const reasons: string[] = [];
         for (const { wireName, get } of opened) {
           const played = { wire: await get(), older };
-          const reason = impossible(contractCase, played);
-          if (reason === undefined) await t.notThrowsAsync(runCase(contractCase, played), `over ${wireName}`);
-          else reasons.push(reason);
+          if (impossible(contractCase, played) !== undefined) continue;
+          await t.notThrowsAsync(runCase(contractCase, played), `over ${wireName}`);
         }
-        if (reasons.length < opened.length) return;
-        t.log(`not played: ${[...new Set(reasons)].join('; ')}`);
-        t.pass();
       });
     }
   }

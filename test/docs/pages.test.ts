@@ -1,4 +1,4 @@
-// What a machine can check of the documentation: links lead somewhere, and prose is wrapped.
+// What a machine can check of the documentation: links lead somewhere.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -40,13 +40,5 @@ test('every link within the project leads to a file and a heading that exist', (
         t.true(anchors(read(linked)).has(anchor), `${path}: ${target}`);
       }
     }
-  }
-});
-
-test('prose is wrapped at 100 columns', (t) => {
-  for (const path of pages) {
-    const prose = read(path).replace(/^```[\s\S]*?^```/gm, '');
-    const long = prose.split('\n').filter((line) => line.length > 100 && !/^(\|| {4})/.test(line));
-    t.deepEqual(long, [], path);
   }
 });

@@ -4,14 +4,8 @@
 import { appendFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { refs } from './ava-state.ts';
+import test from 'ava';
 
-const times = process.env.ROLLCALL_TEST_TIMES;
-
-export function reportTime(file: string, ms: number): void {
-  if (times !== undefined) appendFileSync(times, `${Math.round(ms)} ${file}\n`);
-}
-
-const file = relative(process.cwd(), fileURLToPath(refs.runnerChain.meta.file));
-// Files that share a process report one by one (shared-process.ts).
-if (!file.includes('/test/groups/')) process.once('exit', () => reportTime(file, performance.now()));
+const file = relative(process.cwd(), fileURLToPath(test.meta.file));
+const times = process.env.ROLLCALL_TEST_TIMES!;
+process.once('exit', () => appendFileSync(times, `${Math.round(performance.now())} ${file}\n`));

@@ -7,16 +7,14 @@ import test, { type ExecutionContext } from 'ava';
 
 type Declare = (title: string, body: (t: ExecutionContext) => void | Promise<void>) => void;
 
-/**
- * Set by `npm run test:quick`, which leaves out tests with a real etcd and shortens the longest
- * loops.
- */
+/** Set by a plain `npm test`, which uses no other products and shortens the longest loops. */
 export const isQuick = process.env.ROLLCALL_TEST_QUICK !== undefined;
 
 /** Permissions of files do not apply to root. */
 export const isRoot = process.getuid?.() === 0;
 
 export function isInstalled(program: string): boolean {
+  if (isQuick) return false;
   return (process.env.PATH ?? '').split(delimiter).some((directory) => {
     try {
       accessSync(join(directory, program), constants.X_OK);
@@ -29,7 +27,7 @@ export function isInstalled(program: string): boolean {
 
 /** Why tests that need these programs are skipped, or undefined if they can run. */
 export function missingTools(...programs: readonly string[]): string | undefined {
-  if (isQuick && programs.includes('etcd')) return 'not in test:quick';
+  if (isQuick) return 'only in the full run';
   const missing = programs.filter((program) => !isInstalled(program));
   return missing.length === 0 ? undefined : `not installed: ${missing.join(', ')}`;
 }

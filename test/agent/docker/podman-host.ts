@@ -112,7 +112,7 @@ export class PodmanHost {
 
 /** Why no container of Podman can run here, or undefined. Tries it, which takes two seconds. */
 export async function missingPodman(): Promise<string | undefined> {
-  if (isQuick) return 'not in test:quick';
+  if (isQuick) return 'only in the full run';
   if (!isRoot) return 'needs root';
   const missing = missingTools('podman', 'unshare', 'nsenter', 'ip', 'tar', 'curl');
   if (missing !== undefined) return missing;
