@@ -1,14 +1,16 @@
 // Looks up the host names that instances have instead of addresses: as other programs on this
 // machine do, and at the recursors if that finds nothing.
 
+import { isIP } from 'node:net';
+import { Packet } from 'dns2';
 import type { HostLookup } from '../../registry/catalog/host-addresses.ts';
 import { nameFromText } from '../name.ts';
 import { classIn, RecordType } from '../protocol.ts';
 import type { ForeignQuestion, Reply } from './upstream-query.ts';
 
 const addressTypes = [
-  { type: RecordType.A, dataOctets: 4 },
-  { type: RecordType.AAAA, dataOctets: 16 },
+  { type: RecordType.A, family: 4 },
+  { type: RecordType.AAAA, family: 6 },
 ] as const;
 
 /** `ask` resolves to undefined if no recursor has an answer. */
@@ -33,15 +35,10 @@ export function withRecursors(
   };
 }
 
-/** A record has its type 4 octets before its TTL, and its data 6 octets after it. */
-function addressesIn(reply: Reply, { type, dataOctets }: (typeof addressTypes)[number]): string[] {
-  return reply.ttlOffsets.slice(0, reply.answers).flatMap((at, index) => {
-    const data = reply.octets.subarray(at + 6, reply.ends[index]);
-    return reply.octets.readUInt16BE(at - 4) === type && data.length === dataOctets ? [addressText(data)] : [];
-  });
-}
-
-function addressText(octets: Buffer): string {
-  if (octets.length === 4) return octets.join('.');
-  return Array.from({ length: 8 }, (_, group) => octets.readUInt16BE(2 * group).toString(16)).join(':');
+function addressesIn({ octets }: Reply, { type, family }: (typeof addressTypes)[number]): string[] {
+  // The counts of AUTHORITY and ADDITIONAL become 0: only the answers matter.
+  const { answers } = Packet.parse(Buffer.from(octets).fill(0, 8, 12));
+  return answers.flatMap(({ type: found, address = '' }) =>
+    found === type && isIP(address) === family ? address : [],
+  );
 }

@@ -349,7 +349,7 @@ test('the host name of an instance is looked up at the recursors if the system d
   const { clock, forwarder } = forwarding(() => behavior);
   const lookUp = (system: () => Promise<string[]>) =>
     clock.outcome(withRecursors(system, (question) => forwarder.askUncached(question))('db.example.com'));
-  const both = ['192.0.2.1', '2001:db8:0:0:0:0:0:1'];
+  const both = ['192.0.2.1', '2001:db8::1'];
   t.deepEqual(await lookUp(async () => ['10.0.0.9']), ['10.0.0.9']);
   t.deepEqual(await lookUp(async () => []), both);
   t.deepEqual(await lookUp(() => Promise.reject(new Error('EAI_AGAIN'))), both);
