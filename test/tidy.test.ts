@@ -165,6 +165,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['dns/recursion/exchange.ts', 'queries to other DNS servers'],
   ['proxy/access-log.ts', 'a log file'],
   ['proxy/http/http2-upstream.ts', 'HTTP/2 connections to instances'],
+  ['proxy/http/request-parser.ts', 'the parser of node:http'],
   ['proxy/v2-forwarding.ts', 'connections to members'],
   ['proxy/routes/frozen-probes.ts', 'connections to instances'],
   ['proxy/routes/open-instance.ts', 'connections to instances'],
@@ -237,8 +238,6 @@ test('no export is unused: its name occurs somewhere else in the product', (t) =
     .filter(({ name }) => occurrences.get(name) === 1 && !exportsForTests.has(name));
   t.deepEqual(unused, []);
 });
-
-const plain = all.filter(({ path }) => !path.includes('/generated/'));
 
 test('members are #private, except those that a mutation must reach', (t) => {
   const mutations = ['test/harness/mutation.ts', 'test/simulation/mutations.ts', 'test/server/raft/mutations.test.ts']

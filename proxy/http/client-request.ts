@@ -49,9 +49,3 @@ export interface ClientRequest {
   /** The connection is no longer HTTP. Returns its socket, paused. Not for HTTP/2. */
   takeOver(): Socket;
 }
-
-export interface RequestHandler {
-  handle(request: ClientRequest): void;
-  /** Counts and logs a request that could not be read. */
-  unreadable(peer: Peer, error: MessageError): void;
-}

@@ -1,6 +1,7 @@
 // The protocol of HTTP requests, upgrades included: sends one request on each leg that the loop
 // opens (attempts.ts), says whether it may be repeated, and forwards the response while it arrives.
 
+import { maskUrl } from '../../common/runtime/mask-urls.ts';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts, type Failure, type Repeat, type Target, type Work } from '../routes/attempts.ts';
 import type { ClientBytes } from '../routes/client-bytes.ts';
@@ -9,7 +10,6 @@ import type { Leg } from '../routes/leg.ts';
 import type { ClientRequest, RequestListener } from './client-request.ts';
 import type { MessageError, RawHeaders } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
-import { loggedPath } from './logged-path.ts';
 import { type Refusal, refusalOfFailure, refusalOfMessage, refuse } from './refusal.ts';
 import { headText } from './request-fields.ts';
 import type { RequestTarget } from './request-target.ts';
@@ -195,12 +195,6 @@ export function requestRecord(
   status: number,
 ): AccessRecord {
   const host = url?.authority.text ?? head.hosts[0];
-  return {
-    kind: 'http',
-    client: peer.address,
-    method: head.method,
-    host,
-    path: loggedPath(url?.path ?? head.url),
-    status,
-  };
+  const path = maskUrl(url?.path ?? head.url);
+  return { kind: 'http', client: peer.address, method: head.method, host, path, status };
 }

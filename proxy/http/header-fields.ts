@@ -56,23 +56,21 @@ export function isConnectionField(lowerName: string): boolean {
 }
 
 /**
- * Splits lines into names and values. Only responses may have space before the colon or continue a
+ * Splits lines into names and values. A response may have space before the colon or continue a
  * value on the next line, which a proxy repairs (RFC 9112 sections 5.1 and 5.2).
  */
-export function parseFields(lines: readonly string[], kind: 'request' | 'response'): string[] {
+export function parseFields(lines: readonly string[]): string[] {
   const fields: string[] = [];
   for (const line of lines) {
-    if (kind === 'response' && fields.length > 0 && isBlank(line, 0)) {
+    if (fields.length > 0 && isBlank(line, 0)) {
       fields.push(trimmed(`${fields.pop()} ${trimmed(line, 0)}`, 0));
       continue;
     }
     const colon = line.indexOf(':');
     let nameEnd = Math.max(colon, 0);
-    while (kind === 'response' && isBlank(line, nameEnd - 1)) nameEnd--;
+    while (isBlank(line, nameEnd - 1)) nameEnd--;
     const name = line.slice(0, nameEnd);
-    if (lowerNameOf(name) === undefined) {
-      throw new MessageError(`invalid header name: ${JSON.stringify(name.slice(0, 80))}`);
-    }
+    if (lowerNameOf(name) === undefined) throw new MessageError(`invalid header: ${JSON.stringify(name.slice(0, 80))}`);
     fields.push(name, trimmed(line, colon + 1));
   }
   return fields;

@@ -18,11 +18,8 @@ export function createHttpMetrics(registry: MetricsRegistry): HttpMetrics {
   return {
     finished(service, status) {
       const digit = Math.floor(status / 100);
-      let counters = known.get(service);
-      if (counters === undefined) {
-        counters = [];
-        known.set(service, counters);
-      }
+      const counters = known.get(service) ?? [];
+      if (counters.length === 0) known.set(service, counters);
       counters[digit] ??= requests.with(service, `${digit}xx`);
       counters[digit].increment();
     },

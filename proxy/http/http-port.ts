@@ -6,7 +6,6 @@ import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
 import { type ListenAddress, listen, urlOf } from '../../common/serve/client-port.ts';
 import { readServerTls, wantsTls } from '../../common/tls/server-tls.ts';
 import type { ProxyValues } from '../options.ts';
-import type { Balancer } from '../routes/balancer.ts';
 import { localHeader, proxyHeaderFor } from '../routes/proxy-protocol.ts';
 import { AccessRules, rulesProblem } from './access-rules.ts';
 import type { Peer } from './client-request.ts';
@@ -27,26 +26,11 @@ export interface HttpPort {
 
 export type HttpPortValues = Pick<
   ProxyValues,
-  | 'httpListen'
-  | 'domain'
-  | 'httpAllowHost'
-  | 'httpForwarded'
-  | 'httpConnectTimeout'
-  | 'httpProxyProtocol'
-  | 'httpTls'
-  | 'certFile'
-  | 'keyFile'
-  | 'trustedCaFile'
-  | 'clientCertAuth'
-  | 'httpHedgeAfter'
-  | 'httpResponseTimeout'
-  | 'httpIdleTimeout'
+  (keyof ProxyValues & `http${string}`) | 'domain' | 'certFile' | 'keyFile' | 'trustedCaFile' | 'clientCertAuth'
 >;
 
-export interface HttpPortParts {
+export interface HttpPortParts extends Pick<HttpContext, 'balancer' | 'accessLog'> {
   readonly values: HttpPortValues;
-  readonly balancer: Balancer;
-  readonly accessLog: HttpContext['accessLog'];
   readonly metrics: MetricsRegistry;
 }
 

@@ -8,7 +8,7 @@ import type { AccessRecord } from '../access-log.ts';
 import type { Target } from '../routes/attempts.ts';
 import { Tunnel } from '../routes/tunnel.ts';
 import type { AccessRules } from './access-rules.ts';
-import type { ClientRequest, Peer, RequestHandler } from './client-request.ts';
+import type { ClientRequest, Peer } from './client-request.ts';
 import { Exchange, requestRecord } from './exchange.ts';
 import { callRecord, type GrpcCall, GrpcRelay } from './grpc-relay.ts';
 import { itemsOf, type MessageError } from './header-fields.ts';
@@ -20,7 +20,7 @@ import { type Authority, parseAuthority, parseTarget, type RequestTarget } from 
 /** More proxies than this are a loop, even if each has another name in Via. */
 const hopsMax = 20;
 
-export class HttpProxy implements RequestHandler {
+export class HttpProxy {
   readonly #context: HttpContext;
   readonly #rules: AccessRules;
 
@@ -52,6 +52,7 @@ export class HttpProxy implements RequestHandler {
     return silentReceiver;
   }
 
+  /** Counts and logs a request that could not be read. */
   unreadable({ address }: Peer, error: MessageError): void {
     this.#refused({ kind: 'http', client: address, status: error.status }, error);
   }

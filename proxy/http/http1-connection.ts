@@ -1,17 +1,15 @@
-// One HTTP/1 connection of a client: reads its requests, one at a time, and decides when it ends.
-// Bytes of a later request wait in the socket. It does not use node:http, which refuses methods and
-// targets that servers accept, and changes the bytes of some response headers.
+// One HTTP/1 connection of a client: serves its requests, one at a time, and decides when it ends.
 
 import type { Socket } from 'node:net';
 import type { Activity, Occupant } from '../../common/listener/connection-table.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { resetSocket } from '../routes/joined-sockets.ts';
-import type { Peer, RequestHandler } from './client-request.ts';
-import { MessageError, type RawHeaders } from './header-fields.ts';
-import { Http1Request, type RequestOwner } from './http1-request.ts';
-import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';
+import type { Peer } from './client-request.ts';
+import { MessageError } from './header-fields.ts';
+import type { HttpProxy } from './http-proxy.ts';
+import { Http1Request } from './http1-request.ts';
 import { refusalOfMessage, refusalText } from './refusal.ts';
-import { readRequestHead } from './request-fields.ts';
+import { RequestParser } from './request-parser.ts';
 
 export const sweepMs = 10_000;
 /** Between requests. Not an interval at which programs usually ask, because one would then fail. */
@@ -23,21 +21,22 @@ const lingerMs = 30_000;
 const halfOpenMs = 5_000;
 
 export interface ConnectionContext {
-  readonly handler: RequestHandler;
+  readonly handler: HttpProxy;
   readonly clock: Clock;
   /** How long a client may leave the end of a response unread. 0: without a limit. */
   readonly idleMs: number;
 }
 
-export class Http1Connection implements Occupant, RequestOwner, MessageReceiver {
+export class Http1Connection implements Occupant {
   readonly peer: Peer;
   isDismissed = false;
   readonly #context: ConnectionContext;
   readonly #socket: Socket;
-  readonly #reader = new MessageReader('request', this);
+  readonly #parser = new RequestParser();
   /** From its head until it is both released and read completely. */
   #request: Http1Request | undefined;
-  #state: 'new' | 'used' | 'closing' | 'tunnel' = 'new';
+  /** `head`: a part of a later request has arrived. */
+  #state: 'new' | 'used' | 'head' | 'closing' | 'tunnel' = 'new';
   #quietMs = 0;
   #halfOpen: Timer | undefined;
 
@@ -48,6 +47,7 @@ export class Http1Connection implements Occupant, RequestOwner, MessageReceiver 
     socket.on('data', this.#read).on('end', this.#ended).on('drain', this.#drained);
     socket.on('close', () => {
       this.#halfOpen?.cancel();
+      this.#parser.close();
       this.#request?.listener?.clientLeft();
     });
   }
@@ -75,22 +75,10 @@ export class Http1Connection implements Occupant, RequestOwner, MessageReceiver 
   sweep(): void {
     if (this.#state === 'tunnel' || this.#request?.isReleased === false) return;
     this.#quietMs += sweepMs;
-    let limitMs = this.#state === 'new' || this.#reader.isInHead ? headMs : keepAliveMs;
+    let limitMs = this.#state === 'used' ? keepAliveMs : headMs;
     if (this.#socket.writableLength > 0) limitMs = this.#context.idleMs || Number.POSITIVE_INFINITY;
     else if (this.#state === 'closing' || this.#request !== undefined) limitMs = lingerMs;
     if (this.#quietMs > limitMs) this.close();
-  }
-
-  head([, method, url, major, minor]: RegExpExecArray, fields: RawHeaders): Framing {
-    if (major !== '1') throw new MessageError(`HTTP/${major}.${minor} is not supported`, 505);
-    const head = readRequestHead({ method: method!, url: url!, version: minor === '0' ? '1.0' : '1.1' }, fields);
-    this.#state = 'used';
-    this.#request = new Http1Request(this, head);
-    return method === 'CONNECT' ? 0 : (head.framing ?? 0);
-  }
-
-  data(chunk: Buffer): void {
-    this.#request!.body.add(chunk);
   }
 
   pause(): void {
@@ -107,8 +95,8 @@ export class Http1Connection implements Occupant, RequestOwner, MessageReceiver 
     this.#halfOpen?.cancel();
     // An orderly end would make the broken response look complete.
     if (!request.isAnswered && request.framing === 'close') resetSocket(this.#socket);
-    else if (!request.isAnswered || !request.isPersistent || this.#socket.readableEnded) this.#linger();
-    else if (this.#reader.isComplete) this.#next();
+    else if (!request.isAnswered || !request.isPersistent) this.#linger();
+    else if (request.body.isComplete) this.#next();
   }
 
   takeOver(): Socket {
@@ -120,28 +108,31 @@ export class Http1Connection implements Occupant, RequestOwner, MessageReceiver 
 
   readonly #read = (chunk: Buffer): void => {
     if (this.#state === 'closing') return;
-    const before = this.#request;
-    if (before === undefined && !this.#reader.isInHead && this.#state === 'used') this.#quietMs = 0;
-    try {
-      const used = this.#reader.read(chunk);
-      if (used < chunk.length) this.#socket.pause().unshift(chunk.subarray(used));
-    } catch (error) {
-      if (!(error instanceof MessageError)) throw error;
-      this.#invalid(error, before);
-      return;
-    }
-    const request = this.#request;
-    if (request === undefined) return;
-    const wasReleased = request.isReleased;
-    if (this.#reader.isComplete) request.body.end(this.#reader.trailers);
-    if (request !== before) this.#context.handler.handle(request);
-    else if (wasReleased && this.#reader.isComplete) this.#next();
+    if (this.#request === undefined && this.#state === 'used') [this.#state, this.#quietMs] = ['head', 0];
+    const used = this.#parser.read(chunk);
+    if (used < chunk.length) this.#socket.pause().unshift(chunk.subarray(used));
+    this.#advance();
   };
+
+  /** Passes on what has been parsed of the oldest request. */
+  #advance(): void {
+    const { requests, error } = this.#parser;
+    const [parsed, before] = [requests[0], this.#request];
+    if (error !== undefined && parsed?.trailers === undefined) this.#invalid(error, before);
+    else if (parsed !== undefined && before?.body.isComplete !== true) {
+      const request = before ?? new Http1Request(this, parsed.head);
+      const wasReleased = request.isReleased;
+      [this.#request, this.#state] = [request, 'used'];
+      for (const chunk of parsed.chunks.splice(0)) request.body.add(chunk);
+      if (parsed.trailers !== undefined) request.body.end(parsed.trailers);
+      if (before === undefined) this.#context.handler.handle(request);
+      else if (wasReleased && request.body.isComplete) this.#next();
+    }
+  }
 
   /** `request`: the one that the handler knows. */
   #invalid(error: MessageError, request: Http1Request | undefined): void {
     if (request === undefined) {
-      this.#request = undefined;
       this.#context.handler.unreadable(this.peer, error);
       this.#socket.write(refusalText(refusalOfMessage(error)));
     } else {
@@ -154,10 +145,18 @@ export class Http1Connection implements Occupant, RequestOwner, MessageReceiver 
   /** Requests that came together take turns with other clients, and wait for a slow reader. */
   #next(): void {
     this.#request = undefined;
-    this.#reader.reset();
+    this.#parser.requests.shift();
+    const isWaiting = this.#parser.requests.length > 0 || this.#parser.error !== undefined || this.#socket.isPaused();
     if (this.#socket.writableNeedDrain) this.#socket.pause();
-    else if (this.#socket.isPaused()) this.#context.clock.atTurnEnd(() => this.resume());
+    else if (isWaiting || this.#socket.readableEnded) this.#context.clock.atTurnEnd(this.#continue);
   }
+
+  readonly #continue = (): void => {
+    if (this.#request !== undefined || !this.#socket.writable || this.#state === 'tunnel') return;
+    this.resume();
+    this.#advance();
+    if (this.#socket.readableEnded) this.#ended();
+  };
 
   #linger(): void {
     this.#state = 'closing';
@@ -166,7 +165,7 @@ export class Http1Connection implements Occupant, RequestOwner, MessageReceiver 
 
   readonly #drained = (): void => {
     this.#quietMs = 0;
-    if (this.#request === undefined) this.resume();
+    if (this.#request === undefined) this.#continue();
     else this.#request.listener?.clientDrained();
   };
 
@@ -177,6 +176,7 @@ export class Http1Connection implements Occupant, RequestOwner, MessageReceiver 
    */
   readonly #ended = (): void => {
     const request = this.#request;
+    if (this.#state === 'tunnel' || this.#parser.requests.length > (request ? 1 : 0)) return;
     if (request === undefined || request.isReleased) this.#linger();
     else if (!request.body.isComplete) this.#invalid(new MessageError('the request ends within its body'), request);
     else if (request.framing !== undefined) request.listener?.clientEnded();

@@ -2,22 +2,15 @@
 // client understands. Small pieces are collected until `flush`, so most responses are one write.
 
 import type { Socket } from 'node:net';
-import { ClientBytes, type Source } from '../routes/client-bytes.ts';
+import { ClientBytes } from '../routes/client-bytes.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
 import { linesOf, type RawHeaders } from './header-fields.ts';
+import type { Http1Connection } from './http1-connection.ts';
 import type { RequestHead } from './request-fields.ts';
 import type { ResponseHead } from './response-head.ts';
 
 /** Longer pieces are cheaper to write as buffers than as text. */
 const joinedBytesMax = 8 * 1024;
-
-export interface RequestOwner extends Source {
-  readonly peer: Peer;
-  /** The connection closes after this response. */
-  readonly isDismissed: boolean;
-  released(): void;
-  takeOver(): Socket;
-}
 
 export class Http1Request implements ClientRequest {
   readonly head: RequestHead;
@@ -30,11 +23,11 @@ export class Http1Request implements ClientRequest {
   isReleased = false;
   /** Whether another request may follow. */
   isPersistent: boolean;
-  readonly #owner: RequestOwner;
+  readonly #owner: Http1Connection;
   #unwritten = '';
   #isContinued = false;
 
-  constructor(owner: RequestOwner, head: RequestHead) {
+  constructor(owner: Http1Connection, head: RequestHead) {
     this.#owner = owner;
     this.head = head;
     this.peer = owner.peer;

@@ -1,7 +1,6 @@
 // The HTTP/1 half of the HTTP port: its connections, and how they end when the proxy stops.
 
 import type { Socket } from 'node:net';
-import type { Duplex } from 'node:stream';
 import type { Occupant } from '../../common/listener/connection-table.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { HttpAcceptor } from '../../common/serve/client-port.ts';
@@ -21,9 +20,8 @@ export class Http1Side implements HttpAcceptor {
     });
   }
 
-  accept(socket: Duplex): Occupant {
-    // The port passes sockets of TCP or TLS.
-    const connection = new Http1Connection(this.#context, socket as Socket);
+  accept(socket: Socket): Occupant {
+    const connection = new Http1Connection(this.#context, socket);
     connection.isDismissed = this.#isDismissed;
     this.#connections.add(connection);
     socket.once('close', () => {

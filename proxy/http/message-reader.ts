@@ -1,6 +1,5 @@
-// Splits the bytes of an HTTP/1.1 connection into the parts of a message (RFC 9112): head, body
-// without its framing, trailers. It reads requests of clients and responses of instances. Pure:
-// bytes in, calls out. After a MessageError, the connection is unusable.
+// Splits the bytes from an instance into the parts of a response (RFC 9112): head, body without its
+// framing, trailers. Pure: bytes in, calls out. After a MessageError, the connection is unusable.
 
 import { forwardedTrailers, MessageError, parseFields, type RawHeaders } from './header-fields.ts';
 
@@ -17,19 +16,13 @@ export interface MessageReceiver {
 /** For a head, and for trailers. */
 const sectionBytesMax = 64 * 1024;
 
-const startLines = {
-  request: /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) +([!-~\x80-\xff]+) +HTTP\/([0-9])\.([0-9])$/,
-  response: /^HTTP\/1\.([0-9]) +([1-9][0-9][0-9])(?: (.*))?$/,
-};
+const statusLine = /^HTTP\/1\.([0-9]) +([1-9][0-9][0-9])(?: (.*))?$/;
 
 type State = 'head' | 'length' | 'chunk size' | 'chunk' | 'chunk end' | 'trailers' | 'close' | 'complete';
 
-const noTrailers: RawHeaders = [];
-
 export class MessageReader {
   /** Valid when the message is complete. */
-  trailers = noTrailers;
-  readonly #kind: 'request' | 'response';
+  trailers: RawHeaders = [];
   readonly #receiver: MessageReceiver;
   #state: State = 'head';
   #startLine: RegExpExecArray | undefined;
@@ -40,8 +33,7 @@ export class MessageReader {
   /** Bytes that the body or the current chunk still has. */
   #left = 0;
 
-  constructor(kind: 'request' | 'response', receiver: MessageReceiver) {
-    this.#kind = kind;
+  constructor(receiver: MessageReceiver) {
     this.#receiver = receiver;
   }
 
@@ -54,15 +46,10 @@ export class MessageReader {
     return this.#state === 'close';
   }
 
-  /** A part of a head has arrived. */
-  get isInHead(): boolean {
-    return this.#startLine !== undefined || (this.#state === 'head' && this.#partial !== '');
-  }
-
   /** The next bytes begin a message. */
   reset(): void {
     this.#state = 'head';
-    this.trailers = noTrailers;
+    this.trailers = [];
   }
 
   /** Stops at the end of the message. Returns how many bytes it has used. */
@@ -88,39 +75,24 @@ export class MessageReader {
     const end = feed < 0 ? chunk.length : feed;
     const isFirst = this.#state === 'head' && this.#startLine === undefined;
     this.#sectionBytes += end - start + (feed < 0 ? 0 : 1);
-    if (this.#sectionBytes > sectionBytesMax) {
-      throw new MessageError(`${this.#kind} headers larger than ${sectionBytesMax} bytes`, isFirst ? 414 : 431);
-    }
+    if (this.#sectionBytes > sectionBytesMax) throw new MessageError(`headers larger than ${sectionBytesMax} bytes`);
     const text = this.#partial + chunk.toString('latin1', start, end);
     if (feed < 0) {
       // Another protocol, such as TLS, may never send a line feed.
-      if (isFirst && this.#partial === '' && /^[^\r!-~]/.test(text)) throw this.#notHttp(text);
+      if (isFirst && this.#partial === '' && /^[^\r!-~]/.test(text)) notHttp(text);
       this.#partial = text;
       return end;
     }
     this.#partial = '';
-    const hasReturn = text.endsWith('\r');
-    const line = hasReturn ? text.slice(0, -1) : text;
-    if (isFirst) this.#readStartLine(line);
+    // Old scripts end lines with LF only.
+    const line = text.endsWith('\r') ? text.slice(0, -1) : text;
+    // Empty lines may come before the status line (section 2.2).
+    if (isFirst && line !== '') this.#startLine = statusLine.exec(line) ?? notHttp(line);
     if (line.includes('\r') || line.includes('\0')) throw new MessageError('a line has CR or NUL in it');
-    // Old scripts end lines with LF only. In a client's chunks, that could hide a request.
-    if (!hasReturn && this.#kind === 'request' && this.#state !== 'head') throw new MessageError('invalid chunk');
     if (this.#state === 'chunk size' || this.#state === 'chunk end') this.#readChunkLine(line);
     else if (!isFirst && line !== '') this.#lines.push(line);
     else if (!isFirst) this.#endSection();
     return end + 1;
-  }
-
-  /** Empty lines may come before it (section 2.2). */
-  #readStartLine(line: string): void {
-    if (line === '') return;
-    this.#startLine = startLines[this.#kind].exec(line) ?? undefined;
-    if (this.#startLine === undefined) throw this.#notHttp(line);
-  }
-
-  #notHttp(line: string): MessageError {
-    // A query may have a secret, and the message is logged.
-    return new MessageError(`not an HTTP/1.1 ${this.#kind}: ${JSON.stringify(line.slice(0, 80).split('?')[0])}`);
   }
 
   #readChunkLine(line: string): void {
@@ -137,7 +109,7 @@ export class MessageReader {
   }
 
   #endSection(): void {
-    const fields = parseFields(this.#lines, this.#kind);
+    const fields = parseFields(this.#lines);
     const startLine = this.#startLine;
     this.#lines = [];
     this.#sectionBytes = 0;
@@ -153,4 +125,8 @@ export class MessageReader {
     if (typeof framing === 'number') this.#state = framing === 0 ? 'complete' : 'length';
     else this.#state = framing === 'chunked' ? 'chunk size' : 'close';
   }
+}
+
+function notHttp(line: string): never {
+  throw new MessageError(`not an HTTP/1.1 response: ${JSON.stringify(line.slice(0, 80))}`);
 }

@@ -14,6 +14,8 @@ export interface Refusal {
   readonly message: string;
 }
 
+const refused = { status: 502, error: 'connection_refused' };
+
 export function badRequest(message: string): Refusal {
   return { status: 400, error: 'http_request_error', message };
 }
@@ -28,7 +30,7 @@ export function refusalOfFailure({ kind, cause, absence }: Failure, target: Targ
   if (kind === 'timeout') return { status: 504, error: 'http_response_timeout', message };
   if (kind === 'idle') return { ...badRequest('the client has not sent the rest of the request in time'), status: 408 };
   if ('service' in target) return noInstance(target, absence ?? 'unreachable', cause);
-  return { status: 502, error: 'connection_refused', message: `cannot reach the host: ${cause}` };
+  return { ...refused, message: `cannot reach the host: ${cause}` };
 }
 
 /** `cause` is why the last instance failed. */
@@ -48,22 +50,15 @@ function noInstance({ service, tag, id }: Destination, absence: Absence, cause: 
     case 'no port':
       return { ...unavailable, message: `the instances of ${name} are registered without a port` };
     case 'unreachable':
-      return {
-        status: 502,
-        error: 'connection_refused',
-        message: `cannot reach any instance of ${name}${cause && `: ${cause}`}`,
-      };
+      return { ...refused, message: `cannot reach any instance of ${name}${cause && `: ${cause}`}` };
   }
 }
 
 function partsOf({ status, error, message }: Refusal): { reason: string; headers: RawHeaders; body: Buffer } {
   const body = Buffer.from(`rollcall: ${message}\n`);
   const content = ['content-type', 'text/plain; charset=utf-8', 'content-length', String(body.length)];
-  return {
-    reason: STATUS_CODES[status] ?? '',
-    headers: [...content, 'proxy-status', `rollcall; error=${error}`],
-    body,
-  };
+  const headers = [...content, 'proxy-status', `rollcall; error=${error}`];
+  return { reason: STATUS_CODES[status] ?? '', headers, body };
 }
 
 export function refuse(request: ClientRequest, refusal: Refusal): void {

@@ -3,6 +3,8 @@
 // programs read differently lets a client reach what it may not (RFC 9112 sections 3.2 and 11.2).
 // Pure.
 
+import type { RequestHead } from './request-fields.ts';
+
 export interface Authority {
   /** As the client wrote it: `Web.service.rollcall.internal:8080`. */
   readonly text: string;
@@ -31,16 +33,12 @@ export function parseAuthority(text: string): Authority | undefined {
   return { text, host: match[1] ?? match[2]!, port };
 }
 
-export interface RequestLine {
-  readonly method: string;
-  /** The request target as the client sent it. */
-  readonly url: string;
-  /** The values of all Host headers. */
-  readonly hosts: readonly string[];
-}
-
 /** A text says why the request is invalid. */
-export function parseTarget({ method, url, hosts }: RequestLine): RequestTarget | string {
+export function parseTarget({
+  method,
+  url,
+  hosts,
+}: Pick<RequestHead, 'method' | 'url' | 'hosts'>): RequestTarget | string {
   if (hosts.length > 1) return 'there is more than one Host header';
   if (!pathForm.test(url)) return 'the request target has characters that HTTP does not allow';
   if (method === 'CONNECT') {

@@ -66,7 +66,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   /** When it last began to wait for a request; undefined if it never has. */
   idleSinceMs: number | undefined;
   readonly #socket: Socket;
-  readonly #reader = new MessageReader('response', this);
+  readonly #reader = new MessageReader(this);
   #delivery: Delivery | undefined;
   #response: ResponseHead | undefined;
   #interims = 0;

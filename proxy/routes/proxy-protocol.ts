@@ -4,14 +4,6 @@
 import type { Socket } from 'node:net';
 import { addressOctets } from '../../common/host/address-octets.ts';
 
-export interface ConnectionAddresses {
-  readonly source: string;
-  readonly sourcePort: number;
-  /** The address that the client connected to. */
-  readonly destination: string;
-  readonly destinationPort: number;
-}
-
 const signature = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1');
 /** Version 2, command PROXY. */
 const versionAndCommand = 0x21;
@@ -20,29 +12,22 @@ const versionAndLocal = 0x20;
 const tcpOverIpv4 = 0x11;
 const tcpOverIpv6 = 0x21;
 
-export function proxyHeader({ source, sourcePort, destination, destinationPort }: ConnectionAddresses): Buffer {
-  const octets = [octetsOf(source), octetsOf(destination)];
+/** The header for the connection of this client. */
+export function proxyHeaderFor({
+  remoteAddress = '',
+  remotePort = 0,
+  localAddress = '',
+  localPort = 0,
+}: Socket): Buffer {
+  const octets = [octetsOf(remoteAddress), octetsOf(localAddress)];
   const isVersion4 = octets.every(({ length }) => length === 4);
   const ports = Buffer.alloc(4);
-  ports.writeUInt16BE(sourcePort, 0);
-  ports.writeUInt16BE(destinationPort, 2);
+  ports.writeUInt16BE(remotePort, 0);
+  ports.writeUInt16BE(localPort, 2);
   const body = Buffer.concat([...(isVersion4 ? octets : octets.map(inIpv6)), ports]);
   const head = Buffer.from([versionAndCommand, isVersion4 ? tcpOverIpv4 : tcpOverIpv6, 0, body.length]);
   return Buffer.concat([signature, head, body]);
 }
-
-/** The header for the connection of this client. */
-export function proxyHeaderFor(client: ClientSocket): Buffer {
-  const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = client;
-  return proxyHeader({
-    source: remoteAddress,
-    sourcePort: remotePort,
-    destination: localAddress,
-    destinationPort: localPort,
-  });
-}
-
-export type ClientSocket = Partial<Pick<Socket, 'remoteAddress' | 'remotePort' | 'localAddress' | 'localPort'>>;
 
 /** For a connection that several clients share. */
 export const localHeader: Buffer = Buffer.concat([signature, Buffer.from([versionAndLocal, 0, 0, 0])]);

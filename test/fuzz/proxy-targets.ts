@@ -1,7 +1,7 @@
 // What the HTTP port of the proxy reads: requests of clients and responses of instances.
 
 import assert from 'node:assert';
-import { linesOf, MessageError } from '../../proxy/http/header-fields.ts';
+import { linesOf, MessageError, parseFields } from '../../proxy/http/header-fields.ts';
 import { MessageReader } from '../../proxy/http/message-reader.ts';
 import { headText, type RequestHead, readRequestHead } from '../../proxy/http/request-fields.ts';
 import { parseTarget } from '../../proxy/http/request-target.ts';
@@ -23,31 +23,24 @@ function httpTarget(name: string, texts: readonly unknown[], read: (input: Buffe
   return target(name, () => short.map((text) => Buffer.from(text, 'latin1')).filter(isValid), read, MessageError);
 }
 
-function readRequest(input: Buffer): { head: RequestHead | undefined; used: number } {
-  let head: RequestHead | undefined;
-  const reader = new MessageReader('request', {
-    head([, method, url, , minor], fields) {
-      head = readRequestHead({ method: method!, url: url!, version: minor === '0' ? '1.0' : '1.1' }, fields);
-      return head.framing ?? 0;
-    },
-    data() {},
-  });
-  const used = reader.read(input);
-  return { head, used };
+/** Splits a head as loosely as any parser might, for our parsers of its target and fields. */
+function readRequest(text: string): RequestHead {
+  const [line = '', ...lines] = text.split('\r\n\r\n')[0]!.split(/\r\n|[\r\n]/);
+  const [method = '', url = '', version] = line.split(' ');
+  return readRequestHead({ method, url, version: version === 'HTTP/1.0' ? '1.0' : '1.1' }, parseFields(lines));
 }
 
 /** The head that an instance gets is one head, and announces the body that the proxy has read. */
 function forwardRequest(input: Buffer): void {
-  const { head } = readRequest(input);
-  const url = head && parseTarget(head);
-  if (head === undefined || typeof url !== 'object' || head.method === 'CONNECT') return;
+  const head = readRequest(input.toString('latin1'));
+  const url = parseTarget(head);
+  if (typeof url !== 'object' || head.method === 'CONNECT') return;
   const text = headText(head, { target: url, via: '1.1 proxy', origin: undefined });
-  const again = readRequest(Buffer.from(text, 'latin1'));
-  assert.deepEqual([again.used, again.head?.framing], [text.length, head.framing]);
+  assert.deepEqual([text.indexOf('\r\n\r\n') + 4, readRequest(text).framing], [text.length, head.framing]);
 }
 
 function forwardResponse(input: Buffer): void {
-  const reader = new MessageReader('response', {
+  const reader = new MessageReader({
     head(startLine, fields) {
       const { status, headers, framing } = readResponseHead(startLine, fields, 'GET');
       assert.equal(linesOf(headers).split(/\r\n|[\r\n\0]/).length - 1, headers.length / 2);

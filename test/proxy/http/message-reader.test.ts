@@ -15,7 +15,7 @@ interface Read {
 /** Reads `bytes` in pieces that end at these offsets. */
 function read(bytes: string, { method = 'GET', cuts = [] as readonly number[], closes = false } = {}): Read {
   const result: Read = { heads: [], body: '', trailers: [], isOver: false, hasExcess: false };
-  const reader = new MessageReader('response', {
+  const reader = new MessageReader({
     head(startLine, fields) {
       const head = readResponseHead(startLine, fields, method);
       result.heads.push(head);

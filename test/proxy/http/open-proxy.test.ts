@@ -110,3 +110,14 @@ test('hostile input is answered and leaves the port usable', async (t) => {
   const answer = await exchangeBytes(port, `${pipelined}GET / HTTP/1.1\r\nHost: ${web}\r\nConnection: close\r\n\r\n`);
   t.is(answer.match(/HTTP\/1\.1 200 OK/g)?.length, 2_001);
 });
+
+test("what Node's parser refuses gets a status that says why, after the responses to earlier requests", async (t) => {
+  const { port, serve } = await startPort(t);
+  serve(await httpInstance(t, (_request, response) => response.end('ok')));
+  const ask = (line: string, field = '') => `${line}\r\nHost: ${web}\r\n${field}\r\n`;
+  const statuses = async (request: string) =>
+    [...(await exchangeBytes(port, request)).matchAll(/HTTP\/1\.1 (\d{3}) /g)].map(([, status]) => status).join();
+  t.regex(await exchangeBytes(port, ask('BAN / HTTP/1.1')), /^HTTP\/1\.1 501 .*does not know this method/s);
+  t.is(await statuses(ask('GET / HTTP/2.0')), '505');
+  t.is(await statuses(ask('GET / HTTP/1.1') + ask('GET / HTTP/1.1', 'X-A: \x01\r\n')), '200,400');
+});

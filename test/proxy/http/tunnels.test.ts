@@ -120,3 +120,14 @@ test('the access log has a line for every kind of request that fails', async (t)
     ['http CONNECT 502 string', 'http GET 502 string', 'http  400 string', 'grpc  14 string', 'grpc  7 string'],
   );
 });
+
+test('the body of a request that offers an upgrade arrives, and so does the next request', async (t) => {
+  const { port, serve } = await startPort(t);
+  serve(await httpInstance(t, async (request, response) => response.end(`<${(await request.toArray()).join('')}>`)));
+  const bodies = ['Content-Length: 2\r\n\r\nab', 'Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n'];
+  const requests = ['h2c', 'irc'].flatMap((protocol) =>
+    bodies.map((body) => `POST / HTTP/1.1\r\nHost: ${web}\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n${body}`),
+  );
+  const client = connect(port, '127.0.0.1').end([...requests, ...requests].join(''));
+  t.deepEqual((await client.toArray()).join('').match(/<.*?>/g), Array(8).fill('<ab>'));
+});

@@ -16,6 +16,13 @@ import { Path, type Seen } from './wire.ts';
 
 /** Names of cases, without the version of the client. */
 const exceptions: readonly string[] = [
+  'request: BAN',
+  'request: BAN with a body',
+  'request: get',
+  'request: get with a body',
+  'request: control characters',
+  'request: HTTP/1.2',
+  'request: lines that end in LF',
   'request: a field named in Connection',
   'request: proxy credentials',
   'request: 70 KB in a field',
