@@ -12,13 +12,14 @@ export const suites = {
     /(^|[/.-])(mutations|long)\.test\./,
     /^(ui|proxy\/http\/differential)\/.*\.integration\./,
     /^contract\/(?!core\.)/,
+    /^regular-expressions\./,
   ],
   main: [/./],
 };
 
 /** What takes longest, or waits longest, starts first. Groups are short, and start last. */
 const longest = [
-  /^simulation\//,
+  /^(simulation\/|fuzz\/|server\/process\/|upgrade\/|regular-expressions)/,
   /^ui\/dashboard\./,
   /^compat\/(clientv3|clientv3-suite|python-etcd3|python-grpcio|kubernetes|tls|etcd3|grpc)\./,
   /^(contract|cluster|outage|access)\//,

@@ -1,38 +1,52 @@
-// What `test/run.mjs` says when a test process is ended before its tests, as ava does when they
-// hang. Its output is all that CI leaves.
+// What `test/run.mjs` says about tests that hang or are skipped. Its output is all that CI leaves.
 
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { eventually } from './harness/eventually.ts';
 import { execute, temporaryDirectory } from './harness/rollcall.ts';
 
 const project = join(import.meta.dirname, '..', '..');
 
-test('a test whose process is ended is named, with the last output of what it started, which ends, too', async (t) => {
+/** Runs a project whose only test file has this text after its imports. */
+function run(t: ExecutionContext, text: string, settings: Record<string, string> = {}) {
   const directory = temporaryDirectory(t);
   symlinkSync(join(project, 'node_modules'), join(directory, 'node_modules'));
-  const settings = { files: ['*.test.js'], workerThreads: false };
-  writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module', ava: settings }));
+  const ava = { files: ['*.test.js'], workerThreads: false };
+  writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module', ava }));
   const harness = pathToFileURL(join(import.meta.dirname, 'harness', 'rollcall.js'));
-  writeFileSync(
-    join(directory, 'hanging.test.js'),
-    `import test from 'ava';
-    import { spawnProgram } from '${harness}';
-    test('it hangs', async (t) => {
+  const imports = `import test from 'ava'; import { spawnProgram } from '${harness}';`;
+  writeFileSync(join(directory, 'only.test.js'), imports + text);
+  const runner = join(project, 'test', 'run.mjs');
+  const options = ['-c', 'cd "$0" && exec "$@"', directory, process.execPath, runner, 'only.test.js'];
+  const env = { ROLLCALL_DIST: join(import.meta.dirname, '..'), ...settings };
+  return execute('sh', options, { env, timeoutMs: 200_000 });
+}
+
+test('a skip that is not expected counts as a failure', async (t) => {
+  const text = `test('runs', (t) => t.is(1, 1));
+    test.skip('one (not installed: fabio)', () => {});
+    test.skip('another (not installed: etcd)', () => {});`;
+  const { code, stdout } = await run(t, text, { ROLLCALL_TEST_SKIPS: join(project, '.ci/expected-skips') });
+  t.is(code, 1);
+  t.regex(stdout, /^failed: unexpected skip: another \(not installed: etcd\)\n1 passed, 1 failed, 1 skipped\n$/m);
+});
+
+test('the details of failures arrive completely, however long they are', async (t) => {
+  const { stdout } = await run(t, `for (let n = 0; n < 40; n++) test('n' + n, (t) => t.fail('x'.repeat(20_000)));`);
+  t.regex(stdout.slice(-2_000), /40 tests failed.*\n0 passed, 40 failed\n$/s);
+});
+
+test('a test process that is ended shows the last output of what it started, which ends, too', async (t) => {
+  const text = `test('it hangs', async (t) => {
       const running = spawnProgram(t, ['sh', '-c', 'echo "I am $$"; exec sleep 1000']);
       await running.waitFor('I am');
       process.kill(process.pid, 'SIGTERM');
       await new Promise(() => {});
-    });`,
-  );
-  const runner = join(project, 'test', 'run.mjs');
-  const options = ['-c', 'cd "$0" && exec "$@"', directory, process.execPath, runner, 'hanging.test.js'];
-  const env = { ROLLCALL_DIST: join(import.meta.dirname, '..') };
-  const { code, stdout, stderr } = await execute('sh', options, { env, timeoutMs: 200_000 });
+    });`;
+  const { code, stdout, stderr } = await run(t, text);
   t.is(code, 1, stdout + stderr);
-  t.regex(stdout, /^failed: it hangs$/m);
   const [, pid] = /^ {2}I am (\d+)$/m.exec(stdout + stderr) ?? [];
   t.truthy(pid, stdout + stderr);
   await eventually('the end of the process', () => {

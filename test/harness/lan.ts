@@ -3,7 +3,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { execute, type Output, type Running, type Scope, spawnProgram } from './rollcall.ts';
-import { testUnless } from './tools.ts';
+import { isQuick, testUnless } from './tools.ts';
 
 const ip = (...args: readonly string[]): Buffer => execFileSync('ip', args, { stdio: 'pipe' });
 
@@ -12,6 +12,7 @@ let made = 0;
 const nextName = (): string => `rc${process.pid}-${made++}`;
 
 function missing(): string | undefined {
+  if (isQuick) return 'only in the full run';
   const name = nextName();
   try {
     ip('netns', 'add', name);
