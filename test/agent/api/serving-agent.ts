@@ -22,6 +22,8 @@ import { silentLogger } from '../../../common/log.ts';
 import { MetricsRegistry } from '../../../common/operations/metrics.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { BrowserPolicy } from '../../../common/serve/browser-policy.ts';
+import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
+import { HostRegistry } from '../../../registry/host-registry.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { DistantCluster } from '../sync/distant-cluster.ts';
 
@@ -49,19 +51,28 @@ export async function serving(
   const agent = new Agent({
     ...{ clock, random, log: silentLogger, gate: new ProbeGate({ clock }), node: 'host-a' },
     hostAddress: chosenAddress('10.0.0.9'),
-    store: { ...noRegistrationStore, ...store },
+    store: { ...noRegistrationStore(), ...store },
     metrics: new MetricsRegistry(),
     self: { node: 'host-a', datacenter, httpHost: '127.0.0.1', httpPort: 8500, version: '1.2.3' },
     probeFor: () => async () => probeAnswer,
   });
-  agent.onReload(async () => void reloads++);
-  agent.loadStored();
+  agent.reload = async () => void reloads++;
   const registrar = new Registrar({
     ...{ service: cluster.service, clock, random, log: silentLogger, leaseTtlSeconds: 15 },
   });
-  agent.publishTo(registrar);
+  agent.publisher.begin(registrar);
   await clock.runFor(100);
-  const registry = new RegistryReader({ service: cluster.service, clock, random, log: silentLogger });
+  const registry = new RegistryReader(
+    new HostRegistry({
+      service: cluster.service,
+      clock,
+      random,
+      log: silentLogger,
+      values: { ...registryDefaults, discoverySrv: '', endpoints: [] },
+      name: 'agent on host-a',
+    }),
+    clock,
+  );
   const kv = new ConsulKv({
     ...{ service: cluster.service, clock, random, log: silentLogger, node: 'host-a' },
     checks: () => ownChecks(agent),
@@ -107,7 +118,7 @@ export async function serving(
   return {
     ...{ agent, base, clock, cluster, ask },
     register: (body: unknown) => ask('PUT', '/v1/agent/service/register', JSON.stringify(body)),
-    file: (name: string, text: string) => agent.setFiles(new Map([[name, { text }]])),
+    file: (name: string, text: string) => agent.files.set(new Map([[name, { text }]])),
     probeAnswers: (answer: ProbeResult) => (probeAnswer = answer),
     reloads: () => reloads,
     /** How many requests Node has parsed. */
