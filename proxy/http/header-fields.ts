@@ -55,10 +55,7 @@ export function isConnectionField(lowerName: string): boolean {
   return connectionFields.has(lowerName);
 }
 
-/**
- * Splits lines into names and values. A response may have space before the colon or continue a
- * value on the next line, which a proxy repairs (RFC 9112 sections 5.1 and 5.2).
- */
+/** Names and values. Repairs space before a colon, and folded lines (RFC 9112 section 5). */
 export function parseFields(lines: readonly string[]): string[] {
   const fields: string[] = [];
   for (const line of lines) {

@@ -148,7 +148,8 @@ export class Http1Connection implements Occupant {
     this.#parser.requests.shift();
     const isWaiting = this.#parser.requests.length > 0 || this.#parser.error !== undefined || this.#socket.isPaused();
     if (this.#socket.writableNeedDrain) this.#socket.pause();
-    else if (isWaiting || this.#socket.readableEnded) this.#context.clock.atTurnEnd(this.#continue);
+    else if (isWaiting) this.#context.clock.atTurnEnd(this.#continue);
+    else if (this.#socket.readableEnded) this.#linger();
   }
 
   readonly #continue = (): void => {
