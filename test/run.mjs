@@ -47,7 +47,8 @@ const child = spawn(process.execPath, [ava, '--no-color', ...given], {
   env: { ...env, TEST_RUN: run, ROLLCALL_TEST_TIMES: times },
 });
 const exit = once(child, 'exit');
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal));
+// Only at SIGINT does ava name the tests that have not ended.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill('SIGINT'));
 
 // When `| head` has seen enough, the tests go on: they end the processes that they have started.
 process.stdout.on('error', () => {});
@@ -69,8 +70,9 @@ for await (const line of createInterface({ input: child.stdout })) {
     console.log(line);
   }
 }
-const [code] = await exit;
+const [code, signal] = await exit;
 await removeLeftovers();
+if (signal !== null) failed.push(`ava was ended by ${signal}: not all tests have run`);
 if (code !== 0 && failed.length === 0) failed.push('an error outside any test, such as an unhandled rejection');
 if (passed + skipped + failed.length === 0) failed.push('no test has run');
 if (countsFile) appendFileSync(countsFile, `${passed} ${failed.length}\n`);

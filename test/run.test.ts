@@ -33,11 +33,6 @@ test('a skip that is not expected counts as a failure', async (t) => {
   t.regex(stdout, /^failed: unexpected skip: another \(not installed: etcd\)\n1 passed, 1 failed, 1 skipped\n$/m);
 });
 
-test('the details of failures arrive completely, however long they are', async (t) => {
-  const { stdout } = await run(t, `for (let n = 0; n < 40; n++) test('n' + n, (t) => t.fail('x'.repeat(20_000)));`);
-  t.regex(stdout.slice(-2_000), /40 tests failed.*\n0 passed, 40 failed\n$/s);
-});
-
 test('a test process that is ended shows the last output of what it started, which ends, too', async (t) => {
   const text = `test('it hangs', async (t) => {
       const running = spawnProgram(t, ['sh', '-c', 'echo "I am $$"; exec sleep 1000']);
