@@ -1,7 +1,6 @@
 // Runs one role from arguments to exit code: reads its settings, starts it, reports that it is
 // ready, passes signals on, and waits until it ends. process-shell.ts defines the exit codes.
 
-import { readFileSync } from 'node:fs';
 import type { commonOptions } from '../common/config/common-options.ts';
 import type { Environment } from '../common/config/environment.ts';
 import { environmentNames, loadOptions } from '../common/config/load-options.ts';
@@ -16,7 +15,8 @@ import { versionText } from '../common/version-text.ts';
 import { createLogger } from '../common/winston-log.ts';
 import { roleHelp } from './help.ts';
 import type { ProcessShell } from './process-shell.ts';
-import { isForeignVariable, loadRole, type RoleName, roles, roleTable } from './roles.ts';
+import { loadRoleSettings } from './role-settings.ts';
+import { loadRole, type RoleName, roles, roleTable } from './roles.ts';
 import { supervise } from './supervise.ts';
 
 export interface RunContext {
@@ -30,13 +30,7 @@ export async function runRole(name: RoleName, argv: readonly string[], context: 
   const module = await loadRole(name);
   const table = roleTable(module);
   const { prefixes } = roles[name];
-  const loaded = loadOptions(table, {
-    argv,
-    env: shell.env,
-    prefixes,
-    foreign: name === 'server' ? isForeignVariable : () => false,
-    readFile: (path) => readFileSync(path, 'utf8'),
-  });
+  const loaded = loadRoleSettings(name, module, { argv, env: shell.env });
   if (loaded.wantsHelp) return shell.print(roleHelp(name, table));
   if (loaded.wantsVersion) return shell.print(versionText());
   const text = module.print?.(loaded.values as never);

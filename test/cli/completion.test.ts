@@ -47,6 +47,7 @@ test('bash completes commands, the words of verbs, and their flags', async (t) =
     '--keepalive-time',
     '--keepalive-timeout',
     '--key',
+    '--kratos-prefix',
   ]);
   t.deepEqual(await offered(t, ['-w', 'json', '--hex', 'role', 'g']), ['get', 'grant-permission']);
   t.deepEqual(await offered(t, ['get', 'member', 'li']), []);

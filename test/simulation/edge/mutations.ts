@@ -5,6 +5,7 @@ import { PublishedKeys } from '../../../agent/sync/published-keys.ts';
 import { Registrar } from '../../../agent/sync/registrar.ts';
 import type { Event } from '../../../common/api/generated/messages.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
+import { RegistryCopy } from '../../../registry/catalog/registry-copy.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
 import { ProbeQueue } from '../../../registry/keeper/probe-queue.ts';
 import { DrainedInstances } from '../../../registry/model/drained-instances.ts';
@@ -30,6 +31,22 @@ export const edgeMutations: readonly EdgeMutation[] = [
     mutate: nothing,
   },
   {
+    title: 'every lost registration counts as removed',
+    breaks: rules.kept,
+    faults: ['deleted registrations'],
+    target: DurableMap,
+    member: 'hasRemoved',
+    mutate: () => () => true,
+  },
+  {
+    title: 'readers never save their copy',
+    breaks: rules.live,
+    faults: ['kill', 'partition'],
+    target: RegistryCopy,
+    member: 'keep',
+    mutate: nothing,
+  },
+  {
     title: 'removals are not saved',
     breaks: rules.gone,
     faults: ['kill'],
@@ -51,7 +68,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'readers do not wait for the keeper',
     breaks: rules.live,
-    faults: ['partition'],
+    faults: ['partition of all agents'],
     target: SilentInstances,
     member: 'changes',
     mutate: (original) =>
@@ -62,7 +79,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'held instances are not probed',
     breaks: rules.dead,
-    faults: ['power loss'],
+    faults: ['long loss of a host'],
     target: ProbeQueue,
     member: 'add',
     mutate: nothing,
