@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 export const suites = {
   packages: [/^smoke\/(?!dev\.)/],
   long: [
-    /^(bench|cluster|compat|outage)\//,
+    /^(bench|cluster|compat|fuzz|outage|simulation\/edge)\//,
     /(^|[/.-])(mutations|long)\.test\./,
     /^(ui|proxy\/http\/differential)\/.*\.integration\./,
     /^contract\/(?!core\.)/,
