@@ -10,8 +10,8 @@ export default {
   require: process.env.ROLLCALL_TEST_TIMES ? [`./${tests}/harness/file-time.js`] : [],
   workerThreads: false,
   sortTestFiles: (...files) => startsBefore(...files.map((file) => relative(resolve(tests), file))),
-  // More than the cores of CI: many files wait for other processes.
-  concurrency: 6,
+  // More than the cores of CI: many files wait. The full run has more processes in each file.
+  concurrency: process.env.ROLLCALL_TEST_QUICK ? 6 : 4,
   // Without the end of any test. Conditions have a limit of their own, far below (harness/eventually.ts).
   timeout: '4m',
 };

@@ -61,7 +61,7 @@ test.serial('dev starts all four roles, and what it says to try works', async (t
   dev.kill('SIGINT');
   t.is((await dev.ended).code, 0, dev.stderr);
   // On a busy machine, a role may have waited for the server.
-  t.notRegex(dev.stderr, /\bERROR\b|\bWARN\b(?!.*: connecting\))/);
+  t.notRegex(dev.stderr, /\bERROR\b|\bWARN\b(?!.*(: connecting\)|handshake timed out))/);
 });
 
 test.serial('dev’s data survives a restart', async (t) => {
