@@ -1,0 +1,91 @@
+// `--follow used` as clients see it: DNS, the agent's API and the proxy of one host.
+
+import { Resolver } from 'node:dns/promises';
+import { existsSync } from 'node:fs';
+import { createServer, get } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { eventually } from '../../harness/eventually.ts';
+import { freePorts } from '../../harness/free-ports.ts';
+import { memoryDirectory, serverArgs, startRollcall } from '../../harness/rollcall.ts';
+
+const domain = 'rollcall.internal';
+
+async function started(t: ExecutionContext) {
+  const [client, peer, api, dns, http] = await freePorts(5);
+  const backend = createServer((_, response) => response.end('hello'));
+  await new Promise<void>((resolve) => backend.listen(0, '127.0.0.1', resolve));
+  t.teardown(() => void backend.close().closeAllConnections());
+  const { port } = backend.address() as AddressInfo;
+  const server = await startRollcall(t, serverArgs(memoryDirectory(t), { client: client!, peer: peer! }));
+  for (const name of ['a', 'b', 'c', 'd', 'unused']) {
+    const [key, value] = [`/rollcall/services/${name}/1`, `127.0.0.1:${port}`].map((text) => btoa(text));
+    await fetch(`http://127.0.0.1:${client}/v3/kv/put`, { method: 'POST', body: JSON.stringify({ key, value }) });
+  }
+  const dataDir = memoryDirectory(t);
+  const startHost = (follow: string) =>
+    startRollcall(t, [
+      ...['host', `--endpoints=127.0.0.1:${client}`, `--follow=${follow}`, `--data-dir=${dataDir}`, '--node=h'],
+      ...[`--http-addr=${api}`, `--dns-listen=${dns}`, '--proxy-listen-addr=0', `--proxy-http-listen=${http}`],
+    ]);
+  const resolver = new Resolver({ tries: 1, timeout: 30_000 });
+  resolver.setServers([`127.0.0.1:${dns}`]);
+  const code = (error: NodeJS.ErrnoException) => error.code;
+  const ask = (path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${api}/v1/${path}`, init);
+  const overDns = (name: string) => resolver.resolve4(`${name}.service.${domain}`).then(({ length }) => length, code);
+  const overApi = (name: string) =>
+    ask(`health/service/${name}`).then(async (it) => (it.ok ? ((await it.json()) as unknown[]).length : it.status));
+  const overProxy = (name: string) =>
+    new Promise<string>((resolve, reject) => {
+      const headers = { host: `${name}.service.${domain}` };
+      get({ host: '127.0.0.1', port: http, headers, agent: false }, async (response) =>
+        resolve(`${response.statusCode} ${(await response.toArray()).join('')}`),
+      ).on('error', reject);
+    });
+  return { server, dataDir, startHost, resolver, ask, overDns, overApi, overProxy };
+}
+
+test('first uses are answered; after a restart in an outage, used services are, and others are errors', async (t) => {
+  const { server, dataDir, startHost, overDns, overApi, overProxy } = await started(t);
+  const first = await startHost('used');
+  await eventually('the host answers', async () => (await overDns('d')) === 1);
+  t.deepEqual([await overDns('a'), await overApi('b'), await overProxy('c')], [1, 1, '200 hello']);
+  t.deepEqual([await overDns('nope'), await overApi('nope')], ['ENOTFOUND', 0]);
+  await eventually('a copy is saved', () => existsSync(join(dataDir, 'registry.gz')));
+  await first.end('SIGTERM');
+  await server.end('SIGKILL');
+  const second = await startHost('used');
+  await eventually('the copy is used', async () => (await overDns('d')) === 1);
+  t.deepEqual([await overApi('a'), await overProxy('b'), await overDns('c')], [1, '200 hello', 1]);
+  t.deepEqual([await overDns('unused'), await overApi('unused')], ['ESERVFAIL', 500]);
+  t.regex(await overProxy('unused'), /^503 /);
+  await second.end('SIGKILL');
+  const whole = await startHost('all');
+  await eventually('a part is not taken for the whole', () => whole.output().includes('only the services that were'));
+  t.is(await overDns('unused'), 'ESERVFAIL');
+});
+
+test('clients read their own writes, blocking queries wake, and questions about everything are complete', async (t) => {
+  const { startHost, resolver, ask, overDns, overApi } = await started(t);
+  const host = await startHost('used');
+  await eventually('the host answers', async () => (await overDns('d')) === 1);
+  const register = (Name: string) => ask('agent/service/register', { method: 'PUT', body: JSON.stringify({ Name }) });
+  await register('first');
+  await eventually('the agent has a lease', async () => (await overApi('first')) === 1);
+  for (const name of ['web', 'Mail', 'web']) {
+    const before = await overApi(name);
+    await register(name);
+    const registered = await overApi(name);
+    await ask(`agent/service/deregister/${name}`, { method: 'PUT' });
+    t.deepEqual([before, registered, await overApi(name)], [0, 1, 0]);
+  }
+  const index = (await ask('health/service/late')).headers.get('x-consul-index');
+  const waiting = ask(`health/service/late?index=${index}`);
+  await register('late');
+  t.is(((await (await waiting).json()) as unknown[]).length, 1);
+  t.deepEqual(await resolver.resolve4(`h.node.${domain}`), ['127.0.0.1']);
+  t.notRegex(host.output(), /following the whole registry/);
+  const all = (await (await ask('catalog/services')).json()) as object;
+  t.deepEqual(Object.keys(all).sort(), ['a', 'b', 'c', 'd', 'first', 'late', 'unused']);
+});
