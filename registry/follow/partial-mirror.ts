@@ -5,6 +5,7 @@
 import { Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
+import { silentLogger } from '../../common/log.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import { keeperKey } from '../model/keeper-keys.ts';
 import { formatKey } from '../model/key-format.ts';
@@ -13,8 +14,8 @@ import { namesPrefix } from '../model/service-names.ts';
 import { FollowedService, type OpenMirror } from './followed-service.ts';
 import { labelOfService, NameDirectory } from './name-directory.ts';
 
-/** Only the directory's watch is probed as often as usual: a host has many of the others. */
-const quietSilenceMs = 120_000;
+/** A host has many watches. Only that of the directory logs, and is probed as often as usual. */
+const quiet = { log: silentLogger, silenceMs: 120_000 } as const;
 
 export interface PartialMirrorOptions extends MirrorOptions {
   readonly service: Service;
@@ -139,7 +140,7 @@ export class PartialMirror implements Mirror {
           }
         },
       },
-      {},
+      { log: this.#options.log },
     );
   }
 
@@ -165,18 +166,14 @@ export class PartialMirror implements Mirror {
     return { mirror, kvs };
   }
 
-  #open(
-    options: Parameters<OpenMirror>[0],
-    pace: Pick<MirrorOptions, 'silenceMs'> = { silenceMs: quietSilenceMs },
-  ): Mirror {
-    const { clock, log, random, refusalOf, service } = this.#options;
+  #open(options: Parameters<OpenMirror>[0], manner: Pick<MirrorOptions, 'log' | 'silenceMs'> = quiet): Mirror {
+    const { clock, random, refusalOf, service } = this.#options;
     let reached = 0;
     const mirror = createMirror(service, {
       ...options,
-      ...pace,
+      ...manner,
       ...(refusalOf && { refusalOf }),
       clock,
-      log,
       random,
       onSnapshot: (kvs, revision) => {
         if (revision < reached) return this.#options.onRestart();

@@ -99,7 +99,7 @@ export class EdgeCore {
   /** The keys that were written after this revision, and still exist. */
   async writtenAfter(revision: number): Promise<readonly string[]> {
     const request = RangeRequest.create({ ...prefixRange(defaultPrefix), minModRevision: revision + 1 });
-    return (await this.leader!.node!.service.range(request, call)).kvs.map(({ key }) => key.toString());
+    return (await this.leader!.node!.service.range(request, call)).kvs.map(({ key, value }) => `${key} ${value}`);
   }
 
   compact(): void {

@@ -108,7 +108,12 @@ class EdgeRun {
     const { revision } = core;
     await this.#runFor(idleMs);
     const written = await this.#outcomeOf(core.writtenAfter(revision));
-    demand(core.revision === revision, () => `${rules.idle}: ${core.revision - revision} writes, to ${written}`);
+    // Up to five minutes after the last change, the journal notes once how far it has read.
+    const isNote = written.length === 1 && written[0]!.endsWith('"entries":[]}');
+    demand(
+      core.revision === revision + Number(isNote),
+      () => `${rules.idle}: ${core.revision - revision} writes, to ${written}`,
+    );
     await this.#outcomeOf(invariants.checkAgreement());
     return {
       hash: journal.digest(),
