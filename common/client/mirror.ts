@@ -50,6 +50,8 @@ export interface MirrorOptions {
    * delivers nothing until that key has changed.
    */
   readonly refusalOf?: (kv: KeyValue) => Error | undefined;
+  /** A part of a snapshot that may follow, so that the receiver can spread its work. */
+  readonly onPage?: (kvs: readonly KeyValue[]) => void;
   /**
    * The whole prefix at `revision`, ordered by key. Replaces everything known before. The receiver
    * may keep the values, which are copies.
@@ -134,12 +136,18 @@ class PrefixMirror implements Mirror {
     const first = await this.#readPage(this.#key, 0);
     const header = first.header;
     if (header === undefined) throw new Error('the response to a range request has no header');
-    const kvs = first.kvs.map(copyOfKeyValue);
+    const kvs: KeyValue[] = [];
+    const add = (page: RangeResponse): void => {
+      const copies = page.kvs.map(copyOfKeyValue);
+      if (page.more && generation === this.#generation) this.#options.onPage?.(copies);
+      for (const kv of copies) kvs.push(kv);
+    };
+    add(first);
     for (let page = first; page.more && page.kvs.length > 0 && generation === this.#generation; ) {
       // Continue after the last key: its successor in byte order is the key itself plus a zero
       // byte.
       page = await this.#readPage(Buffer.concat([page.kvs.at(-1)!.key, Buffer.of(0)]), header.revision);
-      for (const kv of page.kvs) kvs.push(copyOfKeyValue(kv));
+      add(page);
     }
     return { kvs, header };
   }

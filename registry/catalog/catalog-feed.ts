@@ -119,6 +119,7 @@ export class CatalogFeed {
         prefix: layout.prefix,
         range: layout.range,
         refusalOf: (kv) => (kv.key.equals(marker) ? formatRefusal(kv) : undefined),
+        onPage: (kvs) => catalog.prepare(layout, kvs),
         onSnapshot: (kvs, revision) => {
           catalog.load(layout, kvs, revision);
           this.#changed();
@@ -192,7 +193,8 @@ export class CatalogFeed {
     const { catalog, clock, log, staleForMs } = this.#options;
     const before = this.#freshness;
     if (state === 'lost') {
-      this.#problem = error?.message ?? 'the connection to the cluster was lost';
+      const place = layout.holdsExpired === undefined ? ` (reading ${layout.prefix})` : '';
+      this.#problem = (error?.message ?? 'the connection to the cluster was lost') + place;
       this.#lostAtMs ??= clock.monotonicMs();
     }
     if ([...this.#states.values()].every((each) => each === 'live')) {

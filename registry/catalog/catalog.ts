@@ -68,6 +68,7 @@ export class Catalog implements Versioned {
   readonly #aboveNodes = new Map<string, number>();
   readonly #unreadable = new Map<string, UnreadableEntry>();
   #addresses: AddressIndex | undefined;
+  readonly #prepared = new WeakMap<KeyValue, Reading>();
   /** Set during `needsOf`. */
   #needs: Need[] | undefined;
 
@@ -174,6 +175,11 @@ export class Catalog implements Versioned {
     return this.#unreadable.size;
   }
 
+  /** Parses values ahead of `load`, which cannot be interrupted. */
+  prepare(layout: KeyLayout, keyValues: readonly KeyValue[]): void {
+    for (const kv of keyValues) this.#prepared.set(kv, layout.read(kv.key.toString(), kv.value));
+  }
+
   /** Replaces all entries of `layout` with the contents of the store at `revision`. */
   load(layout: KeyLayout, stored: readonly KeyValue[], revision: number): void {
     const keyValues = layout === this.#holding ? this.silent!.contents(stored) : stored;
@@ -275,7 +281,7 @@ export class Catalog implements Versioned {
   #put(layout: KeyLayout, keyValue: KeyValue): void {
     const { key, value } = keyValue;
     if (this.drains?.isMark(key)) this.#mark(layout, keyValue, value);
-    else this.#store(layout, keyValue, layout.read(key.toString(), value));
+    else this.#store(layout, keyValue, this.#prepared.get(keyValue) ?? layout.read(key.toString(), value));
   }
 
   /** Somebody has drained an instance, or taken that back: then `value` is undefined. */
