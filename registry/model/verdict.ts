@@ -97,7 +97,7 @@ function leaseFinding({ hold }: Instance, { leaseId }: Circumstances): Finding {
     return { isBad: true, sinceMs: hold.sinceMs, evidence: 'its lease has expired', advice };
   }
   if (leaseId === 0n) return { isBad: false, evidence: 'has no lease: it stays until somebody deletes it' };
-  return { isBad: false, evidence: 'its lease is alive' };
+  return { isBad: false, evidence: leaseId === undefined ? 'is registered' : 'its lease is alive' };
 }
 
 const unchecked: Finding = { isBad: true, evidence: 'no result yet', advice: 'wait for the first result' };
