@@ -60,12 +60,12 @@ test('a marker without a number stops a core node, but not an agent', async (t) 
 test('a saved copy of a newer format is not replaced', async (t) => {
   const at = await installation(t);
   const path = join(at.directory, 'registry.gz');
-  const newer = gzipSync('{"format":2}\nanything\n');
+  const newer = gzipSync('{"format":3}\nanything\n');
   writeFileSync(path, newer);
   await at.start('server');
   const dns = await at.start('dns', `--data-dir=${at.directory}`);
   await dns.end('SIGTERM');
-  t.regex(dns.stderr, /has format 2/);
+  t.regex(dns.stderr, /has format 3/);
   t.deepEqual(readFileSync(path), newer);
 });
 
