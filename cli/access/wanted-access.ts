@@ -13,6 +13,9 @@
 //     rollcall-keeper         /rollcall/registry/*                  for DNS and proxy, one of which
 //                             /rollcall/journal/*                   is the keeper of the registry
 //                             /rollcall/answering/*                 which changes they have seen
+//
+// Agents and readers may also read the prefixes of other systems' layouts, such as /skydns/local/*.
+// A role that is set to read such a prefix cannot load its catalog without that right.
 
 import { PermissionType } from '../../common/api/generated/messages.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
@@ -59,16 +62,10 @@ const keeperRole = 'rollcall-keeper';
 const keepers = ['rollcall-dns', 'rollcall-proxy'];
 const readers = [...keepers, 'rollcall-reader'];
 
-const readRegistry: WantedPermission = {
-  permType: PermissionType.READ,
-  text: `read ${defaultPrefix}*`,
-  ...prefixRange(defaultPrefix),
-};
-
-export function sharedAccess(): WantedAccess {
+export function sharedAccess(foreignPrefixes: readonly string[]): WantedAccess {
   return {
     roles: new Map([
-      [readerRole, [readRegistry]],
+      [readerRole, readRegistry(foreignPrefixes)],
       [keeperRole, [below(registryPrefix()), below(journalPrefix()), below(readersPrefix())]],
     ]),
     users: [
@@ -84,10 +81,12 @@ export interface ClientRights {
   readonly external: AgentServices;
   /** The key-value store is one for all hosts, so a stolen credential would open all of it. */
   readonly kv: boolean;
+  /** The prefixes of other systems' layouts, which are read together with the registry. */
+  readonly foreignPrefixes: readonly string[];
 }
 
 /** `rights`: what the agents may do for the clients of their API, besides reading the registry. */
-export function agentAccess(agents: AgentServices, { external, kv }: ClientRights): WantedAccess {
+export function agentAccess(agents: AgentServices, { external, kv, foreignPrefixes }: ClientRights): WantedAccess {
   const others = [...external].flatMap(([node, services]) => [only(nodeKey(node)), ...instancesOf(node, services)]);
   const store = kv ? [below(kvPrefix)] : [];
   const roles = new Map(
@@ -98,7 +97,7 @@ export function agentAccess(agents: AgentServices, { external, kv }: ClientRight
       return [
         agentUser(node),
         [
-          readRegistry,
+          ...readRegistry(foreignPrefixes),
           ...own,
           below(leaseRecordsOf(node)),
           ...store,
@@ -110,6 +109,14 @@ export function agentAccess(agents: AgentServices, { external, kv }: ClientRight
     }),
   );
   return { roles, users: [...roles.keys()].map((name) => ({ name, role: name })) };
+}
+
+function readRegistry(foreignPrefixes: readonly string[]): WantedPermission[] {
+  return [defaultPrefix, ...foreignPrefixes].map((prefix) => ({
+    permType: PermissionType.READ,
+    text: `read ${prefix}*`,
+    ...prefixRange(prefix),
+  }));
 }
 
 function instancesOf(node: string, services: ReadonlySet<string>): WantedPermission[] {

@@ -2,6 +2,7 @@
 // its part of the registry (access/wanted-access.ts).
 
 import { printableLine } from '../../common/printable-text.ts';
+import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { labelProblem } from '../../registry/model/dns-label.ts';
 import { type AccessStep, planAccess } from '../access/access-plan.ts';
 import { carryOut, existingAccess, passwordFile } from '../access/cluster-access.ts';
@@ -73,6 +74,7 @@ async function stepsFor(session: Session, { agent, externalNodes, kv, services }
     const problem = nodes.map((node) => labelProblem('name', node)).find((text) => text !== undefined);
     if (problem !== undefined) throw badArgs(`${option}: ${problem}`);
   }
+  const foreignPrefixes = foreignLayoutsOf(session.global).map(({ prefix }) => prefix);
   const registered = await registeredAgents(session);
   const more = services.map((name) => name.replaceAll('/', '-'));
   const servicesOf = (nodes: readonly string[], added: readonly string[]): AgentServices =>
@@ -80,8 +82,8 @@ async function stepsFor(session: Session, { agent, externalNodes, kv, services }
   const own = externalNodes.length === 0 ? more : [];
   const wanted =
     agent.length === 0
-      ? [sharedAccess(), agentAccess(registered, { external: new Map(), kv })]
-      : [agentAccess(servicesOf(agent, own), { external: servicesOf(externalNodes, more), kv })];
+      ? [sharedAccess(foreignPrefixes), agentAccess(registered, { external: new Map(), kv, foreignPrefixes })]
+      : [agentAccess(servicesOf(agent, own), { external: servicesOf(externalNodes, more), kv, foreignPrefixes })];
   const steps: AccessStep[] = [];
   for (const access of wanted) steps.push(...planAccess(access, await existingAccess(session, access)));
   return steps;

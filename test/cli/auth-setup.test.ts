@@ -143,3 +143,22 @@ withEtcd('a stolen password of an agent harms only its own host, on etcd', async
 test('a stolen password of an agent harms only its own host, on our server', async (t) => {
   await leastPrivilege(t, await ownServer(t));
 });
+
+test('agents and readers may read the other layouts that auth setup is given, but not write them', async (t) => {
+  const endpoint = await ownServer(t);
+  const directory = join(memoryDirectory(t), 'credentials');
+  const run = (command: string): Promise<VerbResult> => runToEnd(['--endpoints', endpoint, ...command.split(' ')]);
+  const layouts = '--skydns-prefix /skydns/local --go-zero-keys user.rpc';
+  await run(`put ${web} 10.0.0.1:1`);
+  await run('put /skydns/local/shop/x1 {"host":"10.0.0.7","port":80}');
+  t.is((await run(`auth setup --dir ${directory} ${layouts}`)).exitCode, 0);
+  t.is((await run(`auth setup --dir ${directory} ${layouts} --agent host-b`)).exitCode, 0);
+  t.is((await run('auth enable')).exitCode, 0);
+
+  for (const user of ['rollcall-dns', 'rollcall-proxy', 'rollcall-agent-host-a', 'rollcall-agent-host-b']) {
+    const login = `--user ${user} --password-file ${join(directory, user)}`;
+    t.is((await run(`${login} service resolve shop ${layouts}`)).stdout, '10.0.0.7:80\n', user);
+    t.regex((await run(`${login} put /skydns/local/shop/x2 x`)).stderr, /permission denied/, user);
+    t.regex((await run(`${login} get /skydns/other`)).stderr, /permission denied/, user);
+  }
+});

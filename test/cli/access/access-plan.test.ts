@@ -14,7 +14,7 @@ const text = (step: AccessStep): string => {
 
 test('an agent gets its node record, and its own instances of each service', (t) => {
   const agents = new Map([['host-a', new Set(['web', 'db'])]]);
-  const wanted = agentAccess(agents, { external: new Map(), kv: false });
+  const wanted = agentAccess(agents, { external: new Map(), kv: false, foreignPrefixes: [] });
   const role = 'rollcall-agent-host-a';
   t.deepEqual(planAccess(wanted, nothing).map(text), [
     `add role ${role}`,
@@ -42,12 +42,14 @@ test('an agent gets its node record, and its own instances of each service', (t)
 
 test('an agent gets the key-value store only when it is asked for', (t) => {
   const agents = new Map([['host-a', new Set<string>()]]);
-  const steps = planAccess(agentAccess(agents, { external: new Map(), kv: true }), nothing).map(text);
+  const steps = planAccess(agentAccess(agents, { external: new Map(), kv: true, foreignPrefixes: [] }), nothing).map(
+    text,
+  );
   t.true(steps.includes('grant permission rollcall-agent-host-a 2 write /rollcall-kv/*'));
 });
 
 test('only what is missing is added, and nothing that was granted is taken away', (t) => {
-  const shared = sharedAccess();
+  const shared = sharedAccess([]);
   const [role, permissions] = [...shared.roles][0]!;
   const wanted = { roles: new Map([[role, permissions]]), users: shared.users.filter((user) => user.role !== keeper) };
   const users = new Map(wanted.users.map((user) => [user.name, ['more', user.role]]));
@@ -70,7 +72,7 @@ test('only what is missing is added, and nothing that was granted is taken away'
 });
 
 test('DNS nodes and proxies may also be the keeper of the registry, with one user each', (t) => {
-  const steps = planAccess(sharedAccess(), nothing).map(text);
+  const steps = planAccess(sharedAccess([]), nothing).map(text);
   t.true(steps.includes(`grant permission ${keeper} 2 write /rollcall/registry/*`));
   t.true(steps.includes(`grant permission ${keeper} 2 write /rollcall/journal/*`));
   t.deepEqual(
