@@ -14,6 +14,8 @@ export const stripMs = 3_600_000;
 /** For each service: changes of its instances, and instances about which there is an entry. */
 const changesPerServiceMax = 300;
 const slotsPerServiceMax = 600;
+/** A new instance that passes within this time was starting, and has not failed. */
+const startMsMax = 30_000;
 
 /** What the strip needs of an entry: there may be hundreds for each service. */
 interface Change {
@@ -73,11 +75,11 @@ export class History {
     this.#services.set(name, known);
     const { changes, last } = known;
     if (entry.before !== undefined && !last.has(entry.slot)) known.bornMs = 0;
+    const before = endsStart(last.get(entry.slot), entry) ? undefined : letterOfRecord(entry.before);
     last.delete(entry.slot);
     last.set(entry.slot, entry);
     if (last.size > slotsPerServiceMax) last.delete(last.keys().next().value!);
     // An instance that flaps has many entries that say: it failed, and passes again.
-    const before = letterOfRecord(entry.before);
     const isFlap = entry.event === 'status' && before === letterOfRecord(entry.after);
     if (!isFlap) changes.push({ slot: entry.slot, atMs: entry.atMs, before });
     while (changes.length > 0 && changes[0]!.atMs <= entry.atMs - stripMs) changes.shift();
@@ -196,6 +198,12 @@ function letterOfRecord(state: RecordedState | undefined): string | undefined {
   const { status, isServing, isMaintenance } = state;
   if (isMaintenance) return letterOf('maintenance');
   return isServing ? 'p' : letterOf(status === 'passing' ? 'gone' : status);
+}
+
+/** Whether `entry` is the first pass of an instance that was checked before it listened. */
+function endsStart(previous: JournalEntry | undefined, entry: JournalEntry): boolean {
+  if (previous?.event !== 'registered' || previous.after?.status !== 'critical') return false;
+  return entry.after?.isServing === true && entry.atMs - previous.atMs <= startMsMax;
 }
 
 /** An instance that has just been registered has not failed. `last`: the last entry about it. */

@@ -83,6 +83,21 @@ test('a service that has not been checked yet has not failed', (t) => {
   t.true(failed.strip('web', [fresh], nowMs).some(([, condition]) => condition === 'down'));
 });
 
+test('an instance that passes soon after its registration has not failed; one that takes minutes has', (t) => {
+  const conditionsOf = (startMinutes: number): string[] => {
+    const ids = ['a', 'b', 'c', 'd'];
+    const entries = ids.flatMap((id, index) => [
+      entry(9 - 2 * index, 'registered', id, { after: critical }),
+      entry(9 - 2 * index - startMinutes, 'status', id, { before: critical, after: passing }),
+    ]);
+    const present = ids.map((id) => instance(id));
+    const strip = historyOf(entries).strip('web', present, nowMs);
+    return strip.map(([, condition]) => condition);
+  };
+  t.deepEqual(conditionsOf(0.05), ['absent', 'ok']);
+  t.deepEqual(conditionsOf(1.5), ['absent', 'down', 'ok', 'failing', 'ok', 'failing', 'ok', 'failing', 'ok']);
+});
+
 test('a node that expired is gone until it registers again', (t) => {
   const node = (minutesAgo: number, event: JournalEntry['event'], name: string): JournalEntry =>
     journalEntry({ atMs: nowMs - minutesAgo * minute, event, kind: 'node', name });
