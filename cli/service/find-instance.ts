@@ -2,8 +2,10 @@
 // hosts use the same id.
 
 import { nearestNames } from '../../common/config/nearest.ts';
+import { printableLine } from '../../common/printable-text.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
+import { readAllLayouts } from './all-layouts.ts';
 import { serviceHint, suggestion } from './known-names.ts';
 import { type RegistryContent, readRegistry } from './registry-read.ts';
 
@@ -24,6 +26,11 @@ export async function findInstance(session: Session, service: string, id: string
   const [slot = '', ...others] = slots.has(id) ? [id] : sharing;
   const key = slots.get(slot);
   if (key === undefined) {
+    const foreign = (await readAllLayouts(session, service)).instances.find(({ instance }) => instance.id === id);
+    if (foreign !== undefined) {
+      const where = `"${printableLine(foreign.key)}", a key of another system`;
+      throw new ExitError(exitCodes.error, `${service}/${id} is at ${where}: Rollcall reads it, but never changes it`);
+    }
     const ids = instances.map(({ instance }) => instance.id);
     const hint = slots.size === 0 ? await serviceHint(session, service) : suggestion(nearestNames(id, ids, choicesMax));
     throw new ExitError(exitCodes.error, `service "${service}" has no instance "${id}"${hint}`);

@@ -34,3 +34,13 @@ test("services of other registries are in the agent's API and in explain", async
     t.true(stdout.includes(`127.0.0.${index + 2}`), stdout);
   }
 });
+
+test('drain and deregister say that an instance of another registry cannot be changed', async (t) => {
+  const endpoints = `--endpoints=${await startCoreNode(t)}`;
+  await runToEnd([endpoints, 'put', '/skydns/feed/a', keys['/skydns/feed/a']]);
+  for (const verb of ['drain', 'deregister']) {
+    const { exitCode, stderr } = await runToEnd([endpoints, 'service', verb, 'feed', 'a'], { env });
+    t.is(exitCode, 1);
+    t.regex(stderr, /feed\/a is at "\/skydns\/feed\/a", a key of another system/);
+  }
+});
