@@ -1,7 +1,7 @@
 // A file that is being downloaded. It has a temporary name until it is complete and on disk, as
 // with etcdctl.
 
-import { open, rename, rm } from 'node:fs/promises';
+import { open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { syncDirectory } from '../common/runtime/durable-files.ts';
 
@@ -39,4 +39,9 @@ export async function beginDownload(path: string): Promise<Download> {
       await rm(part, { force: true });
     },
   };
+}
+
+/** False after any error, which creating the file then reports. */
+export async function isDirectory(path: string): Promise<boolean> {
+  return (await stat(path).catch(() => undefined))?.isDirectory() === true;
 }

@@ -8,7 +8,7 @@ import { consumeStream } from '../../common/client/service-stream.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { hasHash, hashBytes } from '../../common/snapshot/integrity-hash.ts';
 import { newBackupPath, pruneBackups } from '../backup-directory.ts';
-import { beginDownload, type Download } from '../download.ts';
+import { beginDownload, type Download, isDirectory } from '../download.ts';
 import { badArgs, exitCodes, orExit } from '../exit-error.ts';
 import { sizeText } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
@@ -31,6 +31,9 @@ export const snapshotSave = defineVerb({
     if (target === undefined || others.length > 0) throw badArgs('snapshot save expects one argument <filename>');
     if (given.has('keep') && (keep < 1 || target === standardOutput)) {
       throw badArgs('--keep expects a number from 1, and a directory');
+    }
+    if (keep === 0 && target !== standardOutput && (await isDirectory(target))) {
+      throw badArgs(`${target} is a directory: name a file, or add --keep N`);
     }
     const { clock, out } = session;
     // Has no deadline unless one was given, because the duration depends on the amount of data.

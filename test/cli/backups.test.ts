@@ -27,3 +27,19 @@ test('snapshots come from an endpoint that answers, go to standard output, and t
   t.deepEqual(readdirSync(directory).sort(), ['other.db', ofYear(2002), ofYear(2003), basename(path)]);
   t.regex(saved.stderr, /2003.* is damaged/);
 });
+
+test('a directory without --keep is refused before any member is asked', async (t) => {
+  const directory = memoryDirectory(t);
+  const [closed] = await freePorts(1);
+
+  const saved = await runToEnd([
+    `--endpoints=127.0.0.1:${closed}`,
+    '--command-timeout=3s',
+    'snapshot',
+    'save',
+    directory,
+  ]);
+
+  t.not(saved.exitCode, 0);
+  t.is(saved.stderr, `Error: ${directory} is a directory: name a file, or add --keep N\n`);
+});
