@@ -3,6 +3,7 @@
 
 import { options as agentOptions } from '../agent/options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
+import { type Environment, environmentName } from '../common/config/environment.ts';
 import {
   defineOptions,
   type Option,
@@ -13,6 +14,7 @@ import {
 import { options as dnsOptions } from '../dns/options.ts';
 import { options as proxyOptions } from '../proxy/options.ts';
 import { registryOptions } from '../registry/catalog/registry-options.ts';
+import { roles } from './roles.ts';
 
 const tables = { agent: agentOptions, dns: dnsOptions, proxy: proxyOptions } as const;
 
@@ -93,4 +95,18 @@ export function valuesOf<N extends PartName>(name: N, values: HostValues): Optio
     byProperty[propertyName(hostFlag(name, flag))],
   ]);
   return Object.fromEntries(rows);
+}
+
+/**
+ * Warnings about settings that were made for the separate roles. One that is lost in a move to
+ * `host` may be the name of the node, or a token.
+ */
+export function environmentWarnings(env: Environment): readonly string[] {
+  return (Object.keys(tables) as PartName[]).flatMap((name) =>
+    Object.keys(tables[name]).flatMap((flag) => {
+      const separate = environmentName(roles[name].prefixes[0]!, flag);
+      const own = environmentName(roles.host.prefixes[0]!, hostFlag(name, flag));
+      return env[separate] && !env[own] ? [`${separate}: ignored; "rollcall host" reads ${own}`] : [];
+    }),
+  );
 }

@@ -12,7 +12,7 @@ import { defaultPrefix } from '../registry/model/key-layout.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';
 
-export { options } from './host-options.ts';
+export { environmentWarnings, options } from './host-options.ts';
 
 interface Part {
   check(values: HostValues): void;
@@ -54,7 +54,11 @@ export function check(values: HostValues): void {
 }
 
 export function print(values: HostValues): string | undefined {
-  return dns.print(valuesOf('dns', values));
+  try {
+    return dns.print(valuesOf('dns', values));
+  } catch (error) {
+    throw reworded('dns', error);
+  }
 }
 
 /** `onStarted` is called for each part, when it listens. */

@@ -2,6 +2,7 @@
 // function.
 
 import type { Origin } from '../common/config/assignment.ts';
+import type { Environment } from '../common/config/environment.ts';
 import type { OptionTable, OptionValues } from '../common/config/option.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 
@@ -21,4 +22,6 @@ export interface RoleModule<T extends OptionTable = OptionTable> {
    * settings, exit code 2) or StartError (a port in use, a locked directory: exit code 1).
    */
   start(values: OptionValues<T>, environment: RoleEnvironment): Promise<RunningRole>;
+  /** About variables that the role does not read, although they seem to be for it. */
+  environmentWarnings?(env: Environment): readonly string[];
 }

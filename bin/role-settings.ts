@@ -23,6 +23,7 @@ export function loadRoleSettings(
     readFile: readUserText,
   });
   const adapted = module.adapt?.(loaded.values, loaded.origins);
-  if (adapted === undefined) return loaded;
-  return { ...loaded, values: adapted.values, warnings: [...loaded.warnings, ...adapted.warnings] };
+  const ignored = module.environmentWarnings?.(sources.env) ?? [];
+  const warnings = [...loaded.warnings, ...ignored, ...(adapted?.warnings ?? [])];
+  return { ...loaded, values: adapted?.values ?? loaded.values, warnings };
 }

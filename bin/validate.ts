@@ -22,7 +22,7 @@ const section = 'Flags';
 const file = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
 
 const options = defineOptions({
-  'routes-file': { ...file, help: 'routes of "rollcall proxy"' },
+  'routes-file': { ...file, help: 'routes of "rollcall host" or "rollcall proxy"' },
   role: { kind: 'enum', values: roleNames, default: undefined, section, help: 'role whose settings to check' },
   'config-file': { ...file, help: 'settings of --role, in YAML' },
   'env-file': {

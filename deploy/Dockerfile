@@ -3,6 +3,8 @@ FROM node:24-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json tsconfig.json ./
 COPY common common
+COPY registry registry
+COPY dashboard dashboard
 COPY server server
 COPY agent agent
 COPY proxy proxy
@@ -32,7 +34,7 @@ EXPOSE 2379 2380 8500 8600/tcp 8600/udp 23790
 ENV ROLLCALL_ENDPOINTS=http://127.0.0.1:2379
 # One heap for all threads, and free memory at its end given back: 15 to 30 MB less for a core node.
 ENV MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072
-# For a core node; compose.yaml has the other roles' checks.
+# For a core node; compose.yaml has the check of a host.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=15s CMD ["rollcall", "endpoint", "health"]
 ENTRYPOINT ["rollcall"]
 CMD ["server", "--data-dir", "/var/lib/rollcall/server", "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://127.0.0.1:2379"]

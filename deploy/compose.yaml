@@ -1,4 +1,4 @@
-# Three core nodes, an agent, a DNS responder and a proxy on one machine:
+# Three core nodes and a host (agent, DNS responder and proxy) on one machine:
 #   docker compose -f deploy/compose.yaml up --build
 # With one core node instead:
 #   docker compose -f deploy/compose.yaml -f deploy/compose.single.yaml up --build
@@ -69,19 +69,27 @@ services:
       timeout: 10s
       retries: 12
 
-  agent:
+  host:
     <<: *rollcall
     command:
-      - agent
+      - host
       - --config-dir=/etc/rollcall/services
       - --data-dir=/var/lib/rollcall/agent
       - --http-addr=0.0.0.0:8500
+      - --dns-listen=0.0.0.0:8600
+      - --proxy-listen-addr=0.0.0.0:23790
       - --endpoints=http://core-1:2379,http://core-2:2379,http://core-3:2379
     environment:
       # Requests through the published port come from outside the container, so they need a token.
-      ROLLCALL_AGENT_HTTP_TOKEN: ${ROLLCALL_AGENT_HTTP_TOKEN:-}
+      ROLLCALL_HOST_HTTP_TOKEN: ${ROLLCALL_AGENT_HTTP_TOKEN:-}
+    networks:
+      default:
+        aliases: [agent, dns, proxy]
     ports:
       - "127.0.0.1:8500:8500"
+      - "127.0.0.1:8600:8600/udp"
+      - "127.0.0.1:8600:8600/tcp"
+      - "127.0.0.1:23790:23790"
     volumes:
       - ./services:/etc/rollcall/services:ro
       - agent:/var/lib/rollcall
@@ -97,38 +105,8 @@ services:
       timeout: 10s
       retries: 12
 
-  dns:
-    <<: *rollcall
-    command:
-      - dns
-      - --listen=0.0.0.0:8600
-      - --data-dir=/var/lib/rollcall/dns
-      - --endpoints=http://core-1:2379,http://core-2:2379,http://core-3:2379
-    ports:
-      - "127.0.0.1:8600:8600/udp"
-      - "127.0.0.1:8600:8600/tcp"
-    volumes:
-      - dns:/var/lib/rollcall
-    healthcheck:
-      disable: true
-
-  proxy:
-    <<: *rollcall
-    command:
-      - proxy
-      - --listen-addr=0.0.0.0:23790
-      - --endpoints=http://core-1:2379,http://core-2:2379,http://core-3:2379
-    ports:
-      - "127.0.0.1:23790:23790"
-    healthcheck:
-      test: ["CMD", "rollcall", "--endpoints=http://127.0.0.1:23790", "endpoint", "health"]
-      interval: 5s
-      timeout: 10s
-      retries: 12
-
 volumes:
   core-1:
   core-2:
   core-3:
   agent:
-  dns:

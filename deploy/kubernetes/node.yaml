@@ -1,6 +1,6 @@
-# An agent and a DNS responder on every Kubernetes node, in the node's own network. The agent
-# registers what runs on the node, and the responders answer for the whole cluster through the
-# service rollcall-dns. They use the node's ports 8500, 8600 and 8601.
+# `rollcall host` on every Kubernetes node, in the node's own network. Its agent registers what runs
+# on the node, and its DNS responder answers for the whole cluster through the service rollcall-dns.
+# It uses the node's ports 8500, 8600 and 8601.
 apiVersion: v1
 kind: Service
 metadata:
@@ -46,66 +46,51 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/rollcall }
       containers:
-        # It has no readiness probe: DNS must go on answering while the core nodes are away.
-        - name: agent
+        - name: host
           image: rollcall:0.2.0
-          args: [agent]
-          env:
-            - name: ROLLCALL_ENDPOINTS
-              value: http://rollcall:2379
-            - name: ROLLCALL_AGENT_NODE
-              valueFrom:
-                fieldRef: { fieldPath: spec.nodeName }
-            - name: ROLLCALL_AGENT_ADVERTISE
-              valueFrom:
-                fieldRef: { fieldPath: status.hostIP }
-            - name: ROLLCALL_AGENT_DATA_DIR
-              value: /var/lib/rollcall/agent
-            # Pods reach the API here, but need a token. Without one, it answers this node only.
-            - name: ROLLCALL_AGENT_HTTP_ADDR
-              value: 0.0.0.0:8500
-            - name: ROLLCALL_AGENT_HTTP_TOKEN
-              valueFrom:
-                secretKeyRef: { name: rollcall-agent, key: token, optional: true }
-          ports:
-            - { name: agent, containerPort: 8500 }
-          livenessProbe:
-            httpGet: { path: /livez, port: agent }
-            timeoutSeconds: 5
-          resources:
-            requests: { cpu: 20m, memory: 96Mi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: data, mountPath: /var/lib/rollcall }
-        - name: dns
-          image: rollcall:0.2.0
-          args: [dns]
+          args: [host]
           env:
             - name: ROLLCALL_ENDPOINTS
               value: http://rollcall:2379
             - name: HOST_IP
               valueFrom:
                 fieldRef: { fieldPath: status.hostIP }
+            - name: ROLLCALL_HOST_NODE
+              valueFrom:
+                fieldRef: { fieldPath: spec.nodeName }
+            - name: ROLLCALL_HOST_ADVERTISE
+              value: $(HOST_IP)
+            - name: ROLLCALL_HOST_DATA_DIR
+              value: /var/lib/rollcall/agent
+            # Pods reach the API here, but need a token. Without one, it answers this node only.
+            - name: ROLLCALL_HOST_HTTP_ADDR
+              value: 0.0.0.0:8500
+            - name: ROLLCALL_HOST_HTTP_TOKEN
+              valueFrom:
+                secretKeyRef: { name: rollcall-agent, key: token, optional: true }
             # With 0.0.0.0, answers to pods on this node would have the wrong sender.
-            - name: ROLLCALL_DNS_LISTEN
+            - name: ROLLCALL_HOST_DNS_LISTEN
               value: $(HOST_IP):8600
-            - name: ROLLCALL_DNS_LISTEN_METRICS_URLS
+            - name: ROLLCALL_HOST_DNS_LISTEN_METRICS_URLS
               value: http://0.0.0.0:8601
-            - name: ROLLCALL_DNS_DATA_DIR
-              value: /var/lib/rollcall/dns
+            # Pods cannot reach a proxy on the node's loopback. They use the service rollcall.
+            - name: ROLLCALL_HOST_PROXY
+              value: "false"
           ports:
+            - { name: agent, containerPort: 8500 }
             - { name: dns, containerPort: 8600, protocol: UDP }
             - { name: dns-tcp, containerPort: 8600, protocol: TCP }
             - { name: dns-metrics, containerPort: 8601 }
-          # Ready once it has read the registry, and also while the core nodes are away later.
+          livenessProbe:
+            httpGet: { path: /livez, port: agent }
+            timeoutSeconds: 5
+          # The responder's check, not the agent's: it passes once the registry has been read, and
+          # also while the core nodes are away later, when DNS must go on answering.
           readinessProbe:
             httpGet: { path: /readyz, port: dns-metrics }
             timeoutSeconds: 5
           resources:
-            requests: { cpu: 50m, memory: 96Mi }
+            requests: { cpu: 70m, memory: 128Mi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -113,7 +98,7 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/rollcall }
       volumes:
-        # On the node, so that registrations and the responder's copy of the registry survive an
-        # update of this DaemonSet.
+        # On the node, so that registrations and the copy of the registry survive an update of
+        # this DaemonSet.
         - name: data
           hostPath: { path: /var/lib/rollcall-node, type: DirectoryOrCreate }

@@ -64,8 +64,9 @@ Section: net
 Priority: optional
 Description: service discovery with an etcd v3 core
  Programs register their services with an agent on their host, resolve
- services over DNS, and reach them through a local proxy. Three or five core
- nodes keep the registry and also serve etcd clients.
+ services over DNS, and reach them through a local proxy. One unit,
+ rollcall-host, runs all three. Three or five core nodes keep the registry
+ and also serve etcd clients.
  .
  This package contains its own Node.js.
 `;

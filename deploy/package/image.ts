@@ -114,7 +114,7 @@ function settings(version: string): object {
     Volumes: { '/var/lib/rollcall': {} },
     ExposedPorts: { '2379/tcp': {}, '2380/tcp': {}, '8500/tcp': {}, '8600/tcp': {}, '8600/udp': {}, '23790/tcp': {} },
     Env: [
-      // With `node`, for checks like that of the agent in deploy/compose.yaml.
+      // With `node`, for checks like that of the host in deploy/compose.yaml.
       `PATH=/usr/bin:/${home}/bin`,
       'SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt',
       'ROLLCALL_ENDPOINTS=http://127.0.0.1:2379',
@@ -129,7 +129,7 @@ function settings(version: string): object {
       '--listen-client-urls=http://0.0.0.0:2379',
       '--advertise-client-urls=http://127.0.0.1:2379',
     ],
-    // For a core node; deploy/compose.yaml has the checks of the other roles. Each check starts a
+    // For a core node; deploy/compose.yaml has the check of `rollcall host`. Each check starts a
     // process, which takes seconds on a busy host.
     Healthcheck: {
       Test: ['CMD', '/usr/bin/rollcall', 'endpoint', 'health'],

@@ -24,7 +24,8 @@ export function manualPage(): string {
     '.B rollcall\n.I COMMAND\n[\\fIflags\\fR]',
     '.SH DESCRIPTION',
     'Programs register their services with an agent on their host, resolve services over DNS, and reach them',
-    'through a local proxy. Three or five core nodes keep the registry. All parts speak the etcd v3 protocol.',
+    'through a local proxy. One process on each host, rollcall host, is all three. Three or five core nodes keep',
+    'the registry. All parts speak the etcd v3 protocol.',
     '.PP',
     'The command',
     '.B rollcall help\n.I COMMAND',
@@ -50,7 +51,7 @@ const files: readonly Item[] = [
     summary: 'settings of all roles on this host; client commands find the cluster here',
   },
   { name: '/etc/rollcall/rollcall-ROLE.env', summary: 'settings of one role, with their defaults' },
-  { name: '/etc/rollcall/services/', summary: 'services of this host, read by the agent' },
+  { name: '/etc/rollcall/services/', summary: 'services of this host, read by rollcall host or the agent' },
   { name: '/var/lib/rollcall/', summary: 'data of the roles' },
 ];
 

@@ -32,6 +32,14 @@ const listeners: Readonly<Record<string, string>> = {
   'proxy --http-listen': 'services',
   'proxy --route': 'services',
   'proxy --routes-file': 'services',
+  'host --http-addr': 'routes',
+  'host --dns-listen': 'services',
+  'host --dns-tls-listen': 'services',
+  'host --dns-listen-metrics-urls': 'services',
+  'host --proxy-listen-addr': 'calls',
+  'host --proxy-http-listen': 'services',
+  'host --proxy-route': 'services',
+  'host --proxy-routes-file': 'services',
 };
 
 const v2Requests = [

@@ -14,7 +14,7 @@ async function rollcall(...argv: string[]) {
 test.serial('help and version answer without starting anything', async (t) => {
   const help = await rollcall('help');
   t.is(help.code, 0);
-  for (const word of ['server', 'agent', 'dns', 'proxy', 'dev', 'run', 'service', 'get', 'watch', 'lease']) {
+  for (const word of ['server', 'host', 'agent', 'dns', 'proxy', 'dev', 'run', 'service', 'get', 'watch', 'lease']) {
     t.regex(help.stdout, new RegExp(`^  ${word} `, 'm'), word);
   }
   t.is((await rollcall()).stdout, help.stdout);
@@ -24,7 +24,7 @@ test.serial('help and version answer without starting anything', async (t) => {
   }
 });
 
-for (const role of ['server', 'agent', 'dns', 'proxy', 'dev', 'run']) {
+for (const role of ['server', 'host', 'agent', 'dns', 'proxy', 'dev', 'run']) {
   test.serial(`rollcall ${role} --help lists its flags`, async (t) => {
     const { code, stdout } = await rollcall(role, '--help');
     t.is(code, 0);

@@ -96,14 +96,40 @@ test('a unit starts its role with flags that the role accepts', async (t) => {
   }
 });
 
+test('the unit of a host excludes the separate units, and has the directories of the agent', (t) => {
+  const [host, agent] = ['host', 'agent'].map((role) => read(`deploy/systemd/rollcall-${role}.service`));
+  const separate = 'rollcall-agent.service rollcall-dns.service rollcall-proxy.service';
+  for (const key of ['Conflicts', 'After']) t.true(host!.includes(`\n${key}=${separate}\n`), key);
+  const directories = (unit: string): string[] => unit.match(/(?<=_(CONFIG|DATA)_DIR=).*/g)!;
+  t.deepEqual(directories(host!), directories(agent!));
+});
+
+test('agent and host deregister at a stop, but not at a restart or when the other takes over', async (t) => {
+  for (const [role, other] of [
+    ['agent', 'host'],
+    ['host', 'agent'],
+  ]) {
+    const [, script] = /^ExecStop=\+\/bin\/sh -c '(.*)'$/m.exec(read(`deploy/systemd/rollcall-${role}.service`))!;
+    const command = script!.replaceAll('$$', '$').replaceAll('%n', `rollcall-${role}.service`);
+    const signalWith = async (...jobs: readonly string[]): Promise<string> => {
+      const fakes = 'systemctl() { echo "$JOBS" | grep "$3"; }; kill() { [ "$1" != -0 ] && echo "$1"; }';
+      return (await execute('sh', ['-c', `${fakes}; ${command}`], { env: { JOBS: jobs.join('\n') } })).stdout;
+    };
+    const stop = `1 rollcall-${role}.service stop running`;
+    t.is(await signalWith(stop), '-INT\n');
+    t.is(await signalWith(`1 rollcall-${role}.service restart running`), '');
+    t.is(await signalWith(stop, `2 rollcall-${other}.service start waiting`), '');
+  }
+});
+
 interface Compose {
   readonly services: Record<string, { command?: string[]; image?: string; volumes?: string[]; profiles?: string[] }>;
   readonly volumes?: Record<string, null>;
 }
 
-test('compose runs three core nodes, an agent, a DNS responder and a proxy with flags that they accept', async (t) => {
+test('compose runs three core nodes and a host with flags that they accept', async (t) => {
   const compose = parse(read('deploy/compose.yaml'), { merge: true }) as Compose;
-  t.deepEqual(Object.keys(compose.services), ['core-1', 'core-2', 'core-3', 'agent', 'dns', 'proxy']);
+  t.deepEqual(Object.keys(compose.services), ['core-1', 'core-2', 'core-3', 'host']);
   for (const { command, volumes } of Object.values(compose.services)) {
     const [role, ...argv] = command!;
     t.deepEqual(await accept(role as RoleName, argv), []);

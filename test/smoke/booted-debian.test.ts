@@ -63,10 +63,11 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   const noticed = upgrade.failed.filter((failure: string) => failure !== 'proxy: status 503');
   t.deepEqual(noticed, [], 'no client notices an upgrade');
   t.is((await run(`systemctl is-active ${roles}`)).stdout, allActive);
+  t.is((await run('systemctl is-active rollcall-host')).stdout, 'inactive\n', 'an upgrade switches nothing');
   t.is(
     await succeed('cd /etc/rollcall && stat -c "%a %n" *.env && grep -l "new in 9.0" *.env'),
-    '640 rollcall-agent.env\n640 rollcall-dns.env\n640 rollcall-server.env\n600 rollcall.env\n' +
-      'rollcall-agent.env\nrollcall-dns.env\nrollcall-server.env\n',
+    '640 rollcall-agent.env\n640 rollcall-dns.env\n640 rollcall-host.env\n640 rollcall-server.env\n600 rollcall.env\n' +
+      'rollcall-agent.env\nrollcall-dns.env\nrollcall-host.env\nrollcall-server.env\n',
     'settings that were changed stay, with their mode',
   );
   t.is(await succeed('rollcall get a'), 'a\nb\n');
@@ -85,6 +86,21 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   await succeed('systemctl kill --signal=KILL rollcall-dns rollcall-proxy');
   t.is(await askRoute(), '200\n');
   t.true(await isAnswered());
+
+  // The host takes over. An agent that deregistered would have deleted the key.
+  await succeed('systemctl start rollcall-server');
+  const created = async (): Promise<string> =>
+    (await run('rollcall get --prefix /rollcall/services/web/ -w fields | grep CreateRevision')).stdout;
+  await succeed('systemctl restart rollcall-agent');
+  await eventually('the registration', async () => (await created()) !== '');
+  const before = await created();
+  await succeed('systemctl start rollcall-host');
+  t.is((await run(`systemctl is-active ${roles}`)).stdout, `active\n${'inactive\n'.repeat(3)}`);
+  const ofHost = JSON.parse(await succeed('/usr/lib/rollcall/bin/node /srv/restarts.mjs rollcall-host=3'));
+  t.deepEqual(ofHost.failed, [], 'no client notices a restart of the host');
+  t.is(await created(), before);
+  await succeed('systemctl stop rollcall-host');
+  t.is(await created(), '');
 
   await succeed('apt-get remove -y rollcall');
   await succeed(
