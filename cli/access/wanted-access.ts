@@ -11,8 +11,8 @@
 //                             /rollcall-kv/*                        Consul's KV and sessions, likewise,
 //                                                                   but only where it is asked for
 //     rollcall-reader         /rollcall/*                           read only
-//     rollcall-keeper         /rollcall/registry/*                  for DNS and proxy, one of which
-//                             /rollcall/journal/*                   is the keeper of the registry
+//     rollcall-keeper         /rollcall/registry/*                  for DNS, proxy and a few hosts,
+//                             /rollcall/journal/*                   one of which is the keeper
 //                             /rollcall/answering/*                 which changes they have seen
 //
 // Agents and readers may also read the prefixes of other systems' layouts, such as /skydns/local/*.
@@ -55,19 +55,21 @@ export type AgentServices = ReadonlyMap<string, ReadonlySet<string>>;
 export const rootName = 'root';
 const readerRole = 'rollcall-reader';
 /**
- * An agent does not get it: what the keeper writes is returned for services of all hosts, and a
- * stolen credential of an agent must harm one host only.
+ * An agent or a host gets it only on request: what the keeper writes is returned for services of
+ * all hosts, and a stolen credential of an ordinary host must harm that host only.
  */
-const keeperRole = 'rollcall-keeper';
+export const keeperRole = 'rollcall-keeper';
 /** They have users of their own, so that each password can be replaced by itself. */
 const keepers = ['rollcall-dns', 'rollcall-proxy'];
 const readers = [...keepers, 'rollcall-reader'];
+
+const keepRegistry = [registryPrefix(), journalPrefix(), readersPrefix()].map(below);
 
 export function sharedAccess(foreignPrefixes: readonly string[]): WantedAccess {
   return {
     roles: new Map([
       [readerRole, readRegistry(foreignPrefixes)],
-      [keeperRole, [below(registryPrefix()), below(journalPrefix()), below(readersPrefix())]],
+      [keeperRole, keepRegistry],
     ]),
     users: [
       { name: rootName, role: rootName },
@@ -75,6 +77,19 @@ export function sharedAccess(foreignPrefixes: readonly string[]): WantedAccess {
       ...keepers.map((name) => ({ name, role: keeperRole })),
     ],
   };
+}
+
+/** Lets these hosts become the keeper, with the users of their agents. */
+export function keeperAccess(nodes: readonly string[]): WantedAccess {
+  return {
+    roles: new Map(nodes.length === 0 ? [] : [[keeperRole, keepRegistry]]),
+    users: [...new Set(nodes)].map((node) => ({ name: agentUser(node), role: keeperRole })),
+  };
+}
+
+/** Parts that have the same role must agree on its permissions. */
+export function combinedAccess(parts: readonly WantedAccess[]): WantedAccess {
+  return { roles: new Map(parts.flatMap(({ roles }) => [...roles])), users: parts.flatMap(({ users }) => users) };
 }
 
 export interface ClientRights {
@@ -139,6 +154,6 @@ function below(prefix: string): WantedPermission {
   return { permType: PermissionType.READWRITE, text: `write ${prefix}*`, ...prefixRange(prefix) };
 }
 
-function agentUser(node: string): string {
+export function agentUser(node: string): string {
   return `rollcall-agent-${node}`;
 }

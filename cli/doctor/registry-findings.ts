@@ -77,7 +77,7 @@ export interface Resolution {
 
 export function resolverFindings({ name, expected, found }: Resolution): Finding[] {
   const advice =
-    'let the resolver of this host ask "rollcall dns" for the domain: "rollcall dns --print-forwarding ' +
+    'let the resolver of this host ask Rollcall for the domain: "rollcall host --dns-print-forwarding ' +
     'systemd-resolved" prints how; instead of systemd-resolved, it knows dnsmasq, unbound, bind, coredns and resolv.conf';
   if (found instanceof Error) return [warning('resolver', `${name} cannot be resolved here: ${found.message}`, advice)];
   if (found.length === 0) return [warning('resolver', `${name} does not exist for programs on this host`, advice)];
@@ -93,8 +93,8 @@ export function resolverFindings({ name, expected, found }: Resolution): Finding
 export function keeperFinding(keeper: Buffer | undefined, journalEndMs: number | undefined, nowMs: number): Finding[] {
   if (keeper === undefined) {
     const advice =
-      'start an agent, "rollcall dns" or a proxy with services; with authentication, agents may not do it: ' +
-      'start "rollcall dns" with the user rollcall-dns of "rollcall auth setup"';
+      'start "rollcall host"; with authentication, a few hosts need the right: "rollcall auth setup --keeper ' +
+      'NODE,NODE,NODE"; a separate "rollcall dns" or proxy has it with its user of "rollcall auth setup"';
     return [
       warning('keeper', 'nobody keeps the registry: there is no journal, and silent agents are not looked at', advice),
     ];

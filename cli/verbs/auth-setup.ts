@@ -1,5 +1,5 @@
-// `auth setup`: users and roles for agents, DNS responders, proxies and readers, each limited to
-// its part of the registry (access/wanted-access.ts).
+// `auth setup`: users and roles for hosts, agents, DNS responders, proxies and readers, each
+// limited to its part of the registry (access/wanted-access.ts).
 
 import { printableLine } from '../../common/printable-text.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
@@ -7,7 +7,16 @@ import { labelProblem } from '../../registry/model/dns-label.ts';
 import { type AccessStep, planAccess } from '../access/access-plan.ts';
 import { carryOut, existingAccess, passwordFile } from '../access/cluster-access.ts';
 import { registeredAgents } from '../access/registered-agents.ts';
-import { type AgentServices, agentAccess, rootName, sharedAccess } from '../access/wanted-access.ts';
+import {
+  type AgentServices,
+  agentAccess,
+  agentUser,
+  combinedAccess,
+  keeperAccess,
+  keeperRole,
+  rootName,
+  sharedAccess,
+} from '../access/wanted-access.ts';
 import { badArgs } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
@@ -17,11 +26,13 @@ const names = { kind: 'list', default: '', repeatable: true, placeholder: 'NAME,
 export const authSetup = defineVerb({
   name: 'auth setup',
   usage: '[flags]',
-  summary: 'creates users for agents, DNS responders, proxies and readers, with the least rights',
+  summary: 'creates users for hosts, agents, DNS responders, proxies and readers, with the least rights',
   details:
     'An agent may only write the instances of its own host, and only of the services that its role names. By\n' +
     'default, these are the agents and services that are registered now. With --agent, the command creates or\n' +
     'extends the role of one host. It never takes rights away, and it can be repeated.\n' +
+    '"rollcall host" uses the user of its agent, which may not become the keeper of the registry. So a cluster of\n' +
+    'only hosts needs --keeper for a few of them. Choose well-guarded ones: the keeper can answer for any service.\n' +
     "Consul's key-value store is one for all hosts, so agents may use it only with --kv.",
   options: {
     agent: { ...names, help: 'only these agents, by the names of their nodes' },
@@ -30,23 +41,22 @@ export const authSetup = defineVerb({
       ...names,
       help: 'let --agent register --services on these hosts, which have no agent, and not on its own',
     },
+    keeper: { ...names, help: 'let these hosts become the keeper of the registry, by the names of their nodes' },
     kv: flag("let the agents use Consul's key-value store, with its locks and sessions"),
     dir: textFlag('credentials', 'DIR', 'directory for the passwords of new users, one file for each'),
     'dry-run': flag('only print what would be done'),
   },
   async run({ args, values, session }) {
     if (args.length > 0) throw badArgs('auth setup takes no arguments');
-    const steps = await stepsFor(session, values);
-    if (steps.length === 0) {
-      session.out.write('Nothing to do: all users and roles exist.\n');
-      return 0;
-    }
-    if (values.dryRun) session.out.write('This would be done:\n');
+    const { steps, lacksKeeper } = await planFor(session, values);
+    if (steps.length === 0) session.out.write('Nothing to do: all users and roles exist.\n');
+    else if (values.dryRun) session.out.write('This would be done:\n');
     for (const step of steps) {
       if (!values.dryRun) await carryOut(session, step, values.dir);
       // Anybody may have registered a service with control characters in its name.
       session.out.write(`${printableLine(describe(step, values.dir))}\n`);
     }
+    if (lacksKeeper) session.out.write(keeperAdvice);
     if (!values.dryRun && steps.some((step) => step.kind === 'add user' && step.user === rootName)) {
       session.out.write(nextSteps);
     }
@@ -54,9 +64,16 @@ export const authSetup = defineVerb({
   },
 });
 
+const keeperAdvice = `
+No registered host may become the keeper of the registry. Without a keeper there is no journal, and
+instances of silent hosts are dropped. Unless a separate "rollcall dns" or "rollcall proxy" runs,
+name a few hosts: rollcall auth setup --keeper NODE,NODE,NODE
+`;
+
 const nextSteps = `
 Next:
 1. Start each part with --user NAME --password-file FILE. This works before authentication is on.
+   The user of "rollcall host" is rollcall-agent-NODE.
 2. Turn it on: rollcall auth enable
 `;
 
@@ -64,13 +81,21 @@ interface Chosen {
   readonly agent: readonly string[];
   readonly services: readonly string[];
   readonly externalNodes: readonly string[];
+  readonly keeper: readonly string[];
   readonly kv: boolean;
 }
 
-async function stepsFor(session: Session, { agent, externalNodes, kv, services }: Chosen): Promise<AccessStep[]> {
+interface Plan {
+  readonly steps: readonly AccessStep[];
+  /** The plan is for all hosts, and none of them may become the keeper afterwards. */
+  readonly lacksKeeper: boolean;
+}
+
+async function planFor(session: Session, { agent, externalNodes, keeper, kv, services }: Chosen): Promise<Plan> {
   if (agent.length === 0 && services.length > 0) throw badArgs('--services needs --agent');
   if (agent.length === 0 && externalNodes.length > 0) throw badArgs('--external-nodes needs --agent');
-  for (const [option, nodes] of Object.entries({ '--agent': agent, '--external-nodes': externalNodes })) {
+  const named = { '--agent': agent, '--external-nodes': externalNodes, '--keeper': keeper };
+  for (const [option, nodes] of Object.entries(named)) {
     const problem = nodes.map((node) => labelProblem('name', node)).find((text) => text !== undefined);
     if (problem !== undefined) throw badArgs(`${option}: ${problem}`);
   }
@@ -80,13 +105,20 @@ async function stepsFor(session: Session, { agent, externalNodes, kv, services }
   const servicesOf = (nodes: readonly string[], added: readonly string[]): AgentServices =>
     new Map(nodes.map((node) => [node, new Set([...(registered.get(node) ?? []), ...added])]));
   const own = externalNodes.length === 0 ? more : [];
-  const wanted =
+  const parts =
     agent.length === 0
       ? [sharedAccess(foreignPrefixes), agentAccess(registered, { external: new Map(), kv, foreignPrefixes })]
       : [agentAccess(servicesOf(agent, own), { external: servicesOf(externalNodes, more), kv, foreignPrefixes })];
-  const steps: AccessStep[] = [];
-  for (const access of wanted) steps.push(...planAccess(access, await existingAccess(session, access)));
-  return steps;
+  const wanted = combinedAccess([...parts, keeperAccess(keeper)]);
+  const existing = await existingAccess(session, wanted);
+  // A typing error must not create a user with these rights.
+  const unknown = keeper.map(agentUser).findIndex((user) => !wanted.roles.has(user) && !existing.users.has(user));
+  if (unknown !== -1) {
+    const node = keeper[unknown]!;
+    throw badArgs(`--keeper: host "${node}" has no user; check the name, or create one with --agent ${node}`);
+  }
+  const hasKeeper = [...registered.keys()].some((node) => existing.users.get(agentUser(node))?.includes(keeperRole));
+  return { steps: planAccess(wanted, existing), lacksKeeper: agent.length === 0 && keeper.length === 0 && !hasKeeper };
 }
 
 function describe(step: AccessStep, directory: string): string {

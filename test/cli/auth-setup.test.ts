@@ -31,6 +31,7 @@ const refusedToAgent = [
   'put /rollcall/registry/leases/host-b~1 stolen',
   'put /rollcall/registry/keeper stolen',
   'put /rollcall/registry/notes/host-b stolen',
+  'put /rollcall/answering/host-on-host-b~1 stolen',
   'put /rollcall/journal/00000000000001 stolen',
   'del --prefix /rollcall/services/web/',
   'get /secret',
@@ -76,7 +77,26 @@ async function leastPrivilege(t: ExecutionContext, endpoint: string): Promise<vo
   ]);
   for (const file of files) t.is((await stat(join(directory, file))).mode & 0o777, 0o600);
   t.is((await as('', 'auth enable')).exitCode, 0);
+  const repeated = await as('root', `auth setup --dir ${directory}`);
+  t.regex(repeated.stdout, /^Nothing to do: all users and roles exist.\n/);
+  for (const { stdout } of [planned, done, repeated]) t.regex(stdout, /No registered host may.*setup --keeper NODE/s);
+
+  const mistyped = await as('root', `auth setup --dir ${directory} --keeper host-b,hots-a`);
+  t.not(mistyped.exitCode, 0);
+  t.regex(mistyped.stderr, /--keeper: host "hots-a" has no user/);
+  t.is(
+    (await as('root', `auth setup --dir ${directory} --keeper host-b,host-b`)).stdout,
+    'user rollcall-agent-host-b: has role rollcall-keeper\n',
+  );
+  t.is((await as('rollcall-agent-host-b', 'put /rollcall/journal/x 1')).exitCode, 0);
+  t.is((await as('rollcall-agent-host-b', 'del /rollcall/journal/x')).exitCode, 0);
   t.is((await as('root', `auth setup --dir ${directory}`)).stdout, 'Nothing to do: all users and roles exist.\n');
+  const added = await as('root', `auth setup --dir ${directory} --agent host-c --keeper host-c`);
+  t.deepEqual(added.stdout.match(/^user .*?: \w+/gm), [
+    'user rollcall-agent-host-c: password',
+    'user rollcall-agent-host-c: has',
+    'user rollcall-agent-host-c: has',
+  ]);
 
   t.is((await as('root', 'user delete rollcall-dns')).exitCode, 0);
   t.regex(

@@ -49,9 +49,8 @@ export function Events() {
       </div>
       {isUnkept.value ? (
         <p class="note">
-          Nothing is recorded at the moment. Any agent, <code>rollcall dns</code> or proxy does that. With
-          authentication, agents may not: start <code>rollcall dns</code> with its user of{' '}
-          <code>rollcall auth setup</code>.
+          Nothing is recorded at the moment. Any host, agent, <code>rollcall dns</code> or proxy does that. With
+          authentication, a few hosts need the right: <code>rollcall auth setup --keeper NODE,NODE,NODE</code>.
         </p>
       ) : null}
       {problem === '' ? null : <p class="note wrong">{line(problem)}</p>}

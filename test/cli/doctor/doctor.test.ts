@@ -56,6 +56,7 @@ test('the keeper is named, and its clock is wrong if the journal is ahead', (t) 
   t.like(text(keeper, nowMs), { state: 'ok', text: 'dns on host-a keeps the registry and writes the journal' });
   t.regex(text(keeper, nowMs + 3_600_000).text, /are up to 3600s ahead of this host: dns on host-a writes it/);
   t.like(text(undefined, nowMs), { state: 'warning', subject: 'keeper' });
+  t.regex(text(undefined, nowMs).advice, /rollcall auth setup --keeper/);
 });
 
 test('what an agent says about its containers comes with what to do', (t) => {
