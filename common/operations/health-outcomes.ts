@@ -3,11 +3,20 @@
 
 import type { Counter, Family, Gauge, MetricsRegistry } from './metrics.ts';
 
+const byRegistry = new WeakMap<MetricsRegistry, HealthOutcomes>();
+
 export class HealthOutcomes {
   readonly #successes: Counter;
   readonly #failures: Counter;
   readonly #last: Family<Gauge>;
   readonly #total: Family<Counter>;
+
+  /** The roles of one process share a registry, and so they count together. */
+  static of(registry: MetricsRegistry): HealthOutcomes {
+    const outcomes = byRegistry.get(registry) ?? new HealthOutcomes(registry);
+    byRegistry.set(registry, outcomes);
+    return outcomes;
+  }
 
   constructor(registry: MetricsRegistry) {
     // etcd's names for these counters do not end in `_total`.

@@ -45,7 +45,7 @@ export interface OperationsOptions {
 /** A health check fails if it takes longer than this. */
 const checkTimeoutMs = 5_000;
 
-/** Serves the same state on any number of ports: there is one of these per registry. */
+/** Serves the same state on any number of ports: there is one of these per role. */
 export class Operations {
   readonly options: OperationsOptions;
   readonly outcomes: HealthOutcomes;
@@ -54,7 +54,7 @@ export class Operations {
   constructor(options: OperationsOptions) {
     this.options = options;
     this.metricsPage = new MetricsPage(options.clock, () => options.metrics.text());
-    this.outcomes = new HealthOutcomes(options.metrics);
+    this.outcomes = HealthOutcomes.of(options.metrics);
   }
 }
 
