@@ -39,7 +39,7 @@ async function commandsAndFlags(at: Installation): Promise<string[]> {
     ...(words!.match(/\S+/g) ?? []).map((word) => `command ${`${place} ${word}`.trim()}`),
     ...(flags!.match(/\S+/g) ?? []).flatMap((flag) => (everywhere.includes(flag) ? [] : `flag ${place} ${flag}`)),
   ]);
-  const ofRoles = ['server', 'agent', 'dns', 'proxy', 'dev', 'run', 'validate'].map(async (role) => {
+  const ofRoles = ['server', 'host', 'agent', 'dns', 'proxy', 'dev', 'run', 'validate'].map(async (role) => {
     const flags = (await at.run(role, '--help')).stdout.match(/(?<=^ {2}(?:-\w,| {3}) )--[\w-]+/gm) ?? [];
     return flags.map((flag) => `flag ${role} ${flag}`);
   });

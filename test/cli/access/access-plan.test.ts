@@ -23,6 +23,7 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `grant permission ${role} 2 write /rollcall/registry/notes/host-a`,
     `grant permission ${role} 2 write /rollcall/registry/agents/host-a`,
     `grant permission ${role} 2 write /rollcall/registry/leases/host-a~*`,
+    `grant permission ${role} 2 write /rollcall/answering/host-on-host-a~*`,
     `grant permission ${role} 2 write /rollcall/services/db/host-a~*`,
     `grant permission ${role} 2 write /rollcall/services/web/host-a~*`,
     `grant permission ${role} 2 write /rollcall/registry/drained/db/host-a~*`,
@@ -30,7 +31,7 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `add user ${role}`,
     `grant role ${role} ${role}`,
   ]);
-  const [, own, , , , db] = wanted.roles.get(role)!;
+  const [, own, , , , , db] = wanted.roles.get(role)!;
   t.is(own!.rangeEnd.length, 0, 'host-a1 is another node');
   const covers = (key: string): boolean =>
     Buffer.from(key).compare(db!.key) >= 0 && Buffer.from(key).compare(db!.rangeEnd) < 0;
