@@ -180,7 +180,9 @@ export class EdgeInvariants {
     if (!isAnswered && !isSettled && this.#mayBeDropped(reader, subject)) knownLive.delete(catalog);
     if (knownLive.has(catalog)) demand(isAnswered, broken(rules.live));
     if (isDue(inMaintenanceMs)) demand(!isAnswered, broken(`${rules.kept}, nor is a maintenance`));
-    const hasExpired = forMs(deadMs) > spreadMs + expiryMs && readerCalmMs > settleMs + expiryMs;
+    // An agent that starts again publishes the status that it has saved, until it has a new one.
+    const isRemembered = forMs(host.startedMs) <= settleMs + spreadMs;
+    const hasExpired = !isRemembered && forMs(deadMs) > spreadMs + expiryMs && readerCalmMs > settleMs + expiryMs;
     if (isDue(deadMs) || hasExpired) demand(!isAnswered, broken(rules.dead));
   }
 

@@ -46,6 +46,8 @@ export abstract class Machine {
   protected readonly site: Site;
   /** Undefined while the role starts or stops. */
   #stop: ((signal: Signal) => Promise<unknown>) | undefined;
+  /** When its latest process began. */
+  startedMs = 0;
   #wallErrorMs = 0;
 
   constructor(name: string, site: Site) {
@@ -74,6 +76,7 @@ export abstract class Machine {
     const clock = new SimProcess({ timeline, rate: 1, originMs: random.below(1_000_000) });
     clock.wallErrorMs = this.#wallErrorMs;
     this.process = clock;
+    this.startedMs = timeline.nowMs;
     journal.note(`${this.name} starts`);
     const log = new JournalLogger(journal, this.name);
     void this.open({ clock, log, random: seededRandom(random.below(2 ** 31)), disk: this.disk.of(clock) }).then(
