@@ -80,15 +80,18 @@ test.serial('streams and blocking queries end when their token is revoked, and o
   const { sidecar, run, revoke } = await startRoles(t);
   const port = portOf(sidecar, 'http');
   const headers = { 'x-consul-token': revoked };
-  const blocking = async (path: string, token: Headers): Promise<IncomingMessage> => {
+  const blocking = async (path: string, token: Headers): Promise<{ answer: Promise<IncomingMessage> }> => {
     const first = await send(port, 'GET', path, token);
-    first.resume();
-    return send(port, 'GET', `${path}?index=${first.headers['x-consul-index']}&wait=10m`, token);
+    t.true([200, 404].includes(first.resume().statusCode!), path);
+    return { answer: send(port, 'GET', `${path}?index=${first.headers['x-consul-index']}&wait=10m`, token) };
   };
-  const waits = ['/v1/health/service/db', '/v1/kv/a', '/v1/session/list', '/v1/event/list'].map((path) =>
-    blocking(path, headers),
-  );
-  const allowed = blocking('/v1/health/service/db', { 'x-consul-token': reader });
+  await eventually('the agent has read the registry', async () => {
+    const { statusCode } = (await send(port, 'GET', '/v1/health/service/db', headers)).resume();
+    return statusCode === 200;
+  });
+  const paths = ['/v1/health/service/db', '/v1/kv/a', '/v1/session/list', '/v1/event/list'];
+  const waits = await Promise.all(paths.map((path) => blocking(path, headers)));
+  const allowed = await blocking('/v1/health/service/db', { 'x-consul-token': reader });
   const streams = [
     await send(port, 'GET', '/ui/data/stream', headers),
     await send(port, 'GET', `/ui/data/stream?token=${revoked}`, {}),
@@ -97,10 +100,10 @@ test.serial('streams and blocking queries end when their token is revoked, and o
   const both = await send(port, 'PUT', `/v1/agent/reload?token=${reader}`, headers);
   t.regex(await textOf(both), /may only read/, "as in Consul, the query's token counts");
   await revoke();
-  for (const wait of waits) t.is((await wait).statusCode, 403);
+  for (const { answer } of waits) t.is((await answer).statusCode, 403);
   await eventually('the streams end', () => streams.every(({ destroyed }) => destroyed));
   await run('put', '/rollcall/services/db/db-2', '127.0.0.78:5432');
-  t.regex(await textOf(await allowed), /127\.0\.0\.78/);
+  t.regex(await textOf(await allowed.answer), /127\.0\.0\.78/);
 });
 
 async function startRoles(t: ExecutionContext) {
