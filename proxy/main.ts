@@ -23,7 +23,7 @@ import type { ProxyValues } from './options.ts';
 import { createProxyMetrics } from './proxy-metrics.ts';
 import { createProxyService } from './proxy-service.ts';
 import { readonlyService } from './readonly-service.ts';
-import { hasServicePorts, openServicePorts, type ServicePorts } from './service-ports.ts';
+import { hasServicePorts, openServicePorts, readRoutes, type ServicePorts } from './service-ports.ts';
 import { UpstreamProbe } from './upstream-probe.ts';
 import { addV2ForwardingRoutes } from './v2-forwarding.ts';
 
@@ -33,6 +33,7 @@ export function check(values: ProxyValues): void {
   if (values.discoverySrv === '') refuseLoop(values);
   wantsTls(values);
   layoutsOf(values);
+  readRoutes(values.route);
 }
 
 /**

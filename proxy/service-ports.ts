@@ -113,7 +113,7 @@ export async function openServicePorts(
   };
 }
 
-function readRoutes(texts: readonly string[]): Route[] {
+export function readRoutes(texts: readonly string[]): Route[] {
   const routes = texts.map((text) => {
     const parsed = parseRoute(text);
     if ('problem' in parsed) throw new UsageError(`--route: ${parsed.problem}`);

@@ -172,7 +172,7 @@ export class Election {
       this.#hasWarned = true;
       log.warn(
         'no process keeps the registry: there is no journal, and instances of silent agents are dropped; ' +
-          'start "rollcall dns" or a proxy with a user of "rollcall auth setup"',
+          'run "rollcall auth setup --keeper" for a few hosts, or start "rollcall dns" with its user',
       );
     }
     this.#isDenied = true;

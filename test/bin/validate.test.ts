@@ -25,6 +25,12 @@ test('a directory of Consul is valid, and what has no effect is named', (t) => {
   t.is(validate(t, files, '--strict', '.').status, 1);
 });
 
+test('a route that a host could not open is an error before it starts', (t) => {
+  const { status, lines } = validate(t, { env: 'ROLLCALL_HOST_PROXY_ROUTE=web\n' }, '--role=host', '--env-file=env');
+  t.is(status, 1);
+  t.regex(lines.join('\n'), /env:1.*--proxy-route/);
+});
+
 test('errors of every kind of file have file and line', (t) => {
   const files = {
     'a.yaml': Buffer.from('service: a\ntags: [köln]', 'latin1'),
