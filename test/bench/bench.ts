@@ -1,7 +1,7 @@
-// `npm run bench -- [--only SUITE,…] [--rounds N] [--minutes N] [--quick] [--profile]`: compares
-// Rollcall with the etcd on PATH in one run, taking turns, with the same work from the same load
-// generator. Or measures Rollcall alone and shows where its time goes. Prints one table per suite,
-// then exits and cleans up.
+// `npm run bench -- [--only SUITE,…] [--rounds N] [--minutes N] [--hosts N] [--quick] [--profile]`:
+// compares Rollcall with the etcd on PATH in one run, taking turns, with the same work from the same
+// load generator. Or measures Rollcall alone and shows where its time goes. Prints one table per
+// suite, then exits and cleans up.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, loadavg, tmpdir } from 'node:os';
@@ -81,14 +81,14 @@ function productsOf({ peer, ceiling }: Suite, compared: readonly Product[]): rea
   return ceiling ? [...compared, canned] : compared;
 }
 
-async function runOnce(suite: Suite, product: Product, { quick, minutes }: Plan, report: Report): Promise<void> {
+async function runOnce(suite: Suite, product: Product, { quick, minutes, hosts }: Plan, report: Report): Promise<void> {
   current = new Cleanup();
   const record: Run['record'] = (title, unit, value) => {
     if (product !== canned || unit.of !== 'server') report.add(product.name, title, unit, value);
   };
   try {
     const limitMs = suite.limitMs + (suite.lastsMinutes ? minutes * 60_000 : 0);
-    const run: Run = { product, quick, minutes, cleanup: current, suiteCleanup: currentSuite, record };
+    const run: Run = { product, quick, minutes, hosts, cleanup: current, suiteCleanup: currentSuite, record };
     await within(limitMs, suite.run(run));
   } finally {
     await current.run();

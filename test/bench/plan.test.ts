@@ -18,12 +18,19 @@ const suites = [
 
 test('without arguments, all suites run except those that must be named', (t) => {
   const plan = planOf([], suites);
-  t.deepEqual(plan, { chosen: suites.slice(0, 2), rounds: 3, minutes: 10, quick: false, profile: false });
+  t.deepEqual(plan, { chosen: suites.slice(0, 2), rounds: 3, minutes: 10, hosts: 1_000, quick: false, profile: false });
 });
 
-test('suites, rounds and minutes are chosen', (t) => {
-  const plan = planOf(['--only', 'long,first', '--rounds=2', '--minutes=60', '--quick'], suites);
-  t.deepEqual(plan, { chosen: [suites[0]!, suites[2]!], rounds: 2, minutes: 60, quick: true, profile: false });
+test('suites, rounds, minutes and hosts are chosen', (t) => {
+  const plan = planOf(['--only', 'long,first', '--rounds=2', '--minutes=60', '--hosts=50', '--quick'], suites);
+  t.deepEqual(plan, {
+    chosen: [suites[0]!, suites[2]!],
+    rounds: 2,
+    minutes: 60,
+    hosts: 50,
+    quick: true,
+    profile: false,
+  });
 });
 
 test('a wrong command line is refused with the reason', (t) => {

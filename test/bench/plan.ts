@@ -3,13 +3,15 @@
 import { parseArgs } from 'node:util';
 import type { Suite } from './suite.ts';
 
-const defaults = { rounds: 3, minutes: 10 };
-const most = { rounds: 100, minutes: 120 };
+const defaults = { rounds: 3, minutes: 10, hosts: 1_000 };
+const most = { rounds: 100, minutes: 120, hosts: 10_000 };
+const quickHosts = 20;
 
 export interface Plan {
   readonly chosen: readonly Suite[];
   readonly rounds: number;
   readonly minutes: number;
+  readonly hosts: number;
   readonly quick: boolean;
   readonly profile: boolean;
 }
@@ -17,13 +19,14 @@ export interface Plan {
 export function usage(suites: readonly Suite[]): string {
   const names = (chosen: readonly Suite[]): string => chosen.map(({ name }) => name).join(', ');
   const fewer = suites.filter(({ roundsMax }) => roundsMax).map(({ name, roundsMax }) => `${name} ${roundsMax}`);
-  return `npm run bench -- [--only SUITE,…] [--rounds N] [--minutes N] [--quick] [--profile]
+  return `npm run bench -- [--only SUITE,…] [--rounds N] [--minutes N] [--hosts N] [--quick] [--profile]
 
   --only SUITE,…  some of: ${names(suites)};
                   default all but ${names(suites.filter(({ onlyWhenNamed }) => onlyWhenNamed))}
   --rounds N      rounds in which the products take turns (default ${defaults.rounds}, with --quick 1; suites that take
                   long have fewer: ${fewer.join(', ')})
   --minutes N     how long ${names(suites.filter(({ lastsMinutes }) => lastsMinutes))} lasts for each product (default ${defaults.minutes})
+  --hosts N       how many hosts fleet has (default ${defaults.hosts}, with --quick ${quickHosts})
   --quick         small counts: shows that everything works, in a few minutes; not for figures
   --profile       Rollcall alone, one round: where its processor time goes`;
 }
@@ -33,12 +36,14 @@ export function planOf(args: string[], suites: readonly Suite[]): Plan | 'help' 
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;
   try {
-    const options = { only: text, rounds: text, minutes: text, quick: flag, profile: flag, help: flag };
+    const options = { only: text, rounds: text, minutes: text, hosts: text, quick: flag, profile: flag, help: flag };
     const { values } = parseArgs({ args, options });
     if (values.help) return 'help';
     const rounds = wholeNumber('rounds', values.rounds, values.quick || values.profile ? 1 : defaults.rounds);
     const minutes = wholeNumber('minutes', values.minutes, defaults.minutes);
-    return { chosen: choose(values.only, suites), rounds, minutes, quick: values.quick, profile: values.profile };
+    const hosts = wholeNumber('hosts', values.hosts, values.quick ? quickHosts : defaults.hosts);
+    const { quick, profile } = values;
+    return { chosen: choose(values.only, suites), rounds, minutes, hosts, quick, profile };
   } catch (error) {
     return { wrong: (error as Error).message };
   }

@@ -21,12 +21,15 @@ export const units = {
   megabytesPerSecond: { name: 'MB/s', digits: 0, of: 'calls' },
   ms: { name: 'ms', digits: 3, of: 'calls' },
   wholeMs: { name: 'ms', digits: 0, of: 'server' },
+  tenthMs: { name: 'ms', digits: 1, of: 'server' },
+  count: { name: '', digits: 0, of: 'server' },
   times: { name: 'times', digits: 0, of: 'server' },
   microseconds: { name: 'µs', digits: 1, of: 'server' },
   seconds: { name: 's', digits: 2, of: 'server' },
   kilobytes: { name: 'kB', digits: 1, of: 'server' },
   megabytes: { name: 'MB', digits: 0, of: 'server' },
   generatorMs: { name: 'ms', digits: 3, of: 'generator' },
+  generatorMegabytes: { name: 'MB', digits: 0, of: 'generator' },
   generatorPercent: { name: '%', digits: 0, of: 'generator' },
 } as const satisfies Record<string, Unit>;
 
@@ -36,6 +39,8 @@ export interface Run {
   readonly quick: boolean;
   /** For suites whose duration can be chosen. */
   readonly minutes: number;
+  /** For suites with a fleet. */
+  readonly hosts: number;
   /** Undoes its steps when the run ends. */
   readonly cleanup: Cleanup;
   /** The same for everything that all runs of the suite share. */

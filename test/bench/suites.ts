@@ -7,6 +7,7 @@ import { clients } from './suites/clients.ts';
 import { cluster } from './suites/cluster.ts';
 import { dns } from './suites/dns.ts';
 import { failover } from './suites/failover.ts';
+import { fleet } from './suites/fleet.ts';
 import { keys } from './suites/keys.ts';
 import { lease } from './suites/lease.ts';
 import { memory } from './suites/memory.ts';
@@ -38,4 +39,5 @@ export const suites: readonly Suite[] = [
   memory,
   mixed,
   steady,
+  fleet,
 ];
