@@ -31,7 +31,8 @@ const arrivals: Arrival[] = [];
 const warnings = new Map<string, number>();
 
 const count: Logger['warn'] = (message, fields) => {
-  const line = fields?.error === undefined ? message : `${message}: ${fields.error}`;
+  // Without the details in parentheses, which differ from host to host.
+  const line = fields?.error === undefined ? message : `${message}: ${String(fields.error).split(' (')[0]}`;
   warnings.set(line, (warnings.get(line) ?? 0) + 1);
 };
 const log: Logger = { ...silentLogger, warn: count, error: count, child: () => log };

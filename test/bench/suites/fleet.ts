@@ -29,6 +29,7 @@ const quickSeconds: typeof seconds = { changes: 2, afterKill: 2 };
 const startsWithinMs = 600_000;
 const settlesWithinMs = 60_000;
 const pollMs = 250;
+const progressEveryMs = 10_000;
 const pageKeys = 2_000;
 /** A prime: its multiples visit all instances, and neighboring changes are on different hosts. */
 const stride = 100_003;
@@ -213,8 +214,13 @@ async function listenForProbes(cleanup: Cleanup): Promise<number> {
 /** Waits until there is no problem; rejects with the last one. */
 async function until(withinMs: number, findProblem: () => Promise<string | undefined>): Promise<void> {
   const deadlineMs = machineMs() + withinMs;
+  let printedMs = machineMs();
   for (let problem = await findProblem(); problem !== undefined; problem = await findProblem()) {
     if (machineMs() > deadlineMs) throw new Error(problem);
+    if (machineMs() > printedMs + progressEveryMs) {
+      printedMs = machineMs();
+      console.error(`  waiting: ${problem}`);
+    }
     await pause(pollMs);
   }
 }
