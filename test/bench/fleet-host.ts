@@ -2,14 +2,17 @@
 // start-roles.ts, without listeners, checks and a data directory. It notes when each change of a
 // service that it uses reaches its catalog.
 
+import { connect } from 'node:net';
 import { instanceRecord, type KeyedRecord, nodeRecord } from '../../agent/sync/desired-records.ts';
 import { Registrar } from '../../agent/sync/registrar.ts';
+import type { Dial } from '../../common/client/dial.ts';
 import { createRoleClient } from '../../common/client/role-client.ts';
 import { clientOptions } from '../../common/config/client-options.ts';
 import { defaultValues } from '../../common/config/load-options.ts';
 import type { Logger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import { createGrpcClient } from '../../common/wire/grpc/client.ts';
 import { registryDefaults } from '../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../registry/host-registry.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
@@ -74,7 +77,7 @@ export class FleetHost {
     const followServices = this.#used.map(({ name }) => name);
     const defaults = { ...defaultValues(clientOptions), ...registryDefaults };
     const values = { ...defaults, endpoints, follow: 'used', followServices } as const;
-    const service = withFormatGuard(createRoleClient(values, environment), environment);
+    const service = withFormatGuard(createRoleClient(values, environment, { dial: dialFrom(host) }), environment);
 
     const holder = { node, name: 'agent', dropExpired: false };
     this.#registrar = new Registrar({ ...environment, service, leaseTtlSeconds, holder });
@@ -162,4 +165,20 @@ export class FleetHost {
       since,
     });
   }
+}
+
+/**
+ * Connects from a loopback address of the host's own, because a member limits the connections of one
+ * address. The times are the client's defaults.
+ */
+function dialFrom(host: number): Dial {
+  const localAddress = `127.1.${Math.floor(host / 250)}.${1 + (host % 250)}`;
+  const times = { connectTimeoutMs: 2_000, keepAliveMs: 10_000, keepAliveTimeoutMs: 5_000 };
+  return ({ port, authority }) =>
+    createGrpcClient({
+      ...times,
+      authority,
+      clock: realClock,
+      connect: () => connect({ host: address, port, localAddress, noDelay: true }),
+    });
 }

@@ -1,5 +1,7 @@
 // A process with some hosts of the fleet. It executes the orders of fleet.ts, and ends with it.
 
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Logger, silentLogger } from '../../common/log.ts';
 import { type Arrival, type Change, FleetHost, type HostSettings } from './fleet-host.ts';
 import { FleetLayout } from './fleet-layout.ts';
@@ -7,9 +9,8 @@ import { FleetLayout } from './fleet-layout.ts';
 export type Order =
   /** Starts the hosts from `first` to before `end`, in a fleet of `hosts`. */
   | ({ readonly kind: 'start'; readonly hosts: number; readonly first: number; readonly end: number } & HostSettings)
-  /** The only order without a response. */
   | ({ readonly kind: 'change'; readonly host: number } & Change)
-  /** `expected` has the right answer for each service, if the hosts' answers are to be checked. */
+  /** The only order with a response. `expected`: the right answer for each service, to check. */
   | { readonly kind: 'report'; readonly expected?: Readonly<Record<string, string>> | undefined };
 
 export type Milestone = 'registeredAtMs' | 'answersAtMs' | 'completeAtMs';
@@ -22,6 +23,8 @@ export interface WorkerReport {
   readonly arrivals: readonly Arrival[];
   /** The hosts' warnings and errors since the last report, each with its count. */
   readonly warnings: readonly (readonly [string, number])[];
+  /** The longest delay of the event loop since the last report. It delays all hosts here. */
+  readonly stallMs: number;
   /** One line for each host with a wrong answer. */
   readonly wrong: readonly string[];
 }
@@ -29,6 +32,9 @@ export interface WorkerReport {
 const hosts = new Map<number, FleetHost>();
 const arrivals: Arrival[] = [];
 const warnings = new Map<string, number>();
+
+const stalls = monitorEventLoopDelay();
+stalls.enable();
 
 const count: Logger['warn'] = (message, fields) => {
   // Without the details in parentheses, which differ from host to host.
@@ -49,17 +55,29 @@ function report(expected?: Readonly<Record<string, string>>): void {
     leasesLost: all.reduce((total, { leasesLost }) => total + leasesLost, 0),
     arrivals: arrivals.splice(0),
     warnings: [...warnings],
+    stallMs: stalls.max / 1e6,
     wrong: expected === undefined ? [] : all.flatMap((host) => host.wrongAnswer(expected) ?? []),
   } satisfies WorkerReport);
   warnings.clear();
+  stalls.reset();
+}
+
+/**
+ * One host in each turn of the event loop. Hundreds in one turn would block it for seconds, and
+ * their calls would time out whatever the cluster does.
+ */
+async function start(order: Extract<Order, { kind: 'start' }>): Promise<void> {
+  const options = { ...order, layout: new FleetLayout(order.hosts), log, onArrival: arrivals.push.bind(arrivals) };
+  for (let host = order.first; host < order.end; host++) {
+    hosts.set(host, new FleetHost({ ...options, host }));
+    await nextTurn();
+  }
 }
 
 process.on('message', (order: Order) => {
-  if (order.kind === 'change') return hosts.get(order.host)!.change(order);
-  if (order.kind === 'report') return report(order.expected);
-  const options = { ...order, layout: new FleetLayout(order.hosts), log, onArrival: arrivals.push.bind(arrivals) };
-  for (let host = order.first; host < order.end; host++) hosts.set(host, new FleetHost({ ...options, host }));
-  report();
+  if (order.kind === 'start') void start(order);
+  else if (order.kind === 'change') hosts.get(order.host)!.change(order);
+  else report(order.expected);
 });
 // The parent process has ended.
 process.on('disconnect', () => process.exit(0));

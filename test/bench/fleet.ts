@@ -18,6 +18,8 @@ export class Fleet {
   readonly arrivals: Arrival[] = [];
   /** Counts by text. The caller removes what it has read. */
   readonly warnings = new Map<string, number>();
+  /** The longest delay of a worker's event loop. The caller resets it. */
+  stallMs = 0;
   readonly layout: FleetLayout;
   readonly #workers: FleetWorker[] = [];
 
@@ -35,10 +37,13 @@ export class Fleet {
     }
   }
 
-  /** Starts all hosts at once. */
-  async start(settings: Omit<HostSettings, 'campaigns'>): Promise<void> {
+  /** Starts all hosts as fast as the processes can. */
+  start(settings: Omit<HostSettings, 'campaigns'>): void {
     const { hosts } = this.layout;
-    await this.#ask(({ first, end }) => ({ kind: 'start', ...settings, hosts, first, end, campaigns: first === 0 }));
+    for (const worker of this.#workers) {
+      const { first, end } = worker;
+      worker.send({ kind: 'start', ...settings, hosts, first, end, campaigns: first === 0 });
+    }
   }
 
   change(change: Change): void {
@@ -46,8 +51,14 @@ export class Fleet {
     this.#workers.find(({ end }) => host < end)!.send({ kind: 'change', host, ...change });
   }
 
-  reports(expected?: Readonly<Record<string, string>>): Promise<WorkerReport[]> {
-    return this.#ask(() => ({ kind: 'report', expected }));
+  async reports(expected?: Readonly<Record<string, string>>): Promise<WorkerReport[]> {
+    const reports = await Promise.all(this.#workers.map((worker) => worker.ask({ kind: 'report', expected })));
+    for (const { arrivals, warnings, stallMs } of reports) {
+      this.stallMs = Math.max(this.stallMs, stallMs);
+      for (const arrival of arrivals) this.arrivals.push(arrival);
+      for (const [line, count] of warnings) this.warnings.set(line, (this.warnings.get(line) ?? 0) + count);
+    }
+    return reports;
   }
 
   cpuSeconds(): number {
@@ -56,15 +67,6 @@ export class Fleet {
 
   residentBytes(): number {
     return this.#workers.reduce((total, { pid }) => total + residentBytes(pid), 0);
-  }
-
-  async #ask(orderFor: (worker: FleetWorker) => Order): Promise<WorkerReport[]> {
-    const reports = await Promise.all(this.#workers.map((worker) => worker.ask(orderFor(worker))));
-    for (const { arrivals, warnings } of reports) {
-      for (const arrival of arrivals) this.arrivals.push(arrival);
-      for (const [line, count] of warnings) this.warnings.set(line, (this.warnings.get(line) ?? 0) + count);
-    }
-    return reports;
   }
 }
 

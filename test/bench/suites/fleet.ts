@@ -84,15 +84,17 @@ async function phase(
     atMs: machineMs(),
   });
   const before = await meter();
+  hosts.stallMs = 0;
   try {
     await work(title);
     const after = await meter();
     const busyPercent = ((after.hosts - before.hosts) / (after.atMs - before.atMs)) * 100_000;
     const residentBytes = Math.max(...members.map((member) => member.residentBytes()));
-    run.record(`${title}: hosts that lost their lease`, units.times, after.leasesLost - before.leasesLost);
+    run.record(`${title}: leases that hosts gave up`, units.times, after.leasesLost - before.leasesLost);
     run.record(`${title}: processor time, all members`, units.seconds, after.members - before.members);
     run.record(`${title}: resident, largest member`, units.megabytes, residentBytes / 1e6);
     run.record(`${title}: all hosts, busy`, units.generatorPercent, busyPercent);
+    run.record(`${title}: all hosts, longest stall of a process`, units.generatorMs, hosts.stallMs);
     run.record(`${title}: all hosts, resident`, units.generatorMegabytes, hosts.residentBytes() / 1e6);
   } finally {
     const commonest = [...hosts.warnings].sort(([, a], [, b]) => b - a).slice(0, warningsShownMax);
@@ -103,7 +105,7 @@ async function phase(
 
 async function start({ run, target, hosts }: Scene, title: string, port: number): Promise<void> {
   const begunMs = machineMs();
-  await hosts.start({ endpoints: target.members.map(({ endpoint }) => endpoint), port });
+  hosts.start({ endpoints: target.members.map(({ endpoint }) => endpoint), port });
   for (const [milestone, what] of [
     ['answersAtMs', 'answer'],
     ['registeredAtMs', 'are registered'],
