@@ -1,7 +1,7 @@
 // `npm run bench -- [--only SUITE,…] [--rounds N] [--minutes N] [--hosts N] [--quick] [--profile]`:
-// compares Rollcall with the etcd on PATH in one run, taking turns, with the same work from the same
-// load generator. Or measures Rollcall alone and shows where its time goes. Prints one table per
-// suite, then exits and cleans up.
+// compares Rollcall with the etcd on PATH in one run, taking turns, with the same work from the
+// same load generator. Or measures Rollcall alone and shows where its time goes. Prints one table
+// per suite, then exits and cleans up.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, loadavg, tmpdir } from 'node:os';

@@ -168,8 +168,8 @@ export class FleetHost {
 }
 
 /**
- * Connects from a loopback address of the host's own, because a member limits the connections of one
- * address. The times are the client's defaults.
+ * Connects from a loopback address of the host's own, because a member limits the connections of
+ * one address. The times are the client's defaults.
  */
 function dialFrom(host: number): Dial {
   const localAddress = `127.1.${Math.floor(host / 250)}.${1 + (host % 250)}`;

@@ -1,6 +1,6 @@
-// The hosts of a run. They share a few worker processes; this file controls those and collects their
-// reports. The candidates for the keeper have a process of their own, so that the keeper's work on
-// the whole registry delays no other host.
+// The hosts of a run. They share a few worker processes; this file controls those and collects
+// their reports. The candidates for the keeper have a process of their own, so that the keeper's
+// work on the whole registry delays no other host.
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';

@@ -23,9 +23,12 @@ import { Target } from '../targets.ts';
 import { machineMs } from '../watch-orders.ts';
 
 const changesPerSecond = 100;
-/** A new leader gives every lease its full TTL, so an instance is lost only after that time. */
-const seconds = { changes: 20, afterKill: leaseTtlSeconds + 5 };
-const quickSeconds: typeof seconds = { changes: 2, afterKill: 2 };
+/**
+ * A new leader gives every lease its full TTL, so an instance is lost only after that time. The two
+ * durations differ, or the second phase would undo the first and leave no critical instance.
+ */
+const seconds = { changes: 30, afterKill: leaseTtlSeconds + 5 };
+const quickSeconds: typeof seconds = { changes: 3, afterKill: 2 };
 const startsWithinMs = 600_000;
 const settlesWithinMs = 60_000;
 const pollMs = 250;
@@ -121,8 +124,8 @@ async function start({ run, target, hosts }: Scene, title: string, port: number)
 }
 
 /**
- * Changes instances at a fixed rate, one of the common service in each second. Times count from when
- * a change was due, so a busy process cannot hide a delay by sending late.
+ * Changes instances at a fixed rate, one of the common service in each second. Times count from
+ * when a change was due, so a busy process cannot hide a delay by sending late.
  */
 async function change({ run, hosts, versions }: Scene, title: string, forSeconds: number): Promise<void> {
   const { layout } = hosts;
