@@ -117,7 +117,9 @@ async function start({ run, target, hosts }: Scene, title: string, port: number)
     let times: number[] = [];
     await until(begunMs + startsWithinMs - machineMs(), async () => {
       times = (await hosts.reports()).flatMap(({ milestones }) => milestones[milestone]);
-      return times.length === run.hosts ? undefined : `only ${times.length} of ${run.hosts} hosts ${what}`;
+      if (times.length === run.hosts) return undefined;
+      const stall = `the longest stall of their processes was ${hosts.stallMs.toFixed(0)} ms`;
+      return `only ${times.length} of ${run.hosts} hosts ${what}; ${stall}`;
     });
     run.record(`${title}: until all hosts ${what}`, units.seconds, (percentile(times, 100) - begunMs) / 1000);
   }
