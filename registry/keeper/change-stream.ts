@@ -25,8 +25,10 @@ const callTimeoutMs = 5_000;
 const retryPauses = { minMs: 100, maxMs: 5_000 } as const;
 /** A task that fails this often misses the changes, so that it cannot hold up the others. */
 const attemptsMax = 5;
-/** How many revisions of the store a successor reads again at most, if no lease expires. */
-const unsavedRevisionsMax = 5_000;
+/** How many revisions or events a successor reads again at most, if no lease expires. */
+const unsavedMax = 5_000;
+/** A batch of whole revisions ends after this many writes, so that other work gets its turn. */
+const batchEvents = 1_000;
 
 export interface ChangeBatch {
   /** All changes up to this revision have been delivered. */
@@ -69,8 +71,11 @@ export class ChangeStream {
   #received = 0;
   #done = 0;
   #saved = 0;
+  #unsavedEvents = 0;
   #followsGap = false;
   #isWorking = false;
+  /** The watch is closed until the waiting events are done. */
+  #isOverrun = false;
   /** Operators have been warned. */
   #isRefused = false;
   #timer: Timer | undefined;
@@ -119,6 +124,7 @@ export class ChangeStream {
 
   #watch(revision: number): void {
     if (this.#closed) return;
+    this.#isOverrun = false;
     this.#received = revision;
     this.#done = revision;
     this.#saved = revision;
@@ -136,7 +142,8 @@ export class ChangeStream {
         this.#backoff.reset();
         this.#received = received;
         for (const event of events) this.#waiting.push(copyOfEvent(event));
-        if (this.#waiting.length > waitingEventsMax) this.#watcher?.close();
+        this.#isOverrun = this.#waiting.length > waitingEventsMax;
+        if (this.#isOverrun) this.#watcher?.close();
         void this.#work();
       },
       onProgress: (received) => {
@@ -162,8 +169,8 @@ export class ChangeStream {
     if (this.#isWorking) return;
     this.#isWorking = true;
     while (!this.#closed && this.#received > this.#done) {
-      const events = this.#waiting.splice(0);
-      const revision = this.#received;
+      const events = this.#waiting.splice(0, batchLength(this.#waiting));
+      const revision = this.#waiting.length === 0 ? this.#received : events.at(-1)!.kv!.modRevision;
       const changes = changesOf(events, this.#options.prefix);
       const batch = { revision, changes, events, followsGap: this.#followsGap };
       if (events.length > 0) await Promise.all(this.#options.tasks.map((task) => this.#run(task, batch)));
@@ -173,8 +180,10 @@ export class ChangeStream {
       // Readers wait for this after a lease has expired. Otherwise, it only limits how much a
       // successor has to read.
       const isAwaited = changes.some(({ cause }) => cause === 'expired');
-      if (isAwaited || this.#done - this.#saved >= unsavedRevisionsMax) await this.#save();
-      if (events.length > waitingEventsMax) this.#watch(this.#done);
+      this.#unsavedEvents += events.length;
+      if (isAwaited || Math.max(this.#done - this.#saved, this.#unsavedEvents) >= unsavedMax) await this.#save();
+      if (this.#waiting.length > 0) await new Promise<void>((resolve) => this.#options.clock.atTurnEnd(resolve));
+      else if (this.#isOverrun) this.#watch(this.#done);
     }
     this.#isWorking = false;
   }
@@ -205,10 +214,19 @@ export class ChangeStream {
       try {
         await term.write([m.RequestOp.create({ requestPut: put })]);
         this.#saved = this.#done;
+        this.#unsavedEvents = 0;
         return;
       } catch {
         await new Promise<void>((resolve) => clock.after(this.#backoff.nextMs(), resolve));
       }
     }
   }
+}
+
+/** Deletions are not split, because a hold depends on how many instances vanish together. */
+function batchLength(events: readonly m.Event[]): number {
+  const last = events[batchEvents - 1]?.kv?.modRevision;
+  let length = Math.min(batchEvents, events.length);
+  while (length < events.length && events[length]!.kv?.modRevision === last) length++;
+  return events.slice(0, length).some(({ type }) => type === m.EventEventType.DELETE) ? events.length : length;
 }

@@ -65,6 +65,24 @@ test('the next keeper continues where the last one stopped, and misses nothing i
   await clock.outcome(second.close());
 });
 
+test('a successor does not read a bulk write again, although it has few revisions', async (t) => {
+  const { clock, etcd, seen, candidate } = cluster();
+  const first = candidate();
+  await clock.runFor(1_000);
+  for (let call = 0; call < 60; call++) {
+    etcd.putAll(
+      Array.from({ length: 100 }, (_, slot) => [`/rollcall/services/s${call}/${slot}`, '10.0.0.1:80'] as const),
+    );
+  }
+  await clock.runFor(1_000);
+  t.is(seen.filter((line) => line.startsWith('k1: registered')).length, 6_000);
+  await clock.outcome(first.close());
+  const second = candidate();
+  await clock.runFor(2_000);
+  t.true(seen.filter((line) => line.startsWith('k2: registered')).length <= 1_000);
+  await clock.outcome(second.close());
+});
+
 test('an expired lease is dealt with once: its revision is saved', async (t) => {
   const { clock, etcd, seen, candidate } = cluster();
   const keeper = candidate();
