@@ -169,9 +169,9 @@ export class EdgeInvariants {
     const readerCalmMs = Math.min(core.trouble.calmMs, reader.trouble.calmMs);
     const isSettled = Math.min(readerCalmMs, host.trouble.calmMs) > settleMs;
     const isDue = (sinceMs: number | undefined): boolean => isSettled && forMs(sinceMs) > spreadMs;
-    if (knownGone.has(catalog)) demand(instance === undefined, broken(rules.gone));
     // The keeper cannot know that an agent removed an instance while it was silent.
     const isHeld = instance?.hold !== undefined;
+    if (knownGone.has(catalog) && !isHeld) demand(instance === undefined, broken(rules.gone));
     if (isDue(goneMs) && !isHeld) {
       demand(instance === undefined, broken(`${rules.dead}, and so does a deregistered one`));
       knownGone.add(catalog);
