@@ -1,5 +1,5 @@
-// `rollcall host`: agent, DNS responder and proxy in one process, with one cluster client, one
-// catalog, one data directory and one set of metrics.
+// `rollcall host`: agent, DNS responder and proxy in one process, with one credential, one catalog,
+// one data directory and one set of metrics.
 
 import * as agent from '../agent/main.ts';
 import type { Closers } from '../common/runtime/closers.ts';

@@ -80,6 +80,7 @@ export function prepare(values: ProxyValues, environment: RoleEnvironment, mode 
       writesToLeader: true,
     },
     usesRegistry: hasServicePorts(values),
+    forwardsCalls: true,
     start: (parts) => serve(parts, { name, mode, values }, environment),
   };
 }

@@ -1,5 +1,6 @@
 // Composition root of every process at the edge: it gives one or more roles one cluster client, one
-// registry and one set of metrics. A role alone and `rollcall host` start in the same way.
+// registry and one set of metrics. A role alone and `rollcall host` start in the same way. Beside
+// other roles, a proxy forwards calls over connections of its own.
 
 import type { ClientOptions, ClusterClient } from '../common/client/cluster-client.ts';
 import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';
@@ -17,7 +18,7 @@ import { withFormatGuard } from './model/format-guard.ts';
 export interface SharedParts {
   /** For calls that a proxy forwards. */
   readonly upstream: ClusterClient;
-  /** The same connections, for our own keys: it refuses those of a newer format. */
+  /** For our own keys: it refuses those of a newer format. */
   readonly client: ClusterClient;
   readonly registry: HostRegistry;
   readonly metrics: MetricsRegistry;
@@ -30,6 +31,8 @@ export interface PreparedRole {
   readonly clientOptions?: Partial<ClientOptions>;
   /** False for a role that only forwards calls. */
   readonly usesRegistry?: boolean;
+  /** It uses `upstream`. A keepalive on the same connection would wait for what it has queued. */
+  readonly forwardsCalls?: boolean;
   start(parts: SharedParts): Promise<RunningRole>;
 }
 
@@ -53,8 +56,14 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
     const prepared: PreparedRole[] = [];
     for (const prepare of roles) prepared.push(await prepare(closers));
     const clientOptions = Object.assign({}, ...prepared.map((role) => role.clientOptions));
-    const upstream = closers.own(createRoleClient(values, options, clientOptions));
-    const client = withFormatGuard(upstream, { ...options, prefix: withSlash(values.prefix) });
+    const own = closers.own(createRoleClient(values, options, clientOptions));
+    const needsSecond = prepared.length > 1 && prepared.some((role) => role.forwardsCalls === true);
+    const upstream = needsSecond
+      ? closers.own(
+          createRoleClient(values, { ...options, log: log.child({ role: 'proxy' }) }, readsMemory(clientOptions)),
+        )
+      : own;
+    const client = withFormatGuard(own, { ...options, prefix: withSlash(values.prefix) });
     const registry = closers.own(await HostRegistry.open({ ...options, name: prepared[0]!.name, service: client }));
     const metrics = new MetricsRegistry();
     const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
@@ -78,4 +87,10 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
     },
     reload: async () => void (await Promise.all(running.map((role) => role.reload?.()))),
   };
+}
+
+/** Only one client of a process saves the members of the cluster. */
+function readsMemory(options: Partial<ClientOptions>): Partial<ClientOptions> {
+  const { memory } = options;
+  return memory === undefined ? options : { ...options, memory: { last: memory.last, save: () => {} } };
 }

@@ -3,7 +3,7 @@
 import { Resolver } from 'node:dns/promises';
 import { existsSync } from 'node:fs';
 import { createServer, get } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { eventually } from '../../harness/eventually.ts';
@@ -88,4 +88,37 @@ test('clients read their own writes, blocking queries wake, and questions about 
   t.notRegex(host.output(), /following the whole registry/);
   const all = (await (await ask('catalog/services')).json()) as object;
   t.deepEqual(Object.keys(all).sort(), ['a', 'b', 'c', 'd', 'first', 'late', 'unused']);
+});
+
+test('a forwarded call that is stuck on its way to the cluster does not hold up registrations', async (t) => {
+  const [client, peer, relayPort, api, proxy] = await freePorts(5);
+  await startRollcall(t, serverArgs(memoryDirectory(t), { client: client!, peer: peer! }));
+  let isStuck = false;
+  const relay = createTcpServer((near) => {
+    const far = connect(client!, '127.0.0.1');
+    for (const socket of [near, far]) {
+      socket.on('error', () => {});
+      t.teardown(() => void socket.destroy());
+    }
+    far.pipe(near);
+    near.on('data', (bytes: Buffer) => {
+      if (!bytes.includes('stuck-key')) return void far.write(bytes);
+      isStuck = true;
+      near.pause();
+    });
+  });
+  await new Promise<void>((resolve) => relay.listen(relayPort, '127.0.0.1', resolve));
+  t.teardown(() => void relay.close());
+  await startRollcall(t, [
+    ...['host', `--endpoints=127.0.0.1:${relayPort}`, '--dns=false', `--http-addr=${api}`],
+    ...[`--proxy-listen-addr=${proxy}`, '--proxy-write-timeout=1h'],
+  ]);
+  const post = (port: number, path: string, body: object) =>
+    fetch(`http://127.0.0.1:${port}/v3/kv/${path}`, { method: 'POST', body: JSON.stringify(body) });
+  post(proxy!, 'put', { key: btoa('stuck-key') }).catch(() => {});
+  await eventually('the call is stuck', () => isStuck);
+  await fetch(`http://127.0.0.1:${api}/v1/agent/service/register`, { method: 'PUT', body: '{"Name":"web"}' });
+  const keys = { key: btoa('/rollcall/services/web/'), range_end: btoa('/rollcall/services/web0') };
+  const stored = async () => ((await (await post(client!, 'range', keys)).json()) as { kvs?: unknown[] }).kvs;
+  t.is((await eventually('the service is stored', stored)).length, 1);
 });
