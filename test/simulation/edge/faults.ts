@@ -53,7 +53,9 @@ export class EdgeFaults {
       'damaged file': (machine) =>
         this.#interrupt(machine, () => {
           machine.kill();
-          site.journal.note(`${machine.name} has a damaged ${machine.damageDisk()}`);
+          const file = machine.damageDisk();
+          site.journal.note(`${machine.name} has a damaged ${file}`);
+          if (file === 'checks.json') invariants.checksForgotten(machine);
         }),
       'deleted registrations': () => {
         const host = hosts[random.below(hosts.length)]!;

@@ -114,6 +114,11 @@ export class EdgeInvariants {
     }
   }
 
+  /** The next agent of this machine starts its checks from scratch. */
+  checksForgotten(machine: object): void {
+    for (const subject of this.#subjects) if (subject.host === machine) subject.knownLive = new WeakSet();
+  }
+
   /** The next agent starts at once, without its registrations: the registry has them. */
   expectRecovery(host: SimHost): void {
     const { core, timeline } = this.#site;
