@@ -16,6 +16,7 @@ import { journalPrefix } from '../../registry/journal/journal-batch.ts';
 import { notesPrefix } from '../../registry/model/change-note.ts';
 import { progressKey } from '../../registry/model/keeper-keys.ts';
 import { parseInstance } from '../../registry/model/key-layout.ts';
+import { namesPrefix } from '../../registry/model/service-names.ts';
 import { Etcd } from '../harness/etcd.ts';
 import type { Scope } from '../harness/rollcall.ts';
 
@@ -44,10 +45,10 @@ export class RegistryEtcd extends Etcd {
   }
 
   /**
-   * All that agents have registered. The journal, notes, and the keeper's progress outlive them.
+   * All that agents have registered. The journal, notes, and what the keeper wrote outlive them.
    */
   async registered(): Promise<Readonly<Record<string, string>>> {
-    const lasting = [journalPrefix(), notesPrefix(), progressKey()];
+    const lasting = [journalPrefix(), notesPrefix(), progressKey(), namesPrefix()];
     const keys = Object.entries(await this.keys('/rollcall/'));
     return Object.fromEntries(keys.filter(([key]) => !lasting.some((prefix) => key.startsWith(prefix))));
   }
