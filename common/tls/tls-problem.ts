@@ -78,7 +78,8 @@ interface TlsFlags {
 export function serverProblem(error: TlsError, flags: TlsFlags): string {
   const code = error.code ?? '';
   if (untrusted.has(code)) {
-    return `the server's certificate is not trusted: ${error.message}; name its CA with ${flags.cacert}`;
+    // Newer versions of Node.js add advice about flags of their own.
+    return `the server's certificate is not trusted: ${error.message.split(';')[0]}; name its CA with ${flags.cacert}`;
   }
   if (code in certificateReasons) return `the server's certificate was refused: ${error.message}`;
   switch (code) {

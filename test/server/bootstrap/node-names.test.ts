@@ -16,7 +16,8 @@ async function startDns(t: ExecutionContext): Promise<string> {
       const base = { name, class: Packet.CLASS.IN, ttl: 5 };
       if (name === '_etcd-server._tcp.zone.test' && type === Packet.TYPE.SRV) {
         for (const n of [1, 2]) {
-          const target = `n${n}.zone.test`;
+          // dns2 would compress a common suffix, which RFC 2782 forbids and newer resolvers refuse.
+          const target = `n${n}.site${n}`;
           response.answers.push({ ...base, type, priority: n, weight: 3, port: 2380, target } as never);
         }
       } else if (name === 'n1.zone.test' && type === Packet.TYPE.A) {
@@ -41,8 +42,8 @@ test('a configured DNS server resolves SRV and host names; a missing name is an 
   t.deepEqual(
     [...(await names.srv('_etcd-server._tcp.zone.test'))].sort((a, b) => a.priority - b.priority),
     [
-      { target: 'n1.zone.test', port: 2380, priority: 1, weight: 3 },
-      { target: 'n2.zone.test', port: 2380, priority: 2, weight: 3 },
+      { target: 'n1.site1', port: 2380, priority: 1, weight: 3 },
+      { target: 'n2.site2', port: 2380, priority: 2, weight: 3 },
     ],
   );
   t.deepEqual(await names.srv('_etcd-server-ssl._tcp.zone.test'), []);

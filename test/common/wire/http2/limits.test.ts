@@ -406,7 +406,8 @@ test.serial('incomplete frames and header blocks take only the memory of what ha
   const announced = attack([frame.subarray(0, 9)]) - idle;
   t.true(announced < 40_000, `a frame that is announced: ${announced} bytes`);
   const bytewise = attack(Array.from({ length: 4000 }, (_, at) => frame.subarray(at, at + 1))) - idle;
-  t.true(bytewise < 40_000, `a frame that comes byte by byte: ${bytewise} bytes`);
+  // A small buffer keeps its whole pool alive, whose size depends on the version of Node.js.
+  t.true(bytewise < 32_000 + Buffer.poolSize, `a frame that comes byte by byte: ${bytewise} bytes`);
   const block = [
     encodeFrame(FrameType.HEADERS, 0, 1, Buffer.alloc(4096, 0x82)),
     ...new Array(15).fill(encodeFrame(FrameType.CONTINUATION, 0, 1, Buffer.alloc(4096, 0x82))),
