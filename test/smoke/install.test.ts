@@ -43,8 +43,9 @@ async function prepared(t: ExecutionContext) {
 async function works(t: ExecutionContext, program: string, commit: string): Promise<void> {
   const installed = dirname(dirname(realpathSync(program)));
   const names = readdirSync(installed).filter((name) => name !== 'node_modules');
-  t.deepEqual(names.sort(), ['LICENSE', 'README.md', 'bin', 'dist', 'package.json']);
+  t.deepEqual(names.sort(), ['LICENSE', 'README.md', 'bin', 'deploy', 'dist', 'package.json']);
   t.deepEqual(readdirSync(join(installed, 'dist')), ['program']);
+  t.deepEqual(readdirSync(join(installed, 'deploy')), ['schema']);
   t.regex(await must('/', program, 'version'), new RegExp(`^Commit: ${commit}$`, 'm'));
 
   const kinds = ['client', 'peer', 'http', 'dns', 'proxy', 'services'];
