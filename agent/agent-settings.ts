@@ -6,14 +6,17 @@ import type { ListenAddress } from '../common/serve/client-port.ts';
 import { openTokenSource, type TokenSource } from '../common/serve/token-source.ts';
 import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { foreignLayoutsOf } from '../registry/catalog/foreign-options.ts';
+import { homeOf } from '../registry/sites/site-options.ts';
 import { dockerSocket } from './docker/docker-options.ts';
-import { type Identity, resolveDatacenter, resolveIdentity } from './identity.ts';
+import { type Identity, resolveIdentity } from './identity.ts';
+import { type NodeDetails, readNodeDetails } from './node-details.ts';
 import type { AgentValues } from './options.ts';
 import { type WebhookSettings, webhookSettings } from './webhooks/webhooks.ts';
 
 export interface AgentSettings {
   readonly identity: Identity;
   readonly datacenter: string;
+  readonly details: NodeDetails;
   readonly hooks: WebhookSettings;
   readonly engineSocket: string | undefined;
   readonly httpPlace: ListenAddress;
@@ -26,7 +29,7 @@ export function checkSettings(values: AgentValues): void {
   wantsTls(values);
   foreignLayoutsOf(values);
   resolveIdentity({ node: values.node, address: values.advertise }, '--advertise');
-  resolveDatacenter(values.datacenter);
+  readNodeDetails(values);
   webhookSettings({ ...values, webhookSecretFile: '' });
 }
 
@@ -36,7 +39,8 @@ export function readSettings(values: AgentValues, environment: RoleEnvironment):
   const tls = wantsTls(values) ? { tls: readServerTls({ ...values, alpn: ['http/1.1'] }) } : {};
   return {
     identity: resolveIdentity({ node: values.node, address: values.advertise }, '--advertise'),
-    datacenter: resolveDatacenter(values.datacenter),
+    datacenter: homeOf(values).datacenter,
+    details: readNodeDetails(values),
     hooks: webhookSettings(values),
     engineSocket: dockerSocket(values),
     httpPlace: { ...values.httpAddr, ...tls },

@@ -10,6 +10,7 @@ import type { AgentControl } from './api/agent-routes.ts';
 import type { NodeHealth, SelfDescription } from './api/consul-shapes.ts';
 import { LongPolls } from './api/long-polls.ts';
 import type { ContainerService } from './docker/containers.ts';
+import type { NodeDetails } from './node-details.ts';
 import { ApiSource } from './sources/api-source.ts';
 import { FileSource } from './sources/file-source.ts';
 import { followStore } from './sources/stored-source.ts';
@@ -24,6 +25,7 @@ import { Publisher } from './sync/publisher.ts';
 export interface AgentOptions
   extends Omit<ServiceTableOptions, 'onChange' | 'onService' | 'onRemoval' | 'hostAddress'> {
   readonly hostAddress: HostAddress;
+  readonly details?: NodeDetails;
   readonly store: RegistrationStore;
   readonly self: Omit<SelfDescription, 'address'>;
   readonly metrics: MetricsRegistry;

@@ -28,10 +28,3 @@ export function resolveIdentity(
   if ('problem' in parsed) throw new UsageError(`${addressFlag}: ${parsed.problem}`);
   return { node, address: parsed.address };
 }
-
-/** The same rules as for `rollcall dns --datacenter`. Throws a UsageError. */
-export function resolveDatacenter(text: string): string {
-  const problem = labelProblem('datacenter', text);
-  if (problem !== undefined) throw new UsageError(`--datacenter: ${problem}`);
-  return text.toLowerCase();
-}

@@ -136,6 +136,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
   const opened: OpenedAgent = openAgent({
     clock,
     data,
+    details: setup.details,
     gate,
     hostAddress,
     log,
@@ -156,7 +157,14 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
       service: (id) => opened.agent.service(id),
       catalog: (need) => registry.current(need),
     }),
-    self: { node, datacenter, httpHost: address.host, httpPort: address.port, version: productVersion },
+    self: {
+      ...setup.details,
+      node,
+      datacenter,
+      httpHost: address.host,
+      httpPort: address.port,
+      version: productVersion,
+    },
   });
   if (data.files !== undefined) registerDiskMetrics(metrics, data.files);
   return opened;

@@ -6,6 +6,7 @@ import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { dropExpired, followOptions } from '../registry/catalog/registry-options.ts';
+import { siteOptions } from '../registry/sites/site-options.ts';
 import { dockerOptions } from './docker/docker-options.ts';
 import { webhookOptions } from './webhooks/webhooks.ts';
 
@@ -77,12 +78,13 @@ export const options = defineOptions({
     section,
     help: 'name of this node (default: the host name)',
   },
-  datacenter: {
-    kind: 'string',
-    default: 'dc1',
-    placeholder: 'NAME',
+  'node-meta': {
+    kind: 'list',
+    default: '',
+    repeatable: true,
+    placeholder: 'NAME=VALUE',
     section,
-    help: "name of the datacenter in Consul's API, which clients may ask for (?dc=NAME)",
+    help: "free-form information about this node, for Consul's ?node-meta=; may be repeated",
   },
   advertise: {
     kind: 'string',
@@ -91,6 +93,14 @@ export const options = defineOptions({
     section,
     help: 'address of services without their own (default: the local address of the route to the cluster)',
   },
+  'advertise-wan': {
+    kind: 'string',
+    default: '',
+    placeholder: 'ADDR',
+    section,
+    help: 'the same for clients in other datacenters (default: as --advertise)',
+  },
+  ...siteOptions,
   ...foreignOptions,
   ...followOptions,
   ...dockerOptions,

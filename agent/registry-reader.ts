@@ -7,6 +7,7 @@ import type { RegistryView } from '../dashboard/dashboard.ts';
 import type { Catalog, Need } from '../registry/catalog/catalog.ts';
 import type { CatalogFeed, Freshness } from '../registry/catalog/catalog-feed.ts';
 import type { HostRegistry } from '../registry/host-registry.ts';
+import type { Sites } from '../registry/sites/sites.ts';
 import { Refusal } from './api/refusal.ts';
 import type { WrittenChanges } from './sync/written-changes.ts';
 
@@ -18,6 +19,7 @@ const ownWaitMs = 1000;
 export class RegistryReader implements RegistryView {
   readonly #clock: Clock;
   readonly catalog: Catalog;
+  readonly sites: Sites;
   readonly #registry: HostRegistry;
   readonly #feed: CatalogFeed;
   /** Requests that wait for the registry to be read, or for the reason why it cannot be. */
@@ -31,6 +33,7 @@ export class RegistryReader implements RegistryView {
     this.#clock = clock;
     this.#registry = registry;
     this.catalog = registry.catalog;
+    this.sites = registry.sites;
     this.#feed = registry.feed;
     registry.onChange(() => this.#changed());
   }
@@ -84,6 +87,13 @@ export class RegistryReader implements RegistryView {
     throw new Refusal(500, `the agent cannot read the registry: ${reason}${advice}`);
   }
 
+  /** Their names; none if the registry cannot be read. */
+  async otherDatacenters(): Promise<readonly string[]> {
+    this.#registry.read();
+    if (!this.catalog.complete && this.#feed.problem === undefined) await this.#changes(loadWaitMs);
+    return this.sites.others;
+  }
+
   /** Resolves when the catalog has this revision of the store, or after `waitMs`. */
   reached(revision: number, waitMs: number): Promise<void> {
     return this.#until(() => this.catalog.revision >= revision, this.#clock.monotonicMs() + waitMs);
@@ -109,7 +119,7 @@ export class RegistryReader implements RegistryView {
     const { follower } = this.#feed;
     if (follower?.isWhole !== false) return this.catalog.revision >= own.revision;
     // The revision of a part stands still while other services change.
-    if (typeof need === 'string') return need === 'nodes' || this.catalog.revision >= own.revision;
+    if (typeof need === 'string') return need !== 'everything' || this.catalog.revision >= own.revision;
     return (follower.revisionOf(need.service) ?? 0) >= own.revisionOf(need.service);
   }
 

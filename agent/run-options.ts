@@ -3,6 +3,7 @@
 import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions } from '../common/config/option.ts';
 import { dropExpired } from '../registry/catalog/registry-options.ts';
+import { siteOptions } from '../registry/sites/site-options.ts';
 
 const section = 'Service';
 const checks = 'Check';
@@ -75,6 +76,7 @@ export const options = defineOptions({
     section,
     help: 'name of this node (default: the host name)',
   },
+  zone: { ...siteOptions.zone, section, help: 'zone of the instance' },
   check: {
     kind: 'string',
     default: '',

@@ -1,6 +1,6 @@
 // `npm run demo`: a tour with real processes. Starts everything on its own ports, registers two
-// HTTP servers (one with a file, one with `rollcall run`), looks them up in DNS, kills one, and
-// prints what happens and how long it takes. Cleans up afterwards.
+// HTTP servers (one with a file, one with `rollcall run`), looks them up in DNS, kills one, fails
+// over to a second datacenter, and prints what happens and how long it takes. Cleans up afterwards.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
@@ -135,10 +135,38 @@ async function tour(directory: string): Promise<void> {
   say(`  gone from DNS after ${Math.round(await until('web-1 has left DNS', async () => !(await has(one!)())))} ms`);
   await showInstances(resolver);
 
-  say('\n7. SIGTERM to the wrapper; it deregisters its instance first, then stops the server:');
-  wrapper.kill('SIGTERM');
-  say(`  gone from DNS after ${Math.round(await until('web-2 has left DNS', async () => !(await has(two!)())))} ms`);
+  say('\n7. A second datacenter with an instance of its own, and a policy that names it:');
+  const far = await startSecondDatacenter(directory);
+  await command(['datacenter', 'add', 'dc2', `--urls=${far.url}`, `--endpoints=${endpoint}`]);
+  await command(['service', 'policy', 'set', 'web', '--failover=dc2', `--endpoints=${endpoint}`]);
   await showInstances(resolver);
+
+  say('\n8. SIGTERM to the wrapper; it deregisters the last instance here, and the name fails over:');
+  wrapper.kill('SIGTERM');
+  say(`  answered from dc2 after ${Math.round(await until('web-3 is in DNS', has(far.port)))} ms`);
+  await showInstances(resolver);
+  await command(['explain', 'web', `--endpoints=${endpoint}`]);
+}
+
+/** A core node, and an HTTP server that is registered there. */
+async function startSecondDatacenter(directory: string): Promise<{ readonly url: string; readonly port: number }> {
+  const [client, peer, port] = await freePorts(3);
+  const [url, peerUrl] = [`http://127.0.0.1:${client}`, `http://127.0.0.1:${peer}`];
+  const urls = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, `--listen-peer-urls=${peerUrl}`];
+  start(process.execPath, [rollcall, 'server', `--data-dir=${join(directory, 'dc2')}`, ...urls]);
+  const service = ['--service=web', '--id=web-3', '--address=127.0.0.1', `--port=${port}`, '--drain=0s'];
+  start(process.execPath, [
+    rollcall,
+    'run',
+    ...service,
+    `--endpoints=${url}`,
+    '--',
+    process.execPath,
+    '-e',
+    serverCode,
+  ]);
+  await command(['service', 'wait', 'web', '--timeout=20s', `--endpoints=${url}`]);
+  return { url, port: port! };
 }
 
 function freePorts(count: number): Promise<number[]> {

@@ -32,7 +32,6 @@ const shared = defineOptions({
   'drop-expired': agentOptions['drop-expired'],
   follow: { ...registryOptions.follow, default: 'auto' },
   domain: dnsOptions.domain,
-  datacenter: agentOptions.datacenter,
   agent: part('run the agent; --agent=false turns it off'),
   dns: part('run the DNS responder'),
   proxy: part('run the proxy'),
@@ -78,8 +77,8 @@ function rowsOf(name: PartName): (readonly [string, Option])[] {
 }
 
 function hostTable(): OptionTable {
-  const { agent, dns, proxy, domain, datacenter, ...rest } = shared;
-  const names = { domain: { ...domain, section: 'Registry' }, datacenter: { ...datacenter, section: 'Registry' } };
+  const { agent, dns, proxy, domain, ...rest } = shared;
+  const names = { domain: { ...domain, section: 'Registry' } };
   const parts = Object.fromEntries([...rowsOf('agent'), ...rowsOf('dns'), ...rowsOf('proxy')]);
   const all: OptionTable = { agent, dns, proxy, ...rest, ...names, ...parts };
   const first = usual.map((flag) => [flag, { ...all[flag]!, section: 'Most used' }] as const);

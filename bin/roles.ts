@@ -66,6 +66,6 @@ export function roleTable(module: RoleModule): OptionTable {
  */
 export function isForeignVariable(variable: string): boolean {
   const parts =
-    'HOST|AGENT|DNS|PROXY|DEV|RUN|ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD|WATCH|SERVICE|INSTANCE|ADDRESS|DIST|TEST';
+    'HOST|AGENT|DNS|PROXY|DEV|RUN|ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD|WATCH|SERVICE|INSTANCE|ADDRESS|DIST|TEST|ZONE|DATACENTER';
   return new RegExp(`^ROLLCALL_(${parts})(_|$)`).test(variable);
 }

@@ -4,6 +4,7 @@
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
 import { userOptions } from '../common/config/user-options.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
+import { siteOptions } from '../registry/sites/site-options.ts';
 
 const section = 'Global';
 const tlsFile = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
@@ -87,6 +88,12 @@ export const globalOptions = defineOptions({
     section,
     help: 'accept endpoints without TLS from SRV records',
   },
+  zone: {
+    ...siteOptions.zone,
+    section,
+    help: 'zone of this host, for services with a policy and for service register',
+  },
+  'datacenter-dir': { ...siteOptions['datacenter-dir'], section },
   ...foreignOptions,
 });
 

@@ -26,6 +26,8 @@ const read = {
   cert: globalOptions.cert,
   key: globalOptions.key,
   'insecure-skip-tls-verify': globalOptions['insecure-skip-tls-verify'],
+  zone: globalOptions.zone,
+  'datacenter-dir': globalOptions['datacenter-dir'],
   ...foreignOptions,
 } as const;
 

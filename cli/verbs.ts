@@ -12,6 +12,8 @@ import { serviceResolve } from './service/resolve.ts';
 import { serviceShow } from './service/show.ts';
 import { serviceWait } from './service/wait.ts';
 import { serviceWatch } from './service/watch.ts';
+import { datacenterAdd, datacenterList, datacenterRemove } from './sites/datacenter.ts';
+import { servicePolicy } from './sites/policy.ts';
 import type { Verb } from './verb.ts';
 import { alarmDisarm, alarmList } from './verbs/alarm.ts';
 import { authDisable, authEnable, authStatus } from './verbs/auth.ts';
@@ -61,6 +63,10 @@ export const registryVerbs: readonly Verb[] = [
   nodeList,
   serviceHistory,
   serviceWatch,
+  servicePolicy,
+  datacenterAdd,
+  datacenterList,
+  datacenterRemove,
   explain,
   doctor,
 ];
@@ -135,6 +141,7 @@ export function groupNames(): readonly string[] {
 export const groupSummaries: Readonly<Record<string, string>> = {
   service: 'registers, lists and resolves services',
   node: 'lists the nodes, and drains them',
+  datacenter: 'the other datacenters that this cluster knows',
   lease: 'grants, renews and revokes leases',
   endpoint: 'health, status and hashes of endpoints',
   member: 'members of the cluster',

@@ -37,6 +37,7 @@ const serviceTypes: Record<keyof typeof serviceKeys, Schema> = {
   meta: { type: 'object', additionalProperties: textOrNothing, maxProperties: metaPairsMax },
   weight: integer(0, 65535),
   priority: integer(0, 65535),
+  zone: { type: 'string' },
   drop_expired: flag,
   checks: list({ $ref: '#/definitions/check' }, definitionLimits.checksPerService),
 };

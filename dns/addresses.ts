@@ -25,10 +25,10 @@ export function octetsOf(sources: Sources, address: string, steps = 0): readonly
   const zone = zoneOf(sources.zone, name);
   if (zone === undefined) return sources.hosts.octets(address.toLowerCase());
   if (steps === stepsMax) return [];
-  const next = ownAddresses(sources, withoutDatacenter(labelsAbove(name, zone.apex)!, zone.datacenter)).slice(
-    0,
-    addressesPerStepMax,
-  );
+  const next = ownAddresses(
+    sources,
+    withoutDatacenter(labelsAbove(name, zone.apex)!, sources.remote ?? zone.datacenter),
+  ).slice(0, addressesPerStepMax);
   return next.flatMap((each) => octetsOf(sources, each, steps + 1) ?? []);
 }
 

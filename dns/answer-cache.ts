@@ -46,6 +46,8 @@ export interface KeptAnswer {
   readonly content: RotatingMessage;
   readonly octets: number;
   readonly isTruncated: boolean;
+  /** See `Answer`. */
+  readonly isStale: boolean;
 }
 
 /** A cached answer and its source. */
@@ -147,7 +149,7 @@ export class AnswerCache {
       client: clientMark(clientName(recipient.address, this.#host)),
     });
     const content = new RotatingMessage(message, movable, this.#random);
-    const kept = { content, octets: message.length, isTruncated };
+    const kept = { content, octets: message.length, isTruncated, isStale: answer.isStale === true };
     if (answer.dependsOn === undefined) return kept;
     const nowMs = this.#clock.monotonicMs();
     const entry = this.#entryOf(key, answer.dependsOn, nowMs);

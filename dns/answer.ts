@@ -31,6 +31,8 @@ export interface Answer {
   readonly authority: readonly ResourceRecord[];
   /** The answer is valid while this keeps its version; undefined if it must not be cached. */
   readonly dependsOn: Versioned | undefined;
+  /** It is from the last known state of another datacenter. */
+  readonly isStale?: boolean;
 }
 
 /** An error of ours, or a question that we do not answer: only a code, no records. */

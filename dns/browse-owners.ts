@@ -2,33 +2,32 @@
 // lists every `_web._tcp.service`; `b`, `db` and `lb` lead to `service`. These names exist at the
 // domain and below `service`.
 
-import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Name } from './name.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';
 import type { AnswerRecord } from './record.ts';
 import { pointerRecord, transportName } from './service-records.ts';
-import type { Zone } from './zone.ts';
 
 const browseLabels = new Set(['b', 'db', 'lb']);
 
 /** `labels` are the labels above `_udp`. */
-export function browseOwner({ zone, catalog }: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+export function browseOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+  const { zone, catalog } = sources;
   if (labels.length === 0 || (labels.length === 1 && labels[0] === '_dns-sd')) return emptyOwner(catalog);
   if (labels.length > 2 || labels[1] !== '_dns-sd') return undefined;
   if (browseLabels.has(labels[0]!)) {
     return owner(catalog, (type) => bare([pointerRecord(name, zone.ttlSeconds, zone.services)], type));
   }
   if (labels[0] !== '_services') return undefined;
-  return owner(catalog, (type) => (type === RecordType.PTR ? serviceTypeRecords(zone, catalog, name) : []));
+  return owner(catalog, (type) => (type === RecordType.PTR ? serviceTypeRecords(sources, name) : []));
 }
 
-function serviceTypeRecords(zone: Zone, catalog: Catalog, name: Name): AnswerRecord[] {
+function serviceTypeRecords({ zone, catalog, remote }: Sources, name: Name): AnswerRecord[] {
   const records: AnswerRecord[] = [];
   for (const entry of catalog.services()) {
     for (const transport of entry.transports()) {
       if (entry.byTransport(transport).serving.length === 0) continue;
-      const target = transportName(zone, entry.label, transport);
+      const target = transportName(zone, entry.label, transport, remote);
       records.push({ record: pointerRecord(name, zone.ttlSeconds, target), glue: [] });
     }
   }

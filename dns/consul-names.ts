@@ -1,6 +1,6 @@
 // Consul's forms of names, so that its clients need not change: `web.service.dc1.D`, also with a
 // tag or in the form of RFC 2782, `host-a.node.dc1.D`, and `0a000005.addr.dc1.D`. Newer versions
-// write `dc1.dc.D`. There is one datacenter, and names with another one do not exist.
+// write `dc1.dc.D`. Such a name is about that datacenter alone, whatever the policy of its service.
 
 import type { Name } from './name.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
@@ -20,6 +20,11 @@ export function withoutDatacenter(labels: readonly string[], datacenter: string)
 export function isDatacenter(labels: readonly string[], datacenter: string): boolean {
   if (labels.length === 0) return false;
   return (labels.length === 1 && labels[0] === 'dc') || labels.length === datacenterLabels(labels, datacenter);
+}
+
+/** The label in the place of a datacenter. It may be anything else. */
+export function datacenterIn(labels: readonly string[]): string {
+  return labels.at(labels.at(-1) === 'dc' ? -2 : -1) ?? '';
 }
 
 function datacenterLabels(labels: readonly string[], datacenter: string): number {

@@ -79,7 +79,7 @@ export async function serve(
 ): Promise<RunningDns> {
   const settings = readSettings(values);
   const { listen, zone, bootstrap: fixedMembers } = settings;
-  const { catalog, feed } = registry;
+  const { catalog, feed, sites } = registry;
   const stats = createStats();
   const bootstrap = new BootstrapNames(fixedMembers);
   const isOwn = (host: string) => zoneOf(zone, nameFromText(host)) !== undefined;
@@ -94,7 +94,7 @@ export async function serve(
   });
   const follow = (): void => {
     stats.unreadableValues = registry.unreadableValues;
-    hosts.follow(catalog.hostNames);
+    hosts.follow(sites.hostNames);
     threads?.update();
     if (feed.freshness !== 'loading') registryWasRead();
   };
@@ -106,6 +106,7 @@ export async function serve(
     catalog,
     bootstrap,
     hosts,
+    sites,
     need: values.follow === 'all' ? undefined : feed.need.bind(feed),
     get freshness(): Freshness {
       return feed.freshness;
@@ -167,6 +168,7 @@ export async function serve(
       responder,
       stats,
       freshness: () => feed.freshness,
+      sites,
       isBusy: busyMeter(),
       startThread,
       clock,

@@ -10,14 +10,15 @@ import { addressOctets } from '../common/host/address-octets.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { wantsTls } from '../common/tls/server-tls.ts';
 import { layoutsOf, registryOptions } from '../registry/catalog/registry-options.ts';
+import { topLabels } from '../registry/model/datacenter-record.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
 import { labelProblem, quoted } from '../registry/model/dns-label.ts';
 import type { KeyLayout } from '../registry/model/key-layout.ts';
+import { checkedZone } from '../registry/sites/site-options.ts';
 import { type BootstrapMember, parseMemberUrl } from './bootstrap.ts';
 import { forwarders } from './forwarding.ts';
 import type { ListenAddress } from './listeners.ts';
 import { nameFromText } from './name.ts';
-import { topLabels } from './owners.ts';
 import { type Network, parseNetwork } from './recursion/client-networks.ts';
 import { createZone, domainOctetsMax, type Zone } from './zone.ts';
 
@@ -47,13 +48,6 @@ export const options = defineOptions({
     repeatable: true,
     section: dns,
     help: 'domain of the service names; further ones have the same names',
-  },
-  datacenter: {
-    kind: 'string',
-    default: 'dc1',
-    placeholder: 'NAME',
-    section: dns,
-    help: "datacenter in Consul's names, which may end with it: web.service.dc1.DOMAIN",
   },
   ttl: {
     kind: 'duration',
@@ -195,7 +189,7 @@ export function readSettings(values: DnsValues): DnsSettings {
     zone: createZone({
       domain,
       otherDomains,
-      datacenter: datacenterOf(values.datacenter),
+      datacenter: datacenterOf(values),
       ttlSeconds: wholeSeconds('ttl', values.ttl),
       negativeTtlSeconds: wholeSeconds('negative-ttl', values.negativeTtl),
       nameServerAddresses: nameServerAddresses(values.advertise, listen),
@@ -303,7 +297,8 @@ function domainOf(text: string): string {
   return domain;
 }
 
-function datacenterOf(text: string): string {
+function datacenterOf({ datacenter: text, zone }: DnsValues): string {
+  checkedZone(zone);
   const problem = labelProblem('datacenter', text);
   if (problem !== undefined) throw new UsageError(`--datacenter ${quoted(text)}: ${problem}`);
   const datacenter = text.toLowerCase();

@@ -2,6 +2,7 @@
 
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Versioned } from '../registry/catalog/selection.ts';
+import type { ServiceEntry } from '../registry/catalog/service-entry.ts';
 import type { AnswerRecords } from './answer.ts';
 import type { BootstrapNames } from './bootstrap.ts';
 import type { AnswerRecord, ResourceRecord } from './record.ts';
@@ -15,10 +16,23 @@ export interface KnownHosts extends Versioned {
   octets(host: string): readonly Buffer[] | undefined;
 }
 
+export type ServiceView = Pick<
+  ServiceEntry,
+  'version' | 'whole' | 'byTag' | 'hasTagBelow' | 'byTransport' | 'bySpoken' | 'byId'
+>;
+
+export interface ServiceLookup {
+  service(label: string): ServiceView | undefined;
+}
+
 /** The data from which owners are built. */
 export interface Sources {
   readonly zone: Zone;
   readonly catalog: Catalog;
+  /** The name of the other datacenter whose catalog that is. */
+  readonly remote?: string;
+  /** The services as their policies give them; default: as the catalog has them. */
+  readonly services?: ServiceLookup;
   readonly bootstrap: BootstrapNames;
   readonly hosts: KnownHosts;
 }

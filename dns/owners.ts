@@ -33,25 +33,14 @@ import { soaRecord, type Zone } from './zone.ts';
 const cuts = new Set(['service', 'instance', 'node']);
 const nameServerLabel = '_ns';
 
-/** The labels directly below the domain. */
-export const topLabels: ReadonlySet<string> = new Set([
-  'service',
-  'instance',
-  'node',
-  'addr',
-  'dc',
-  'peer',
-  'client',
-  'ns',
-  '_tcp',
-  '_udp',
-]);
-
 /** The owner of `name`. `labels` are its labels above the domain, leftmost first. */
 export function findOwner(sources: Sources, name: Name, allLabels: readonly string[]): Owner | undefined {
   const { zone, catalog } = sources;
-  const labels = withoutDatacenter(allLabels, zone.datacenter);
-  const found = isDatacenter(labels, zone.datacenter) ? emptyOwner(catalog) : findPlainOwner(sources, name, labels);
+  const datacenter = sources.remote ?? zone.datacenter;
+  const labels = withoutDatacenter(allLabels, datacenter);
+  // We do not know the members of other clusters.
+  if (sources.remote !== undefined && isBootstrapName(labels)) return undefined;
+  const found = isDatacenter(labels, datacenter) ? emptyOwner(catalog) : findPlainOwner(sources, name, labels);
   if (found === undefined) return undefined;
   return owner(found.dependsOn, (type) => {
     if (type === RecordType.SOA) return bare([soaRecord(zone, name, catalog.revision, zone.ttlSeconds)], type);

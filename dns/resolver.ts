@@ -4,11 +4,15 @@
 
 import type { CatalogFeed, Freshness } from '../registry/catalog/catalog-feed.ts';
 import type { Versioned } from '../registry/catalog/selection.ts';
+import type { Link } from '../registry/sites/link.ts';
+import type { Sites } from '../registry/sites/sites.ts';
 import { type Answer, type AnswerRecords, isEmpty, type Question, type Refusal } from './answer.ts';
+import { datacenterIn } from './consul-names.ts';
 import { localhostOwner } from './localhost-owner.ts';
 import { labelsAbove, type Name, nameOf } from './name.ts';
 import type { Owner, Sources } from './owner.ts';
 import { findOwner, isBootstrapName } from './owners.ts';
+import { PlacedServices } from './placed-services.ts';
 import { ExtendedError, Rcode, RecordType } from './protocol.ts';
 import { reverseOwner } from './reverse-owners.ts';
 import { negativeSoa, zoneOf } from './zone.ts';
@@ -17,6 +21,8 @@ export interface ZoneView extends Sources {
   readonly freshness: Freshness;
   /** `CatalogFeed.need`; absent if the catalog always has everything. */
   readonly need?: CatalogFeed['need'] | undefined;
+  /** Absent without other datacenters and policies. */
+  readonly sites?: Sites | undefined;
 }
 
 /** The types that an owner may have. ANY returns the first one that it has. */
@@ -40,6 +46,32 @@ const labelsMax = 12;
 
 /** `view.zone` is any of the zones. Reverse names lead to names in that one. */
 export function resolve(view: ZoneView, question: Question): Answer | Refusal {
+  const { catalog, sites } = view;
+  const zone = sites !== undefined && catalog.routing.version > 0 ? zoneOf(view.zone, question.name) : undefined;
+  if (sites === undefined || zone === undefined) return whenRead(view, question);
+  const datacenter = datacenterIn(labelsAbove(question.name, zone.apex)!);
+  const link = sites.link(datacenter);
+  if (link !== undefined) return inRemote(view, question, link);
+  if (datacenter === zone.datacenter || !sites.hasPolicies) return whenRead(view, question);
+  const services = new PlacedServices(catalog, sites);
+  const result = whenRead({ ...view, services }, question);
+  if (!('answers' in result)) return result;
+  const until = isEmpty(result.answers) ? services.awaitFallbacks() : undefined;
+  if (until !== undefined) return { ...refusal(Rcode.SERVFAIL, ExtendedError.NOT_READY), until };
+  return services.isStale ? { ...result, isStale: true } : result;
+}
+
+function inRemote(view: ZoneView, question: Question, link: Link): Answer | Refusal {
+  const { catalog, freshness, name: remote } = link;
+  const unavailable = refusal(Rcode.SERVFAIL, ExtendedError.NO_REACHABLE_AUTHORITY);
+  const isRead = link.need('routing');
+  if (isRead !== true) return isRead === false ? unavailable : { ...unavailable, until: isRead };
+  const result = whenRead({ ...view, catalog, freshness, remote, need: (need) => link.need(need) }, question);
+  return 'answers' in result && freshness === 'stale' ? { ...result, isStale: true } : result;
+}
+
+/** The answer, if the catalog has all that it needs. */
+function whenRead(view: ZoneView, question: Question): Answer | Refusal {
   if (view.need === undefined) return lookUp(view, question);
   const { result, needs } = view.catalog.needsOf(() => lookUp(view, question));
   for (const need of needs) {

@@ -35,6 +35,8 @@ export interface Client {
 export interface MainThread {
   readonly freshness: Freshness;
   readonly isRecursive: boolean;
+  /** The main thread outdates the answers that it has handed out. */
+  readonly sites?: undefined;
   /**
    * The response, or undefined if too many queries are waiting. The promise never rejects. `packet`
    * may change after the call.
@@ -100,6 +102,7 @@ export class Responder {
   readonly #query = new Query();
   readonly #opts = new Map<number, Buffer>();
   #cachedFreshness: Freshness;
+  #cachedSites: number | undefined;
   #waiting = 0;
 
   constructor({ view, clock, random, stats, udpOctetsMax, isLocal, host, forwarder, cacheBounds }: ResponderOptions) {
@@ -158,10 +161,12 @@ export class Responder {
   #answer(query: Query, client: Client, waits = 0): Buffer | Promise<Buffer> {
     const view = this.#view;
     const { freshness } = view;
-    if (freshness !== this.#cachedFreshness) {
-      // Cached answers may have expired, or the catalog has been loaded.
+    const sites = view.sites?.version;
+    if (freshness !== this.#cachedFreshness || sites !== this.#cachedSites) {
+      // Cached answers may have expired, or the catalog has been loaded, or a policy has changed.
       this.#cache.clear();
       this.#cachedFreshness = freshness;
+      this.#cachedSites = sites;
     }
     const opt = query.hasEdns ? this.#opt(query, freshness) : noOpt;
     const recipient = this.#recipient(query, client, opt);
@@ -177,8 +182,18 @@ export class Responder {
     } else {
       this.#stats.cacheHits++;
     }
-    this.#count(kept, freshness);
-    return this.#personalize(query, kept, opt);
+    this.#count(kept, kept.isStale ? 'stale' : freshness);
+    return this.#personalize(
+      query,
+      kept,
+      kept.isStale ? this.#staleOpt(query, opt, recipient.octetsMax - kept.octets) : opt,
+    );
+  }
+
+  /** The extended error is left out if the response has no room for it (RFC 8914 section 3). */
+  #staleOpt(query: Query, opt: Buffer, roomOctets: number): Buffer {
+    const stale = query.hasEdns ? this.#opt(query, 'stale') : opt;
+    return stale.length - opt.length <= roomOctets ? stale : opt;
   }
 
   #decline(query: Query, client: Client, refusal: Refusal): Buffer | Promise<Buffer> {

@@ -12,11 +12,11 @@
 //   web-1.web.instance          A AAAA SRV SVCB HTTPS TXT
 
 import { partOf, type Selection } from '../registry/catalog/selection.ts';
-import { type ServiceEntry, transportOf } from '../registry/catalog/service-entry.ts';
+import { transportOf } from '../registry/catalog/service-entry.ts';
 import type { AnswerRecords } from './answer.ts';
 import { browseOwner } from './browse-owners.ts';
 import type { Name } from './name.ts';
-import { emptyOwner, type Owner, owner, type Sources } from './owner.ts';
+import { emptyOwner, type Owner, owner, type ServiceView, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';
 import { bindingRecords } from './service-bindings.ts';
 import {
@@ -36,7 +36,7 @@ export function serviceOwner(sources: Sources, name: Name, labels: readonly stri
   const last = labels.at(-1);
   if (last === undefined) return emptyOwner(sources.catalog);
   if (last.startsWith('_')) return underscoreOwner(sources, name, labels);
-  const entry = sources.catalog.service(last);
+  const entry = serviceOf(sources, last);
   if (entry !== undefined) {
     if (labels.length === 1) return instancesOwner(sources, name, entry.whole());
     const tag = labels.slice(0, -1).join('.');
@@ -56,6 +56,10 @@ export function instanceOwner(sources: Sources, name: Name, labels: readonly str
   const entry = sources.catalog.service(service);
   if (entry === undefined || labels.length > 2) return undefined;
   return id === undefined ? emptyOwner(entry) : instancesOwner(sources, name, entry.byId(id), true);
+}
+
+function serviceOf({ catalog, services = catalog }: Sources, label: string): ServiceView | undefined {
+  return services.service(label);
 }
 
 /** Instances by their plain name. If there are none, the name does not exist. */
@@ -81,7 +85,7 @@ function underscoreOwner(sources: Sources, name: Name, labels: readonly string[]
   if (service === undefined) return emptyOwner(undefined);
   if (!transports.has(second)) return labels.length === 2 ? taggedSrvOwner(sources, name, labels) : undefined;
   const transport = second.slice(1);
-  const entry = service.startsWith('_') ? sources.catalog.service(service.slice(1)) : undefined;
+  const entry = service.startsWith('_') ? serviceOf(sources, service.slice(1)) : undefined;
   const selection = entry?.byTransport(transport);
   if (entry === undefined || selection === undefined || selection.size === 0) return undefined;
   if (instance === undefined) {
@@ -98,7 +102,7 @@ function underscoreOwner(sources: Sources, name: Name, labels: readonly string[]
  * `_http._tcp.web`: clients ask for such a name if they have a host name and know what they want to
  * speak with it (nginx, SIP, XMPP).
  */
-function spokenOwner(sources: Sources, name: Name, entry: ServiceEntry, labels: readonly string[]): Owner | undefined {
+function spokenOwner(sources: Sources, name: Name, entry: ServiceView, labels: readonly string[]): Owner | undefined {
   const [transport = '', protocol] = labels.toReversed();
   if (protocol === undefined) return entry.byTransport(transport.slice(1)).size === 0 ? undefined : emptyOwner(entry);
   const selection = entry.bySpoken(protocol.slice(1), transport.slice(1));
@@ -110,7 +114,7 @@ function spokenOwner(sources: Sources, name: Name, entry: ServiceEntry, labels: 
 function taggedSrvOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
   const [service = '', ...tag] = labels;
   if (!service.startsWith('_') || !tag[0]?.startsWith('_')) return undefined;
-  const selection = sources.catalog.service(service.slice(1))?.byTag(tag.join('.').slice(1));
+  const selection = serviceOf(sources, service.slice(1))?.byTag(tag.join('.').slice(1));
   if (selection === undefined || selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) => placeRecords({ sources, name, selection }, type));
 }
@@ -126,7 +130,7 @@ interface Subtype {
   readonly labels: readonly string[];
 }
 
-function subtypeOwner(sources: Sources, name: Name, entry: ServiceEntry, subtype: Subtype): Owner | undefined {
+function subtypeOwner(sources: Sources, name: Name, entry: ServiceView, subtype: Subtype): Owner | undefined {
   if (subtype.labels.length === 0) return hasTags(entry.byTransport(subtype.transport)) ? emptyOwner(entry) : undefined;
   const tag = subtype.labels.join('.');
   const selection = tag.startsWith('_')
@@ -141,7 +145,7 @@ function subtypeOwner(sources: Sources, name: Name, entry: ServiceEntry, subtype
 function sdInstanceOwner(
   sources: Sources,
   name: Name,
-  entry: ServiceEntry,
+  entry: ServiceView,
   { transport, id }: { transport: string; id: string },
 ): Owner | undefined {
   const selection = withTransport(entry, entry.byId(id), transport);
@@ -153,7 +157,7 @@ function sdInstanceOwner(
   });
 }
 
-function withTransport(entry: ServiceEntry, selection: Selection, transport: string): Selection {
+function withTransport(entry: ServiceView, selection: Selection, transport: string): Selection {
   return partOf(
     entry,
     [...selection.members()].filter(({ instance }) => transportOf(instance) === transport),

@@ -143,7 +143,9 @@ export function browseRecords({ sources, name, selection }: Subject): AnswerReco
     members: listening(selection),
     isTiered: false,
     recordsOf({ instance }) {
-      const target = nameOf(instanceLabel(instance)) + transportName(zone, instance.service, transportOf(instance));
+      const target =
+        nameOf(instanceLabel(instance)) +
+        transportName(zone, instance.service, transportOf(instance), instance.datacenter);
       const srv = srvRecord({ sources, name: target, ttl, above }, instance);
       const glue = [srv.record, txtRecord(target, ttl, metaStrings(instance.meta)), ...srv.glue];
       return [{ record: pointerRecord(name, ttl, target), glue }];
@@ -155,14 +157,17 @@ export function pointerRecord(name: Name, ttl: number, target: Name): ResourceRe
   return { name, type: RecordType.PTR, ttl, data: { kind: 'name', target } };
 }
 
-/** `web.instance.D` */
+/** `web.instance.D`, or `web.instance.dc2.D` */
 export function instancesName(zone: Zone, { serving }: Selection): Name {
-  return nameOf(dnsLabel(serving[0]?.instance.service ?? '', serviceOctetsMax)) + zone.instances;
+  const { service = '', datacenter } = serving[0]?.instance ?? {};
+  const above = datacenter === undefined ? zone.instances : nameOf('instance', datacenter) + zone.apex;
+  return nameOf(dnsLabel(service, serviceOctetsMax)) + above;
 }
 
 /** `_web._tcp.service.D` */
-export function transportName(zone: Zone, service: string, transport: string): Name {
-  return nameOf(`_${dnsLabel(service, serviceOctetsMax)}`, `_${transport}`) + zone.services;
+export function transportName(zone: Zone, service: string, transport: string, datacenter?: string): Name {
+  const above = datacenter === undefined ? zone.services : nameOf('service', datacenter) + zone.apex;
+  return nameOf(`_${dnsLabel(service, serviceOctetsMax)}`, `_${transport}`) + above;
 }
 
 /** A whole record set has the same TTL (RFC 2181 section 5.2). */

@@ -17,6 +17,7 @@ import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { addV2MembersRoutes } from '../common/v2-api/v2-members-routes.ts';
 import { layoutsOf } from '../registry/catalog/registry-options.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
+import { homeOf } from '../registry/sites/site-options.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { namespaceService } from './front/namespace-service.ts';
 import type { ProxyValues } from './options.ts';
@@ -33,6 +34,7 @@ export function check(values: ProxyValues): void {
   if (values.discoverySrv === '') refuseLoop(values);
   wantsTls(values);
   layoutsOf(values);
+  homeOf(values);
   readRoutes(values.route);
 }
 

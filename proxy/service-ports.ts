@@ -49,11 +49,14 @@ export async function openServicePorts(
   if (!hasServicePorts(values)) return undefined;
   const accessLog = values.accessLog === '' ? undefined : await AccessLog.open(values.accessLog, log);
   const services = followServices(registry, environment);
-  for (const { service } of fixed) registry.feed.follower?.keep(service);
+  const keep = (routes: readonly Route[]): void => {
+    for (const { service, datacenter } of routes) registry.keep(service, datacenter);
+  };
+  keep(fixed);
   registerServiceMetrics(metrics, services.balancer);
   const table = new RouteTable({ balancer: services.balancer, clock, log, accessLog });
   const replace = async (routes: readonly Route[]): Promise<void> => {
-    for (const { service } of routes) registry.feed.follower?.keep(service);
+    keep(routes);
     for (const { route, error } of await table.replace([...fixed, ...routes])) {
       const failure = listenFailure(error, route.listen, fixed.includes(route) ? '--route' : '--routes-file');
       // The file may change at any time, so its routes never end the proxy.

@@ -1,7 +1,8 @@
 // The registry as one process has it: one catalog with its feed and its saved copy, one candidacy
-// for the keeper, and one record for drains. Agent, DNS responder and proxy get it as an argument,
-// so in one process they share it, and cannot disagree.
+// for the keeper, one record for drains, and its links to other datacenters. Agent, DNS responder
+// and proxy get it as an argument, so in one process they share it, and cannot disagree.
 
+import { readUserText } from '../common/files/user-file.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import { Catalog } from './catalog/catalog.ts';
 import { CatalogFeed } from './catalog/catalog-feed.ts';
@@ -10,12 +11,17 @@ import { openRegistryCopy, type RegistryCopy, type RegistryCopyOptions } from '.
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { createKeeper } from './create-keeper.ts';
 import type { Keeper } from './keeper/keeper.ts';
+import { remoteAccess } from './sites/remote-access.ts';
+import { homeOf } from './sites/site-options.ts';
+import { Sites, type SitesOptions } from './sites/sites.ts';
 
 export interface HostRegistryOptions extends RoleEnvironment {
   readonly service: RegistryCopyOptions['service'];
   readonly values: RegistryValues & RegistryCopyOptions['values'];
   /** Who this process is, for operators: `dns on host-a`. */
   readonly name: string;
+  /** Default: over the network, with the files in --datacenter-dir. */
+  readonly access?: SitesOptions['access'];
 }
 
 /** What a role adds to the record for drains. */
@@ -28,6 +34,7 @@ export interface Answering {
 export class HostRegistry {
   readonly catalog: Catalog;
   readonly feed: CatalogFeed;
+  readonly sites: Sites;
   /** How many values could not be read so far. */
   unreadableValues = 0;
   readonly #keeper: Keeper;
@@ -61,6 +68,9 @@ export class HostRegistry {
       follows: () => this.feed.follower?.drainedRevisions,
       openTraffic: () => answering.flatMap(({ openTraffic }) => openTraffic?.() ?? []),
     });
+    const tell = (): void => {
+      for (const listener of this.#listeners) listener();
+    };
     this.feed = new CatalogFeed({
       ...options,
       catalog: this.catalog,
@@ -70,8 +80,20 @@ export class HostRegistry {
       presence: this.#presence,
       staleForMs: values.staleFor,
       onChange: () => {
-        for (const listener of this.#listeners) listener();
+        this.sites.update();
+        tell();
       },
+    });
+    const files = { directory: values.datacenterDir, readFile: readUserText };
+    this.sites = new Sites({
+      access: (record) => remoteAccess(record, files),
+      ...options,
+      home: homeOf(values),
+      catalog: this.catalog,
+      need: (need) => this.feed.need(need),
+      staleForMs: values.staleFor,
+      usedLabels: () => this.feed.follower?.usedLabels ?? [],
+      onChange: tell,
     });
   }
 
@@ -89,10 +111,19 @@ export class HostRegistry {
     if (this.#isReading) return;
     this.#isReading = true;
     this.feed.start();
-    for (const name of this.#followServices) this.feed.follower?.keep(name);
+    for (const name of this.#followServices) this.keep(name);
   }
 
-  /** The same, for a role whose clients a drain must wait for. */
+  /**
+   * Follows a service before its first use, for as long as this process runs: in the datacenter
+   * that is named, or else here and where it may fail over to.
+   */
+  keep(service: string, datacenter = this.sites.home.datacenter): void {
+    if (datacenter === this.sites.home.datacenter) this.feed.follower?.keep(service);
+    this.sites.keep(service, datacenter);
+  }
+
+  /** Like `read`, for a role whose clients a drain must wait for. */
   answer(role: Answering): void {
     this.read();
     if (this.#answering.push(role) === 1) this.#presence.start();
@@ -122,6 +153,7 @@ export class HostRegistry {
 
   async close(): Promise<void> {
     await this.leave();
+    this.sites.close();
     this.feed.close();
   }
 }

@@ -13,6 +13,7 @@ import { registerRegistryMetrics } from './catalog/registry-metrics.ts';
 import { type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { HostRegistry } from './host-registry.ts';
 import { withFormatGuard } from './model/format-guard.ts';
+import { registerSiteMetrics } from './sites/site-metrics.ts';
 
 /** What the roles of one process share. */
 export interface SharedParts {
@@ -68,6 +69,7 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
     const metrics = new MetricsRegistry();
     const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
     if (usesRegistry) registerRegistryMetrics(metrics, registry.feed);
+    if (usesRegistry) registerSiteMetrics(metrics, registry.sites);
     closers.add(registerProcessMetrics(metrics, clock));
     for (const role of prepared) running.push(await role.start({ upstream, client, registry, metrics }));
     if (usesRegistry) registry.campaign();

@@ -75,7 +75,7 @@ export interface AgentControl {
 }
 
 export interface AgentRoutesOptions {
-  /** The one that clients may ask for. */
+  /** That of this agent. */
   readonly datacenter: string;
   readonly control: AgentControl;
   readonly registry: RegistrySource;
@@ -98,8 +98,8 @@ export interface AgentRequestListener {
 }
 
 export function agentRequestListener(options: AgentRoutesOptions): AgentRequestListener {
-  const { access, browsers, datacenter, log } = options;
-  const guards = apiGuards(access, datacenter);
+  const { access, browsers, log } = options;
+  const guards = apiGuards(access, options);
   const router = new Routes(guards);
   addServiceRoutes(router, options);
   addCheckRoutes(router, options);

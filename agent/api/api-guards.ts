@@ -5,20 +5,22 @@ import type { Context } from 'koa';
 import type { AccessScope } from '../../common/serve/access-tokens.ts';
 import type { Guard } from '../../common/serve/routes.ts';
 import type { ApiAccess } from './api-access.ts';
-import { refuseNamespaces, refuseOtherDatacenter } from './read-query.ts';
+import { type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
+import { refuseNamespaces } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 
 /** They reject with a Refusal. */
-export function apiGuards(access: ApiAccess, datacenter: string): Readonly<Record<AccessScope, Guard>> {
-  const admit = (right: AccessScope, context: Context): void => {
+export function apiGuards(access: ApiAccess, known: KnownDatacenters): Readonly<Record<AccessScope, Guard>> {
+  const admit = (right: AccessScope, context: Context): Promise<never> | undefined => {
     const refusal = access.refusal(right, context.req);
     if (refusal !== undefined) throw new Refusal(403, refusal);
     refuseNamespaces(context.query);
-    refuseOtherDatacenter(context.path, context.query.dc, datacenter);
+    return refuseOtherDatacenter(context.path, context.query.dc, known);
   };
   return {
     async read(context, proceed) {
-      admit('read', context);
+      const refused = admit('read', context);
+      if (refused !== undefined) return refused;
       const { req, res } = context;
       // A wait ends by itself once its client has the refusal.
       return new Promise((resolve, reject) => {
@@ -30,8 +32,7 @@ export function apiGuards(access: ApiAccess, datacenter: string): Readonly<Recor
     },
     // A change that has begun is completed, so that its client learns the outcome.
     async write(context, proceed) {
-      admit('write', context);
-      return proceed();
+      return admit('write', context) ?? proceed();
     },
   };
 }

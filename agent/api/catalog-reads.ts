@@ -6,6 +6,7 @@ import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
 import type { Member } from '../../registry/catalog/selection.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { isInZone } from '../../registry/model/locality.ts';
 import { nodeNameOf } from '../../registry/model/node.ts';
 import {
   type CatalogCheck,
@@ -18,11 +19,13 @@ import {
   serviceChecks,
   serviceEntry,
 } from './catalog-shapes.ts';
-import { type ReadQuery, readPassing } from './read-query.ts';
+import { type ReadQuery, readOption } from './read-query.ts';
 
 export interface CatalogQuery extends ReadQuery {
-  /** The name of this datacenter, for the answer. */
+  /** The name of the catalog's datacenter, for the answer. */
   readonly datacenter: string;
+  /** Only the instances in this zone. */
+  readonly zone?: string | undefined;
 }
 
 export interface CatalogRead {
@@ -100,7 +103,11 @@ export const catalogReads: readonly CatalogRead[] = [
     answer: (catalog, name, query) =>
       (query.peer === '' ? entriesOf(catalog, name, query) : [])
         .map((entry) => ({ entry, checks: [...checksOfNode(entry), ...checksOf(entry)] }))
-        .filter(onlyIf(readPassing(query.passing), ({ checks }) => checks.every(({ Status }) => Status === 'passing')))
+        .filter(
+          onlyIf(readOption('passing', query.passing), ({ checks }) =>
+            checks.every(({ Status }) => Status === 'passing'),
+          ),
+        )
         .map(({ entry: { member, node }, checks }) => ({
           Node: nodeEntry(node, query.datacenter),
           Service: serviceEntry(member, node),
@@ -186,7 +193,9 @@ function hasName(name: string): (member: Member) => boolean {
 
 function entriesOf(catalog: Catalog, name: string, query: CatalogQuery): readonly Entry[] {
   const service = catalog.service(labelOf(name));
-  const members = [...(service?.whole().members() ?? [])].filter(hasName(name));
+  const members = [...(service?.whole().members() ?? [])]
+    .filter(hasName(name))
+    .filter(onlyIf(query.zone !== undefined, ({ instance }) => isInZone(instance, query.zone!)));
   const entries = members.map((member) => entry(catalog, member));
   const found = sorted(entries).filter(({ member, node }) => hasTags(member.instance, query) && hasMeta(node, query));
   return nearestFirst(found, ({ node }) => node.name, query);
@@ -223,7 +232,7 @@ function compareNames(a: string, b: string): number {
   return compareText(a.toLowerCase(), b.toLowerCase()) || compareText(a, b);
 }
 
-function hasTags({ tags }: Instance, query: CatalogQuery): boolean {
+export function hasTags({ tags }: Instance, query: ReadQuery): boolean {
   if (query.tags.length === 0) return true;
   const own = new Set(tags.map((tag) => tag.toLowerCase()));
   return query.tags.every((tag) => own.has(tag));

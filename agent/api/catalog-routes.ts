@@ -5,24 +5,27 @@ import type { Context } from 'koa';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import type { Routes } from '../../common/serve/routes.ts';
-import type { Catalog, Need } from '../../registry/catalog/catalog.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { AnswerCache, compressedOctetsMin } from './answer-cache.ts';
-import { answerTo, type CatalogRead, catalogReads, indexOf, needOf, subscribeTo } from './catalog-reads.ts';
+import { answerTo, catalogReads } from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import type { LongPoll } from './long-polls.ts';
-import { type ReadQuery, readQuery } from './read-query.ts';
+import { otherDatacenter } from './other-datacenters.ts';
+import { type ReadQuery, readOption, readQuery } from './read-query.ts';
+import {
+  type Asked,
+  ownSource,
+  policySource,
+  type ReadSource,
+  type ReadState,
+  type RegistrySource,
+  remoteSource,
+} from './read-sources.ts';
 import { Refusal } from './refusal.ts';
 import { checkFilter } from './sample-rows.ts';
 
-export interface RegistrySource {
-  /** Rejects with a Refusal if the registry cannot be read. Needs everything by default. */
-  current(need?: Need): Promise<Catalog>;
-  /** For how long the cluster has been unavailable; 0 while it is not. */
-  readonly lostForMs: number;
-  /** Whether an answer that was built before is still right if the catalog has not changed. */
-  readonly isCurrent: boolean;
-}
+export type { RegistrySource };
 
 export interface CatalogPolls {
   wait(poll: LongPoll): Promise<void>;
@@ -47,7 +50,11 @@ export function addCatalogRoutes(
   { clock, hot, ownNode, datacenter, registry, polls }: CatalogRoutesOptions,
 ): void {
   const waiting = new WaitingReads(polls);
-  const answers = new AnswerCache();
+  const caches = new WeakMap<Catalog, AnswerCache>();
+  const cacheOf = (catalog: Catalog): AnswerCache => {
+    if (!caches.has(catalog)) caches.set(catalog, new AnswerCache());
+    return caches.get(catalog)!;
+  };
   // A large answer takes a tenth of a second. Heartbeats and checks go on between two of them.
   const turns = new SharedTurns(clock);
   for (const read of catalogReads) {
@@ -55,20 +62,33 @@ export function addCatalogRoutes(
       const isNearAgent = context.query.near === '_agent';
       const query = readQuery(isNearAgent ? { ...context.query, near: ownNode() } : context.query);
       checkFilter(read, query.filter);
-      const need = needOf(read, name);
-      const catalog = await registry.current(need);
-      if (query.index > 0) await waiting.whileKnown({ catalog, read, name, query, context });
-      const { near, nodeMeta, passing, peer, pretty, tags } = query;
-      const { filter } = context.query;
-      const key = JSON.stringify([read.path, name, passing, tags, nodeMeta, near, peer, filter, pretty]);
+      const other = otherDatacenter(context.query.dc, datacenter);
+      const source = sourceOf(registry, { read, name, query }, other);
+      await source.prepare();
+      if (query.index > 0) await waiting.whileKnown(source, query, context);
       // The cluster may have gone in the meantime.
-      await registry.current(need);
-      if (!answers.has(catalog.version, key) && !turns.hasRoom()) await turns.next();
+      await source.prepare();
+      const { near, nodeMeta, passing, peer, pretty, tags } = query;
+      const asked = JSON.stringify([
+        read.path,
+        name,
+        passing,
+        tags,
+        nodeMeta,
+        near,
+        peer,
+        context.query.filter,
+        pretty,
+      ]);
+      const keyOf = ({ zone }: ReadState): string => (zone === undefined ? asked : `zone ${asked}`);
+      const isCached = (state: ReadState): boolean => cacheOf(state.catalog).has(state.catalog.version, keyOf(state));
+      if (!isCached(source.state()) && !turns.hasRoom()) await turns.next();
       if (!context.writable) return;
-      const { lostForMs } = registry;
+      const state = source.state();
+      const { catalog, lostForMs, zone } = state;
       if (lostForMs > 0 && query.consistency === 'consistent') throw new Refusal(500, 'No cluster leader');
       // An agent that has read the registry later may have given the client a greater index.
-      const index = Math.max(indexOf(catalog, read, name), Math.min(query.index, catalog.revision));
+      const index = Math.max(state.index, source.hasRevisions ? Math.min(query.index, catalog.revision) : 0);
       const headers = {
         'X-Consul-Index': String(index),
         'X-Consul-KnownLeader': String(lostForMs === 0),
@@ -77,11 +97,16 @@ export function addCatalogRoutes(
         ...cacheHeaders(context, lostForMs),
       };
       context.set(headers);
-      const answer = answers.get(catalog.version, key, () =>
-        JSON.stringify(answerTo(read, catalog, name, { ...query, datacenter }), null, pretty ? 4 : 0),
+      const answer = cacheOf(catalog).get(catalog.version, keyOf(state), () =>
+        JSON.stringify(
+          answerTo(read, catalog, name, { ...query, datacenter: state.datacenter, zone }),
+          null,
+          pretty ? 4 : 0,
+        ),
       );
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
-      hot.add(context.req.url ?? '', catalog, { answer, headers: { ...headers, ...common } });
+      const isHot = other === undefined && source.hasRevisions;
+      if (isHot) hot.add(context.req.url ?? '', catalog, { answer, headers: { ...headers, ...common } });
       context.type = 'application/json';
       context.vary('Accept-Encoding');
       if (answer.plain.length >= compressedOctetsMin && context.acceptsEncodings('gzip', 'identity') === 'gzip') {
@@ -100,9 +125,9 @@ export function addCatalogRoutes(
     });
     router.get(`/v1/${read.path}/*name`, catalogRight, (context) => handle(context, context.params.name ?? ''));
   }
-  router.get('/v1/catalog/datacenters', 'read', (context) => {
+  router.get('/v1/catalog/datacenters', 'read', async (context) => {
     context.set(cacheHeaders(context, 0));
-    context.body = [datacenter];
+    context.body = [datacenter, ...(await registry.otherDatacenters())];
   });
   router.get('/v1/agent/members', 'read', async (context) => {
     const nodes = [...(await registry.current('nodes')).nodes()];
@@ -116,12 +141,14 @@ function cacheHeaders({ query }: Context, ageMs: number): Record<string, string>
   return query.cached === undefined ? {} : { 'X-Cache': 'HIT', Age: String(Math.floor(ageMs / 1000)) };
 }
 
-interface WaitingRead {
-  readonly catalog: Catalog;
-  readonly read: CatalogRead;
-  readonly name: string;
-  readonly query: ReadQuery;
-  readonly context: Context;
+/** `other`: the datacenter that the client names, unless it is ours. */
+function sourceOf(registry: RegistrySource, asked: Asked, other: string | undefined): ReadSource {
+  if (!readOption('policy', asked.query.policy)) {
+    return other === undefined ? ownSource(registry, asked) : remoteSource(registry, asked, other);
+  }
+  if (asked.read.path !== 'health/service') throw new Refusal(400, '?policy is only for /v1/health/service');
+  if (other !== undefined) throw new Refusal(400, 'Cannot specify ?policy with ?dc of another datacenter');
+  return policySource(registry, asked);
 }
 
 class WaitingReads {
@@ -133,19 +160,19 @@ class WaitingReads {
   }
 
   /** Waits until the answer has a greater index than the client's, or the wait is over. */
-  async whileKnown({ catalog, read, name, query, context }: WaitingRead): Promise<void> {
-    const before = indexOf(catalog, read, name);
+  async whileKnown(source: ReadSource, query: ReadQuery, context: Context): Promise<void> {
+    const before = source.state().index;
     // An index that falls means that the cluster was wiped or restored.
     const isKnown = (): boolean => {
-      const index = indexOf(catalog, read, name);
-      return index <= query.index && index >= before;
+      const { index } = source.state();
+      return source.hasRevisions ? index <= query.index && index >= before : index === query.index;
     };
     if (!isKnown()) return;
     // Each has a key of its own, so a change costs one call for each client that it concerns.
     const key = `:catalog:${this.#count++}`;
     const client = new AbortController();
     context.res.once('close', () => client.abort());
-    const unsubscribe = subscribeTo(catalog, read, name, () => this.#polls.changed(key));
+    const unsubscribe = source.subscribe(() => this.#polls.changed(key));
     try {
       await this.#polls.wait({ key, waitMs: query.waitMs, isKnown, signal: client.signal });
     } finally {

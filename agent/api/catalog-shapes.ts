@@ -9,7 +9,7 @@ import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { maintenanceType } from '../state/maintenance.ts';
-import { taggedAddresses } from './consul-shapes.ts';
+import { consulLocality, taggedAddresses } from './consul-shapes.ts';
 import { nodeId } from './node-id.ts';
 
 type Fields = Record<string, unknown>;
@@ -43,11 +43,13 @@ export function nodeOf(catalog: Catalog, { instance, createRevision, modRevision
 }
 
 export function nodeEntry(node: CatalogNode, datacenter: string): Fields {
-  const { name, address, meta, external } = node;
-  const own =
-    isIP(address) === 6
-      ? { lan: address, lan_ipv6: address, wan: address, wan_ipv6: address }
-      : { lan: address, lan_ipv4: address, wan: address, wan_ipv4: address };
+  const { name, address, meta, external, lanAddress: lan = address, wanAddress: wan = lan } = node;
+  const own = {
+    lan,
+    [isIP(lan) === 6 ? 'lan_ipv6' : 'lan_ipv4']: lan,
+    wan,
+    [isIP(wan) === 6 ? 'wan_ipv6' : 'wan_ipv4']: wan,
+  };
   return {
     ID: external === undefined ? nodeId(name) : external.id,
     Node: name,
@@ -56,6 +58,7 @@ export function nodeEntry(node: CatalogNode, datacenter: string): Fields {
     TaggedAddresses: external === undefined ? own : (external.taggedAddresses ?? null),
     // As in Consul, an agent's node has an object in any case.
     Meta: external === undefined ? meta : orNull(meta),
+    Locality: consulLocality(node),
     ...indexes(node),
   };
 }
@@ -81,6 +84,7 @@ export function catalogServiceEntry(member: Member, node: CatalogNode, datacente
     ServicePort: instance.port,
     ServiceWeights: weights(instance),
     ServiceEnableTagOverride: instance.enableTagOverride ?? false,
+    ServiceLocality: consulLocality(instance),
     ...indexes(member),
   };
 }
@@ -97,6 +101,7 @@ export function serviceEntry(member: InstanceRow, node: CatalogNode): Fields {
     Port: instance.port || undefined,
     Weights: weights(instance),
     EnableTagOverride: instance.enableTagOverride ?? false,
+    Locality: consulLocality(instance),
     ...indexes(member),
   };
 }
@@ -113,8 +118,10 @@ function place(instance: Instance, node: CatalogNode): { readonly Address: strin
   const isNodes = instance.onHostAddress === true && instance.address === node.address;
   const address = isNodes ? '' : instance.address;
   // Only an agent adds the address of the service to those with a name.
-  const own = node.external === undefined ? address : '';
-  return { Address: address, TaggedAddresses: taggedAddresses({ ...instance, address: own }) };
+  const { lanPlace = instance } = instance;
+  const isOwn = node.external === undefined && !isNodes && (instance.onHostAddress !== true || lanPlace === instance);
+  const tagged = taggedAddresses({ ...instance, port: lanPlace.port, address: isOwn ? lanPlace.address : '' });
+  return { Address: address, TaggedAddresses: tagged };
 }
 
 /** The checks of the instance itself. */

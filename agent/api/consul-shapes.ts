@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { TaggedAddresses } from '../../registry/model/consul-details.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { Locality } from '../../registry/model/locality.ts';
 import type { Node } from '../../registry/model/node.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
@@ -31,8 +32,14 @@ export function agentService({ definition }: LocalService, datacenter: string): 
     TaggedAddresses: taggedAddresses(definition),
     Weights: { Passing: weight, Warning: warningWeight },
     EnableTagOverride: enableTagOverride,
+    Locality: consulLocality(definition),
     Datacenter: datacenter,
   };
+}
+
+/** Consul omits the field without a zone. We have no regions. */
+export function consulLocality({ zone }: Locality): Fields | undefined {
+  return zone === undefined ? undefined : { Region: '', Zone: zone };
 }
 
 interface Reachable {
@@ -160,6 +167,7 @@ export function healthHttpStatus(status: AggregatedStatus): number {
 export interface SelfDescription {
   readonly node: string;
   readonly datacenter: string;
+  readonly meta?: Node['meta'];
   readonly address: string;
   /** Where this API listens. */
   readonly httpHost: string;
@@ -168,7 +176,7 @@ export interface SelfDescription {
 }
 
 export function agentSelf(
-  { node, datacenter, address, httpHost, httpPort, version }: SelfDescription,
+  { node, datacenter, meta = {}, address, httpHost, httpPort, version }: SelfDescription,
   services: readonly LocalService[],
 ): Record<string, unknown> {
   const checks = services.reduce((sum, service) => sum + service.checks.length, 0);
@@ -185,7 +193,7 @@ export function agentSelf(
     Coord: null,
     DebugConfig: { AdvertiseAddrLAN: address, ClientAddrs: [httpHost], HTTPPort: httpPort, ...absentParts },
     Member: agentMember({ name: node, address }, datacenter),
-    Meta: {},
+    Meta: meta,
     // `consul info` prints these, and expects text. Here is the version of Rollcall.
     Stats: { agent: { checks: String(checks), services: String(services.length) }, build: { version } },
   };

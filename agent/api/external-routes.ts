@@ -7,10 +7,10 @@ import type { Routes } from '../../common/serve/routes.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { clientText } from './client-text.ts';
 import { readJsonBody } from './json-body.ts';
-import { readQuery, refuseOtherDatacenter } from './read-query.ts';
+import { type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
+import { readQuery } from './read-query.ts';
 
-export interface ExternalRoutesOptions {
-  readonly datacenter: string;
+export interface ExternalRoutesOptions extends KnownDatacenters {
   readonly bodies: BodyReader;
   /**
    * Bodies are parsed JSON, not otherwise validated. `by`: who asked. Methods reject with a
@@ -22,11 +22,11 @@ export interface ExternalRoutesOptions {
   };
 }
 
-export function addExternalRoutes(router: Routes, { datacenter, bodies, external }: ExternalRoutesOptions): void {
+export function addExternalRoutes(router: Routes, { bodies, external, ...known }: ExternalRoutesOptions): void {
   const readHere = async (context: Context): Promise<unknown> => {
     const body = await readJsonBody(bodies, context.req);
     const wanted = new ConsulFields(body).get('Datacenter');
-    refuseOtherDatacenter(context.path, String(wanted ?? ''), datacenter);
+    await refuseOtherDatacenter(context.path, String(wanted ?? ''), known);
     readQuery(context.query);
     return body;
   };

@@ -15,7 +15,7 @@ export interface ReadQuery {
   readonly index: number;
   readonly waitMs: number;
   readonly consistency: Consistency;
-  /** As the client wrote it, because only one endpoint reads it, with `readPassing`. */
+  /** As the client wrote it, because only one endpoint reads it, with `readOption`. */
   readonly passing: string | undefined;
   /** In lower case. An instance must have all of them, an empty one as well. */
   readonly tags: readonly string[];
@@ -27,6 +27,8 @@ export interface ReadQuery {
   readonly near: string;
   /** The name of another cluster whose services are wanted. There are none. */
   readonly peer: string;
+  /** As the client wrote it, like `passing`. */
+  readonly policy: string | undefined;
   readonly pretty: boolean;
 }
 
@@ -44,6 +46,7 @@ export function readQuery(fields: QueryFields): ReadQuery {
     filter: readFilter(fields.filter),
     near: first(fields.near) ?? '',
     peer: first(fields.peer) ?? '',
+    policy: first(fields.policy),
     pretty: fields.pretty !== undefined,
   };
 }
@@ -69,19 +72,6 @@ export function readSwitch(name: string, value: string | readonly string[] | und
   const isOn = parseSwitch(text);
   if (isOn !== undefined) return isOn;
   throw new Refusal(400, `Invalid value for ${name}: expected true or false, got ${quote(text)}`);
-}
-
-/**
- * The agent answers these for itself, whatever the datacenter. Clients that have one in their
- * configuration send it with every request.
- */
-const isForAnyDatacenter = /^\/v1\/(?:agent\/|event\/|catalog\/datacenters)/i;
-
-/** `own`: the datacenter of this agent, the only one that it knows. */
-export function refuseOtherDatacenter(path: string, wanted: string | readonly string[] | undefined, own: string): void {
-  const name = first(wanted) ?? '';
-  if (name === '' || name === own || isForAnyDatacenter.test(path)) return;
-  throw new Refusal(500, `No path to datacenter: this cluster is ${own}, its only one, not ${quote(name)}`);
 }
 
 /** Consul's Enterprise edition has these, and its clients can ask for them. */
@@ -132,12 +122,12 @@ function readConsistency({ cached, consistent, max_stale: maxStale, stale }: Que
   return consistent === undefined ? 'leader' : 'consistent';
 }
 
-export function readPassing(text: string | undefined): boolean {
+export function readOption(name: string, text: string | undefined): boolean {
   if (text === undefined) return false;
   // A name without a value means true.
-  const isPassing = text === '' || parseSwitch(text);
-  if (isPassing !== undefined) return isPassing;
-  throw new Refusal(400, `Invalid value for ?passing: expected true or false, got ${quote(text)}`);
+  const isOn = text === '' || parseSwitch(text);
+  if (isOn !== undefined) return isOn;
+  throw new Refusal(400, `Invalid value for ?${name}: expected true or false, got ${quote(text)}`);
 }
 
 function readPair(text: string): readonly [string, string] {

@@ -16,8 +16,8 @@ function sampleCatalog(): Catalog {
   const catalog = new Catalog([layout]);
   const check = { id: name, status: 'passing', output: '' };
   const entries = {
-    [nodeKey(name)]: { name, address: '127.0.0.1' },
-    [instanceKey(name, name)]: { address: '127.0.0.1', port: 1, node: name, tags: [name], checks: [check] },
+    [nodeKey(name)]: { name, address: '127.0.0.1', zone: name },
+    [instanceKey(name, name)]: { address: '127.0.0.1', port: 1, node: name, zone: name, tags: [name], checks: [check] },
   };
   const stored = Object.entries(entries).map(([key, value]) =>
     KeyValue.create({ key: Buffer.from(key), value: Buffer.from(JSON.stringify(value)), modRevision: 1 }),

@@ -22,7 +22,8 @@ export function serviceFromFile(value: unknown, path: FieldPath, reader: FieldRe
       : object;
   });
   const fields = new ConsulFields(service);
-  warnOf(fields, ['Token', 'Locality'], path, reader);
+  warnOf(fields, ['Token'], path, reader);
+  warnOf(new ConsulFields(fields.get('Locality')), ['Region'], [...path, fields.written('Locality')], reader);
   const connect = fields.get('Connect');
   if (saysNothing(connect) && new ConsulFields(connect).get('SidecarService') !== undefined) {
     reader.warn([...path, fields.written('Connect')], 'there is no service mesh, so no sidecar is registered');

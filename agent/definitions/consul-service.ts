@@ -20,10 +20,11 @@ const names: Readonly<Record<string, readonly [string, string?]>> = {
   tagged_addresses: ['TaggedAddresses'],
   enable_tag_override: ['EnableTagOverride'],
   drop_expired: ['DropExpired'],
+  zone: ['Locality', 'Zone'],
   checks: ['Checks'],
 };
 const unsupported = ['Kind', 'Proxy', 'Connect', 'SocketPath', 'Namespace', 'Partition', 'Ports'];
-const known = [...new Set(Object.values(names).map(([name]) => name)), 'Check', 'Token', 'Locality'];
+const known = [...new Set(Object.values(names).map(([name]) => name)), 'Check', 'Token'];
 const weightFields = ['Passing', 'Warning'];
 const none: readonly string[] = [];
 const metaKey = /^[A-Za-z0-9_-]+$/;
@@ -59,6 +60,7 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
       tagged_addresses: service.get('TaggedAddresses'),
       enable_tag_override: service.get('EnableTagOverride'),
       drop_expired: service.get('DropExpired'),
+      zone: new ConsulFields(service.get('Locality')).get('Zone'),
       checks: checks.map(({ fields }) => fields),
     }),
     checks,
@@ -74,7 +76,7 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
 }
 
 /** Consul's rules, so that a registration works with both or with neither. */
-function metaProblem(key: string, content: unknown): string | undefined {
+export function metaProblem(key: string, content: unknown): string | undefined {
   if (!metaKey.test(key)) return 'keys may only have letters, digits, "-" and "_"';
   if (key.startsWith('consul-')) return 'keys that begin with "consul-" are reserved';
   if (typeof content === 'string' && content.length > metaCharsMax) return `longer than ${metaCharsMax} characters`;

@@ -11,6 +11,7 @@ const counterparts: Readonly<Record<string, string>> = {
   advertise_addr: '--advertise',
   advertise_addr_ipv4: '--advertise',
   advertise_addr_ipv6: '--advertise',
+  advertise_addr_wan: '--advertise-wan',
   alt_domain: ofDns('--domain'),
   auto_encrypt: '"rollcall cert create"',
   bind_addr: '--advertise',
@@ -30,13 +31,16 @@ const counterparts: Readonly<Record<string, string>> = {
   http_config: '--cors',
   key_file: '--key and --key-file',
   leave_on_terminate: '--leave-on-terminate',
+  locality: '--zone',
   log_file: '--log-outputs',
   log_json: '--log-format',
   log_level: '--log-level',
+  node_meta: '--node-meta',
   node_name: '--node',
   ports: `--http-addr, and ${ofDns('--listen')}`,
   recursors: ofDns('--recursor'),
   retry_join: '--endpoints',
+  retry_join_wan: '"rollcall datacenter add"',
   server: '"rollcall server"',
   start_join: '--endpoints',
   telemetry: '/metrics',
@@ -53,7 +57,7 @@ const others: ReadonlySet<string> = new Set(
   `audit auto_config auto_reload_config autopilot cache check_output_max_size check_reap_interval
   check_update_interval cloud config_entries connect default_intention_policy default_query_time
   discard_check_output discovery_max_stale experiments gossip_lan gossip_wan leave_drain_time license_path limits
-  locality max_query_time node_id node_meta non_voting_server partition peering performance pid_file protocol
+  max_query_time node_id non_voting_server partition peering performance pid_file protocol
   read_replica reap rejoin_after_leave reporting rpc segment segments serf_lan serf_wan session_ttl_min
   skip_leave_on_interrupt syslog_facility tagged_addresses translate_wan_addrs unix_sockets use_streaming_backend
   xds`.split(/\s+/),

@@ -66,6 +66,11 @@ export const serviceKeys = {
     default: '1',
     help: 'instances with the lowest number are used first, 0 to 65535 (RFC 2782)',
   },
+  zone: {
+    example: 'eu-west-1a',
+    default: 'that of the agent',
+    help: 'zone of the instance: letters, digits, `.`, `-` and `_`, at most 63 characters',
+  },
   drop_expired: {
     example: 'true',
     default: '`false`',

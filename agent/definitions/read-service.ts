@@ -14,6 +14,7 @@ import {
   tagsMax,
 } from '../../registry/model/instance.ts';
 import { parseAddress } from '../../registry/model/instance-value.ts';
+import { type Locality, locality, zoneProblem } from '../../registry/model/locality.ts';
 import { ConsulFields } from './consul-fields.ts';
 import { serviceKeys } from './definition-keys.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
@@ -84,6 +85,7 @@ function readFaultless(
     }),
     ...(lenient ? { hasAgentWideCheckIds: true as const } : {}),
     ...(readFlag(fields.drop_expired, at('drop_expired'), reader) ? { dropExpired: true as const } : {}),
+    ...readZone(fields.zone, at('zone'), reader),
     ...readTaggedAddresses(fields.tagged_addresses, at('tagged_addresses'), reader),
     ...(readFlag(fields.enable_tag_override, at('enable_tag_override'), reader)
       ? { enableTagOverride: true as const }
@@ -113,6 +115,14 @@ function readName(value: unknown, path: FieldPath, reader: FieldReader, octetsMa
   const field = String(path.at(-1));
   const problem = labelProblem(field, name, octetsMax);
   return problem === undefined ? name : reader.fail(path, problem.replace(new RegExp(`^${field} `), ''));
+}
+
+export function readZone(value: unknown, path: FieldPath, reader: FieldReader): Pick<Locality, 'zone'> {
+  if (value === undefined || value === '') return {};
+  const zone = reader.text(value, path, { lengthMax: nameCharsMax, expected: 'the name of a zone' });
+  const problem = zone === undefined ? undefined : zoneProblem(zone);
+  if (problem !== undefined) reader.fail(path, problem);
+  return locality({ zone });
 }
 
 function readLenientName(value: unknown, path: FieldPath, reader: FieldReader): string | undefined {

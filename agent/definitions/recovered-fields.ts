@@ -58,6 +58,7 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, udpPorts }: Ev
     warning_weight: instance.warningWeight ?? 1,
     priority,
     ...(instance.taggedAddresses === undefined ? {} : { tagged_addresses: instance.taggedAddresses }),
+    ...(instance.zone === undefined ? {} : { zone: instance.zone }),
     ...(enableTagOverride ? { enable_tag_override: true } : {}),
     ...(instance.dropExpired ? { drop_expired: true } : {}),
     checks: [...reported, ...(port !== 0 ? [portCheck] : reported.length === 0 ? [deadline] : [])],

@@ -70,6 +70,8 @@ export interface ServiceDefinition {
   /** Stored only because Consul's clients expect it back. */
   readonly enableTagOverride?: true;
   readonly priority: number;
+  /** Default: that of the agent. */
+  readonly zone?: string;
   /** It is never held when the agent goes silent. */
   readonly dropExpired?: true;
   readonly checks: readonly CheckDefinition[];

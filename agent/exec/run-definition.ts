@@ -19,6 +19,7 @@ export interface RunFlags {
   readonly weight?: number;
   readonly priority?: number;
   readonly dropExpired?: boolean;
+  readonly zone?: string;
   /**
    * `http:/path`, `http://…`, `https://…`, `tcp`, `tcp:HOST:PORT`, `grpc`, `none`; empty for `tcp`,
    * or without a port for `none`.
@@ -60,6 +61,7 @@ export function runDefinition(flags: RunFlags, defaults: RunDefaults): ServiceDe
     tags: flags.tag,
     weight: flags.weight,
     priority: flags.priority,
+    zone: flags.zone,
     drop_expired: flags.dropExpired,
     meta: Object.fromEntries(flags.meta.map(readPair)),
     checks: check === undefined ? [] : [{ ...check, ...timing }],

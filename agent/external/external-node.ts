@@ -6,6 +6,7 @@
 import { formatInstance, type Instance, type InstanceCheck } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
+import { inheritedLocality } from '../../registry/model/locality.ts';
 import { formatNode, type Node } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 
@@ -86,7 +87,7 @@ function withCheck(checks: readonly InstanceCheck[], check: InstanceCheck, wallM
   return before === undefined ? [...checks, dated] : checks.map((each) => (each === before ? dated : each));
 }
 
-/** Gives each instance what it has from its node: address and checks. */
+/** Gives each instance what it has from its node: address, zone and checks. */
 function settled(node: Node, instances: ReadonlyMap<string, Instance>, wallMs: number): ExternalNode {
   const ofNode = (node.checks ?? []).map((check) => ({ ...check, ofNode: true as const }));
   const after = [...instances.values()].map((instance): Instance => {
@@ -95,7 +96,9 @@ function settled(node: Node, instances: ReadonlyMap<string, Instance>, wallMs: n
     const status = worstStatus(checks.map((check) => check.status));
     const since = instance.status === status && instance.since !== undefined ? instance.since : wallMs;
     const slot = instanceSlot({ ...instance, node: node.name, address });
-    return { ...instance, node: node.name, address, slot, checks, status, since };
+    const { wanAddress: _, ...own } = instance;
+    const place = inheritedLocality(instance, { zone: node.zone, wanAddress: node.external?.taggedAddresses?.wan });
+    return { ...own, ...place, node: node.name, address, slot, checks, status, since };
   });
   return { node, instances: new Map(after.map((instance) => [instance.id, instance])) };
 }

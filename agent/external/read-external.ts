@@ -3,11 +3,12 @@
 import { consulDetails } from '../../registry/model/consul-details.ts';
 import { checkStatuses, type Instance, type InstanceCheck, nameCharsMax } from '../../registry/model/instance.ts';
 import { parseAddress } from '../../registry/model/instance-value.ts';
+import { locality } from '../../registry/model/locality.ts';
 import type { Node, ExternalNode as NodeDetails } from '../../registry/model/node.ts';
 import { ConsulFields, saysNothing } from '../definitions/consul-fields.ts';
 import { translateService } from '../definitions/consul-service.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from '../definitions/field-reader.ts';
-import { readMeta, readService } from '../definitions/read-service.ts';
+import { readMeta, readService, readZone } from '../definitions/read-service.ts';
 import { definitionLimits } from '../definitions/service-definition.ts';
 import type { ExternalRegistration, ExternalRemoval } from './external-node.ts';
 
@@ -80,7 +81,8 @@ function readNode(fields: ConsulFields, nodeName = '', reader: FieldReader): Nod
     ...(tagged === undefined ? {} : { taggedAddresses: readMeta(tagged, [fields.written('TaggedAddresses')], reader) }),
   };
   const meta = readMeta(fields.get('NodeMeta'), [fields.written('NodeMeta')], reader);
-  return { name: nodeName, address: parsed.address, meta, external };
+  const zone = readZone(new ConsulFields(fields.get('Locality')).get('Zone'), [fields.written('Locality')], reader);
+  return { name: nodeName, address: parsed.address, meta, external, ...zone };
 }
 
 /** Until the node itself is registered, its address is that of its first service. */
@@ -120,6 +122,7 @@ function readExternalService(fields: ConsulFields, reader: FieldReader): Instanc
     node: '',
     checks: [],
     ...consulDetails(definition),
+    ...locality(definition),
     ...(address === '' ? { onHostAddress: true } : {}),
   };
 }

@@ -2,6 +2,7 @@
 // follows from them.
 
 import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { Locality } from '../../registry/model/locality.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
@@ -29,6 +30,7 @@ export interface LocalService {
 /** What the state of a service depends on besides its own definition and checks. */
 export interface Surroundings {
   readonly node: string;
+  readonly locality?: Locality | undefined;
   readonly hostAddress: () => string | undefined;
   /** Checks and maintenance of the node. */
   readonly nodeReports: () => readonly CheckReport[];
@@ -99,6 +101,7 @@ export class Service implements LocalService {
       address: this.address,
       checks: this.#reports(),
       node: this.#surroundings.node,
+      ofNode: this.#surroundings.locality,
       since: this.since,
     });
     return this.#built;

@@ -4,6 +4,7 @@
 
 import { unreachable } from '../../common/runtime/assert.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
+import type { Locality } from '../../registry/model/locality.ts';
 import type { RememberedService, RememberedStates } from '../checks/check-memory.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { definitionLimits } from '../definitions/service-definition.ts';
@@ -19,6 +20,8 @@ export interface ServiceTableOptions extends RunningChecksOptions {
   readonly node: string;
   /** For services without an address of their own. Call `hostMoved` when it has changed. */
   readonly hostAddress: () => string | undefined;
+  /** What its instances inherit. */
+  readonly details?: Locality;
   readonly store: Pick<RegistrationStore, 'set' | 'isUnsaved'>;
   /** The result of `records` has changed. May be called many times in a row. */
   readonly onChange: () => void;
@@ -54,9 +57,15 @@ export class ServiceTable {
   constructor(options: ServiceTableOptions) {
     this.#options = options;
     this.#checks = new RunningChecks(options, (id) => this.#reportsChanged(id));
-    const { node, hostAddress } = options;
+    const { details, node, hostAddress } = options;
     const nodeReports = () => this.#nodeReports;
-    this.#surroundings = { node, hostAddress, nodeReports, maintenanceOf: (id) => this.row(id).maintenance };
+    this.#surroundings = {
+      node,
+      locality: details,
+      hostAddress,
+      nodeReports,
+      maintenanceOf: (id) => this.row(id).maintenance,
+    };
   }
 
   /**

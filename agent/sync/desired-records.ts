@@ -11,10 +11,12 @@ import {
 } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
+import { inheritedLocality, type Locality } from '../../registry/model/locality.ts';
 import { formatNode } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { holdChecksOf } from '../checks/hold-checks.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
+import type { NodeDetails } from '../node-details.ts';
 
 export interface DesiredRecord {
   /**
@@ -65,6 +67,7 @@ export interface InstanceState {
   readonly address: string;
   readonly checks: readonly CheckReport[];
   readonly node: string;
+  readonly ofNode?: Locality | undefined;
   /** Wall-clock ms at which the instance got its status. */
   readonly since: number;
 }
@@ -73,7 +76,7 @@ export interface InstanceState {
  * The record of one instance, with the status of its worst check. Consul's clients may use a slash
  * in the name of a service, which a key cannot have; DNS uses the same label either way.
  */
-export function instanceRecord({ definition, address, checks, node, since }: InstanceState): KeyedRecord {
+export function instanceRecord({ definition, address, checks, node, ofNode = {}, since }: InstanceState): KeyedRecord {
   const service = definition.service.replaceAll('/', '-');
   const { id, port, protocol, tags, meta, weight, priority } = definition;
   const status = worstStatus(checks.map((check) => check.status));
@@ -95,6 +98,7 @@ export function instanceRecord({ definition, address, checks, node, since }: Ins
     checks: checks.map(storedCheck),
     ...consulDetails(definition),
     ...(definition.address === '' ? { onHostAddress: true } : {}),
+    ...inheritedLocality({ zone: definition.zone, onHostAddress: definition.address === '' }, ofNode),
     ...(definition.dropExpired
       ? { dropExpired: true }
       : { holdChecks: holdChecksOf(definition.checks, { address, port }) }),
@@ -136,14 +140,15 @@ export interface NodeReport {
   /** Those of the node itself. */
   readonly checks?: readonly CheckReport[];
   readonly problems?: readonly string[];
+  readonly details?: NodeDetails | undefined;
 }
 
 export function nodeRecord(
   name: string,
   address: string,
-  { checks = [], problems = [] }: NodeReport = {},
+  { checks = [], problems = [], details }: NodeReport = {},
 ): KeyedRecord {
-  const node = { name, address, meta: {}, checks: checks.map(storedCheck), problems };
+  const node = { name, address, meta: {}, ...details, checks: checks.map(storedCheck), problems };
   const essence = formatNode({ ...node, checks: node.checks.map(withoutWording) });
   return { key: nodeKey(name), record: { value: formatNode(node), essence } };
 }

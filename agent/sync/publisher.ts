@@ -4,6 +4,7 @@
 import type { HostAddress } from '../../common/host/host-address.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { isRecovered } from '../definitions/recovered-fields.ts';
+import type { NodeDetails } from '../node-details.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 import { nodeRecord } from './desired-records.ts';
 import type { Registrar } from './registrar.ts';
@@ -19,6 +20,7 @@ export type ProblemSubject = 'clock' | 'containers' | 'disk' | 'files' | 'regist
 export interface PublisherOptions {
   readonly table: ServiceTable;
   readonly node: string;
+  readonly details?: NodeDetails;
   readonly hostAddress: HostAddress;
   readonly clock: Clock;
 }
@@ -83,7 +85,7 @@ export class Publisher {
   }
 
   #publish(): void {
-    const { clock, hostAddress, node, table } = this.#options;
+    const { clock, details, hostAddress, node, table } = this.#options;
     const isAddressOpen = hostAddress.current === undefined && hostAddress.problem === undefined;
     if (this.#registrar === undefined || isAddressOpen) return;
     if (this.#phase === 'awaits results') {
@@ -96,7 +98,7 @@ export class Publisher {
       this.#firstResults.cancel();
     }
     const changes = table.takeChanges();
-    const report = { checks: table.nodeReports, problems: this.#allProblems() };
+    const report = { checks: table.nodeReports, problems: this.#allProblems(), details };
     const own = hostAddress.current === undefined ? [] : [nodeRecord(node, hostAddress.current, report)];
     const ofNode = own.map(({ key, record }) => [key, record] as const);
     if (this.#phase === 'published') this.#registrar.change(new Map([...changes, ...ofNode]));

@@ -4,6 +4,9 @@
 import { type Explanation, explain as explainService, goneForMs } from '../../registry/journal/explanation.ts';
 import { exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
+import { placeInstances } from '../sites/placed-instances.ts';
+import { placementJson, placementText } from '../sites/placement-text.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { readAllLayouts } from './all-layouts.ts';
 import { serviceNameOf, usageError } from './arguments.ts';
@@ -46,14 +49,23 @@ async function explainOne(session: Session, service: string, id: string | undefi
   if (sameName !== undefined && sameName !== service) return explainOne(session, sameName, id);
   const known = instances.map(({ instance, lease, isUnchecked }) => ({ instance, leaseId: lease, isUnchecked }));
   const explanation = explainService({ service, id, instances: known, entries, serviceNames, nowMs });
-  const isFound = explanation.instances.length + explanation.gone.length + unreadable.length > 0;
+  const routing = await readRoutingIfAllowed(session);
+  const question = { service, routing: routing.table, own: known.map(({ instance }) => instance), readsAll: true };
+  const placed = id === undefined ? await placeInstances(session, question) : undefined;
+  const isElsewhere = placed?.tiers.some((tier) => tier.instances.length > 0) === true;
+  const isFound = isElsewhere || explanation.instances.length + explanation.gone.length + unreadable.length > 0;
   const explained = explanation.instances.map(({ instance }) => instance);
   const { probed } = await probePorts(explained, probesMax);
   const refusing = new Set(probed.filter(({ isListening }) => !isListening).map(({ instance }) => instance));
   if (printer.format === 'json') {
+    const placement = placed && placementJson(placed, explanation);
     const slots = [...refusing].map(({ slot }) => slot);
-    out.write(`${JSON.stringify({ ...explanation, unreadable, refusing: slots })}\n`);
-  } else if (isFound) out.write(explanationText(explanation, { id, nowMs, refusing }));
+    out.write(`${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement })}\n`);
+  } else if (isFound) {
+    if (placed !== undefined) out.write(`${placementText(placed, explanation)}\n`);
+    out.write(explanationText(explanation, { id, nowMs, refusing }));
+  }
+  for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);
   for (const { key, problem } of unreadable) out.complain(`unreadable, so not answered: ${key}: ${problem}`);
   if (isFound) return 0;
   out.complain(`Error: ${await nothingFound(session, explanation, id)}`);

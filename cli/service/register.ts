@@ -16,7 +16,9 @@ import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { registrationProblem } from '../../registry/model/instance-value.ts';
 import { instanceKey } from '../../registry/model/key-layout.ts';
 import { announceLease, sayGoodbye } from '../../registry/model/lease-announcement.ts';
+import { locality } from '../../registry/model/locality.ts';
 import { ownNodeName } from '../../registry/model/own-node-name.ts';
+import { checkedZone } from '../../registry/sites/site-options.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { hex16, parseInt64 } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
@@ -120,7 +122,7 @@ function at(address: string, instance: Placeless): Instance {
 function instanceOf(
   service: string,
   values: OptionValues<typeof registerOptions>,
-  { clock, random }: Session,
+  { clock, global, random }: Session,
 ): Placeless {
   const node = values.node === '' ? ownNodeName() : values.node;
   const meta = values.meta.map((pair) => {
@@ -141,6 +143,7 @@ function instanceOf(
     status: 'passing',
     since: clock.wallMs(),
     checks: [],
+    ...locality({ zone: checkedZone(global.zone) }),
     ...(values.dropExpired ? { dropExpired: true } : {}),
   };
 }

@@ -40,6 +40,7 @@ import {
   resolverFindings,
   unreadableFindings,
 } from '../doctor/registry-findings.ts';
+import { siteFindings } from '../doctor/site-findings.ts';
 import { exitCodes } from '../exit-error.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
 import { readNodes, recordedNodes } from '../service/node-read.ts';
@@ -156,11 +157,13 @@ async function registryFindings(session: Session, domain: string): Promise<Findi
     const { instances, unreadable } = await readRegistry(session);
     const all = instances.map(({ instance }) => instance);
     const serving = all.filter(isServing);
+    const nodes = await recordedNodes(session).catch(() => []);
     return [
       ...unreadableFindings(unreadable),
       ...(await lossFindings(session, instances)),
       ...agentClockFindings(all, clock.wallMs()),
-      ...agentFindings(await recordedNodes(session).catch(() => [])),
+      ...agentFindings(nodes),
+      ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),
       ...portFindings(await probePorts(serving, probesMax)),
       ...(await resolverCheck(serving, domain)),

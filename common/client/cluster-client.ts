@@ -69,6 +69,8 @@ export interface ClientOptions {
    * fleet.
    */
   readonly inOrder?: boolean;
+  /** Refuses every cluster but this one, also one that has replaced it at the same address. */
+  readonly onlyCluster?: bigint;
   /** The client's user; default: none. */
   readonly credentials?: Credentials | undefined;
   /** Added to the metadata of each call, which takes precedence. */
@@ -157,6 +159,7 @@ export function createClient(options: ClientOptions): ClusterClient {
       ...(options.proxyName === undefined ? [] : [[proxyPathName, options.proxyName] as const]),
     ]),
     firstDecides: !poolOptions.inOrder,
+    onlyCluster: options.onlyCluster,
     endpoints: () => pool.endpoints,
     onCluster: (cluster) => tracker?.clusterKnown(cluster),
   });

@@ -45,6 +45,7 @@ export interface ClusterGuardOptions {
    * answers does.
    */
   readonly firstDecides: boolean;
+  readonly onlyCluster?: bigint | undefined;
   readonly endpoints: () => readonly Endpoint[];
   /** The cluster was identified, or replaced by another one. */
   readonly onCluster: (cluster: KnownCluster) => void;
@@ -83,6 +84,10 @@ export class ClusterGuard {
     // An intermediary may have removed the id.
     const clusterId = status.header?.clusterId ?? 0n;
     if (clusterId === 0n) return undefined;
+    const { onlyCluster = clusterId } = this.#options;
+    if (clusterId !== onlyCluster) {
+      return new EndpointRefusal(`it belongs to cluster ${hex(clusterId)}, not to cluster ${hex(onlyCluster)}`);
+    }
     if (status.isLearner && endpoints().length > 1) {
       return new EndpointRefusal('it is a learner, which serves no clients until it is promoted');
     }
@@ -119,7 +124,7 @@ export class ClusterGuard {
 
   /** Whether a response comes from the client's cluster; true while that is unknown. */
   isOwn(clusterId: bigint): boolean {
-    return this.cluster === undefined || this.cluster.id === clusterId;
+    return (this.#options.onlyCluster ?? this.cluster?.id ?? clusterId) === clusterId;
   }
 
   close(): void {

@@ -39,6 +39,18 @@ tests:
           - { labels: '{alertname="RollcallDnsWithoutRegistry"}', value: 1 }
           - { labels: '{alertname="RollcallProxyWithoutCluster"}', value: 1 }
           - { labels: '{alertname="RollcallRegistryOld"}', value: 1 }
+  - name: one datacenter is lost, and a service has gone to another one
+    interval: 30s
+    input_series:
+      - { series: 'rollcall_datacenter_age_seconds{instance="a",datacenter="dc2"}', values: 0+30x20 }
+      - { series: 'rollcall_datacenter_age_seconds{instance="a",datacenter="dc3"}', values: 0x20 }
+      - { series: 'rollcall_service_failed_over{instance="a",service="web",datacenter="dc3"}', values: 1x20 }
+    promql_expr_test:
+      - expr: count by (alertname, datacenter) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="RollcallDatacenterLost", datacenter="dc2"}', value: 1 }
+          - { labels: '{alertname="RollcallServiceFailedOver", datacenter="dc3"}', value: 1 }
   - name: counters that grow too fast, and one that does not
     interval: 30s
     input_series:

@@ -45,6 +45,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} answers from a registry that is {{ $value | humanizeDuration }} old"
           description: "It does not reach the cluster. The answers end with --stale-for."
+      - alert: RollcallDatacenterLost
+        expr: max by (datacenter) (rollcall_datacenter_age_seconds) > 60
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "a host has not read {{ $labels.datacenter }} for {{ $value | humanizeDuration }}"
+          description: "Its services are answered from their last known state. Run: rollcall doctor"
+      - alert: RollcallServiceFailedOver
+        expr: max by (service, datacenter) (rollcall_service_failed_over) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.service }} is answered from {{ $labels.datacenter }}"
+          description: "Run: rollcall explain {{ $labels.service }}"
       - alert: RollcallDnsFailures
         expr: |
           sum by (instance) (rate(rollcall_dns_responses_total{rcode="servfail"}[5m]))

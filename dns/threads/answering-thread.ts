@@ -87,10 +87,10 @@ port.on('message', (replies: ToThread) => {
   }
 });
 
-function learn({ key, recipient, message, movable, isTruncated, isComplete, ticket }: SharedAnswer): void {
+function learn({ key, recipient, message, movable, ticket, ...flags }: SharedAnswer): void {
   const content = new RotatingMessage(Buffer.from(message.buffer), movable, random);
   const dependsOn = versions.source(ticket);
-  const answer = { content, octets: message.length, isTruncated, isComplete, dependsOn, version: ticket.version };
+  const answer = { ...flags, content, octets: message.length, dependsOn, version: ticket.version };
   responder.learn({ key, recipient, answer });
 }
 

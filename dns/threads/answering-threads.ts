@@ -8,6 +8,7 @@ import type { HostPort } from '../../common/config/host-port.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Freshness } from '../../registry/catalog/catalog-feed.ts';
+import type { Versioned } from '../../registry/catalog/selection.ts';
 import { everywhere } from '../listeners.ts';
 import type { Client, KnownAnswer, Responder } from '../responder.ts';
 import { addStats, createStats, type DnsStats } from '../stats.ts';
@@ -31,6 +32,8 @@ export interface AnsweringThreadsOptions extends RoleEnvironment {
   /** The counters of the main thread. */
   readonly stats: DnsStats;
   readonly freshness: () => Freshness;
+  /** When its version changes, all answers are outdated. */
+  readonly sites?: Versioned;
   /** Whether the main thread had little rest since the last call. */
   readonly isBusy: () => boolean;
   readonly startThread: (data: ThreadData) => Worker;
@@ -77,7 +80,7 @@ export class AnsweringThreads {
 
   /** Call this after each change of the catalog or its freshness. */
   update(): void {
-    if (this.#threads.size > 0) this.#versions.update(this.#options.freshness());
+    if (this.#threads.size > 0) this.#versions.update(this.#options.freshness(), this.#options.sites?.version);
   }
 
   async stop(): Promise<void> {
@@ -98,7 +101,7 @@ export class AnsweringThreads {
     const { udpOctetsMax, isRecursive, random, freshness, startThread } = this.#options;
     const addresses = this.#options.addresses.map(({ host, port }) => ({ host: host || everywhere, port }));
     const { memory } = this.#versions;
-    this.#versions.update(freshness());
+    this.#versions.update(freshness(), this.#options.sites?.version);
     const data: ThreadData = { addresses, udpOctetsMax, isRecursive, memory, seed: random.below(2 ** 31) };
     try {
       this.#watch(startThread(data));
@@ -156,9 +159,9 @@ export class AnsweringThreads {
   }
 
   #share({ key, recipient, answer }: KnownAnswer): SharedAnswer {
-    const { content, isTruncated, isComplete, dependsOn, version } = answer;
+    const { content, isTruncated, isStale, isComplete, dependsOn, version } = answer;
     const ticket = this.#versions.issue(key, dependsOn, version);
     const message = new Uint8Array(content.message);
-    return { key, recipient, message, movable: content.movable, isTruncated, isComplete, ticket };
+    return { key, recipient, message, movable: content.movable, isTruncated, isStale, isComplete, ticket };
   }
 }

@@ -37,6 +37,7 @@ export interface SharedAnswer {
   readonly message: Uint8Array;
   readonly movable: Movable;
   readonly isTruncated: boolean;
+  readonly isStale: boolean;
   readonly isComplete: boolean;
   readonly ticket: Ticket;
 }

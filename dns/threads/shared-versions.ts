@@ -31,6 +31,7 @@ export class SharedVersions {
   readonly #freePlaces: number[] = [];
   #placesUsed = 0;
   #freshness: Freshness = 'loading';
+  #sitesVersion = 0;
 
   /** The ticket for an answer to the question `key`, built from this version of `source`. */
   issue(key: string, source: Versioned, sourceVersion: number): Ticket {
@@ -44,8 +45,9 @@ export class SharedVersions {
   }
 
   /** Call this after every change of a source or of the freshness. */
-  update(freshness: Freshness): void {
-    const isOther = freshness !== this.#freshness;
+  update(freshness: Freshness, sitesVersion = 0): void {
+    const isOther = freshness !== this.#freshness || sitesVersion !== this.#sitesVersion;
+    this.#sitesVersion = sitesVersion;
     this.#freshness = freshness;
     Atomics.store(this.#numbers, 0, freshnesses.indexOf(freshness));
     for (const [key, issued] of this.#issued) {

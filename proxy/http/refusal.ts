@@ -34,7 +34,7 @@ export function refusalOfFailure({ kind, cause, absence }: Failure, target: Targ
 }
 
 /** `cause` is why the last instance failed. */
-function noInstance({ service, tag, id }: Destination, absence: Absence, cause: string): Refusal {
+function noInstance({ service, tag, id, datacenter }: Destination, absence: Absence, cause: string): Refusal {
   const selected = tag === undefined ? service : `${service} with the tag ${tag}`;
   const name = id === undefined ? selected : `${service} with the id ${id}`;
   const unavailable = { status: 503, error: 'destination_unavailable' };
@@ -43,6 +43,10 @@ function noInstance({ service, tag, id }: Destination, absence: Absence, cause: 
       return { ...unavailable, message: 'the registry has not been read yet' };
     case 'expired':
       return { ...unavailable, message: 'the cluster has been unavailable for too long (--stale-for)' };
+    case 'unknown datacenter':
+      return { status: 503, error: 'destination_not_found', message: `there is no datacenter ${datacenter}` };
+    case 'datacenter unavailable':
+      return { ...unavailable, message: `the datacenter ${datacenter} cannot be read` };
     case 'not registered':
       return { status: 503, error: 'destination_not_found', message: `there is no service ${name}` };
     case 'not passing':

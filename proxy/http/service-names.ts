@@ -4,7 +4,7 @@
 //   web.service.rollcall.internal         every instance of web
 //   v1.2.web.service.rollcall.internal    those with the tag v1.2
 //   web-1.web.instance.rollcall.internal  the instance web-1 of web
-//   web.service.dc1.consul                the same with a data center, as Consul's clients write it
+//   web.service.dc2.rollcall.internal     web in the datacenter dc2; also `dc2.dc`
 
 import type { Destination } from '../routes/balancer.ts';
 
@@ -36,12 +36,13 @@ export class ServiceNames {
     if (suffix === undefined) return undefined;
     const labels = name.slice(0, -suffix.length).split('.');
     if (labels.includes('')) return undefined;
+    if (labels.at(-1) === 'dc' && kinds.has(labels.at(-3) ?? '')) labels.pop();
     // A service may itself be called `service`.
     const at = kinds.has(labels.at(-1)!) ? labels.length - 1 : labels.length - 2;
-    const kind = labels[at];
+    const [kind, datacenter] = labels.slice(Math.max(0, at));
     if (at < 1 || kind === undefined || !kinds.has(kind)) return undefined;
-    const service = labels[at - 1]!;
-    if (kind === 'instance') return at === 2 ? { service, id: labels[0]! } : undefined;
-    return at === 1 ? { service } : { service, tag: labels.slice(0, at - 1).join('.') };
+    const service = { service: labels[at - 1]!, ...(datacenter && { datacenter, isAnyDatacenter: true }) };
+    if (kind === 'instance') return at === 2 ? { ...service, id: labels[0]! } : undefined;
+    return at === 1 ? service : { ...service, tag: labels.slice(0, at - 1).join('.') };
   }
 }

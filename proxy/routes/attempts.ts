@@ -116,7 +116,12 @@ export class Attempts implements LegOwner {
     const begin = (isKnown: boolean): void => {
       if (this.#isOver) return;
       this.#scheduleTick();
-      if (!isKnown) this.#abort({ kind: 'no instance', cause: '', absence: 'loading' });
+      if (!isKnown)
+        this.#abort({
+          kind: 'no instance',
+          cause: '',
+          absence: this.#context.balancer.whyUnknown(target as Destination),
+        });
       else if (!this.#openNext()) this.#giveUp('');
     };
     const known = 'service' in target ? this.#context.balancer.knows(target) : true;

@@ -1,33 +1,28 @@
-// Finds the instances of a destination in the catalog, and chooses one for each attempt. TCP routes
-// and the HTTP port share one balancer, so both see the same failures. Pure: rotation.ts decides
-// whose turn it is, and the callers report to each `Attempt` what happened.
+// Chooses an instance of a destination for each attempt. TCP routes and the HTTP port share one
+// balancer, so both see the same failures. Pure: destination.ts finds the instances, rotation.ts
+// decides whose turn it is, and the callers report to each `Attempt` what happened.
 
-import type { Catalog } from '../../registry/catalog/catalog.ts';
-import type { CatalogFeed } from '../../registry/catalog/catalog-feed.ts';
 import type { OpenTraffic } from '../../registry/catalog/reader-presence.ts';
-import type { Selection } from '../../registry/catalog/selection.ts';
 import { dnsLabel, instanceLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
+import {
+  type Destination,
+  type DestinationSources,
+  Destinations,
+  destinationOf,
+  type Found,
+  type Unavailability,
+} from './destination.ts';
 import type { InstanceLoad } from './instance-load.ts';
-import type { Rotation, Wish } from './rotation.ts';
+import { priorityValueMax, type Rotation, type Wish } from './rotation.ts';
 import { ServiceLoad } from './service-load.ts';
 
-export interface Destination {
-  /** The name of a service, in any spelling that leads to its DNS label. */
-  readonly service: string;
-  /** Only instances with this tag. */
-  readonly tag?: string | undefined;
-  /** Only this instance: its id, or the name that SRV records have for it. */
-  readonly id?: string | undefined;
-}
+export type { Destination };
 
 /** Why there is no instance for a client. */
 export type Absence =
-  /** The catalog has not been read yet. */
-  | 'loading'
-  /** The cluster has been unavailable for too long (`--stale-for`). */
-  | 'expired'
+  | Unavailability
   /** No such service, or no instance with this tag. */
   | 'not registered'
   /** There are instances, but none is passing. */
@@ -37,12 +32,7 @@ export type Absence =
   /** All passing instances have been tried. */
   | 'unreachable';
 
-export interface BalancerOptions extends AttemptEnvironment {
-  readonly catalog: Catalog;
-  /** Whether the catalog is too old to be used. */
-  readonly isExpired: () => boolean;
-  /** Absent if the catalog always has everything. */
-  readonly need?: CatalogFeed['need'];
+export interface BalancerOptions extends AttemptEnvironment, DestinationSources {
   /** The IP addresses of a host name; undefined while they are not known. */
   readonly resolve: (host: string) => readonly string[] | undefined;
 }
@@ -52,16 +42,23 @@ const sweepSlack = 64;
 
 export class Balancer {
   readonly #options: BalancerOptions;
+  readonly #destinations: Destinations;
   readonly #services = new Map<string, ServiceLoad>();
   #sweepAt = sweepSlack;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
+    this.#destinations = new Destinations(options);
   }
 
   /** Whether the catalog has the service, or a promise of that while it is being read. */
   knows(destination: Destination): boolean | Promise<boolean> {
-    return this.#options.need?.(destination) ?? true;
+    return this.#destinations.knows(destination);
+  }
+
+  /** Why `knows` has returned false. */
+  whyUnknown(destination: Destination): Absence {
+    return this.#destinations.unavailability(destination) ?? 'loading';
   }
 
   /**
@@ -69,7 +66,20 @@ export class Balancer {
    * service has already received this request, and its retry budget must allow another one.
    */
   pick(destination: Destination, wish: Wish, isRepetition = false): Attempt | undefined {
-    const found = this.#options.isExpired() ? undefined : this.#find(destination);
+    if (this.#options.isExpired()) return undefined;
+    const tiers = this.#destinations.find(destination);
+    // A hedge stays near. Otherwise a farther instance is better than one that has just failed.
+    if (tiers.length < 2 || wish.priorityMax !== undefined) return this.#pickOf(tiers[0], wish, isRepetition);
+    for (const each of [{ ...wish, priorityMax: priorityValueMax }, wish]) {
+      for (const found of tiers) {
+        const attempt = this.#pickOf(found, each, isRepetition);
+        if (attempt !== undefined) return attempt;
+      }
+    }
+    return undefined;
+  }
+
+  #pickOf(found: Found | undefined, wish: Wish, isRepetition: boolean): Attempt | undefined {
     if (found === undefined) return undefined;
     const { service, rotation } = this.#instancesOf(found);
     const nowMs = this.#options.clock.monotonicMs();
@@ -83,17 +93,16 @@ export class Balancer {
 
   /** Whether the destination still leads to the instance of this attempt. */
   matches(destination: Destination, { load }: Attempt): boolean {
-    const found = this.#find(destination);
+    const [found] = this.#destinations.find(destination);
     return found !== undefined && this.#instancesOf(found).rotation.has(load);
   }
 
   /** Why `pick` has returned undefined for this destination. */
   absence(destination: Destination): Absence {
-    if (this.#options.isExpired()) return 'expired';
-    const found = this.#find(destination);
-    if (found === undefined || found.selection.size === 0) {
-      return this.#options.catalog.complete ? 'not registered' : 'loading';
-    }
+    const unavailability = this.#destinations.unavailability(destination);
+    if (unavailability !== undefined) return unavailability;
+    const [found] = this.#destinations.find(destination);
+    if (found === undefined || found.selection.size === 0) return 'not registered';
     const { serving, traits } = found.selection;
     if (serving.length === 0) return 'not passing';
     return serving.length === traits.withoutPort ? 'no port' : 'unreachable';
@@ -101,9 +110,9 @@ export class Balancer {
 
   /** The instances that new connections may get, and others that still have connections. */
   loads(destination: Destination): readonly InstanceLoad[] {
-    const found = this.#find(destination);
+    const [found] = this.#destinations.find(destination);
     if (found === undefined) return [];
-    const { tag } = found;
+    const tag = destination.tag === undefined ? '' : dnsLabel(destination.tag);
     const { service, rotation } = this.#instancesOf(found);
     const loads = new Set(rotation.loads());
     for (const load of service.loads()) {
@@ -113,20 +122,29 @@ export class Balancer {
     return [...loads];
   }
 
+  /** The same for all instances of one of the `services`, whatever its policy. */
+  loadsOf({ service }: ServiceLoad): readonly InstanceLoad[] {
+    const { datacenter = this.#options.sites?.home.datacenter, ...destination } = destinationOf(service);
+    return this.loads({ ...destination, datacenter });
+  }
+
   /** The status that an instance has now; undefined if it is no longer registered. */
   statusOf(instance: Instance): InstanceStatus | undefined {
-    const entry = this.#options.catalog.service(dnsLabel(instance.service, serviceOctetsMax));
+    const entry = this.#destinations
+      .catalogOf(instance.datacenter)
+      ?.service(dnsLabel(instance.service, serviceOctetsMax));
     for (const { instance: now } of entry?.byId(instanceLabel(instance)).members() ?? []) {
       if (now.slot === instance.slot) return now.status;
     }
     return undefined;
   }
 
-  /** What is still open at instances that are draining, or no longer registered. */
+  /** What is still open at instances of this datacenter that are draining, or no longer registered. */
   leftOpen(): OpenTraffic[] {
     return [...this.#services.values()].flatMap((service) =>
       [...service.loads()].flatMap(({ instance, open, requests }) => {
-        if (open === 0 || (this.statusOf(instance) ?? 'draining') !== 'draining') return [];
+        if (open === 0 || instance.datacenter !== undefined || (this.statusOf(instance) ?? 'draining') !== 'draining')
+          return [];
         return { service: instance.service, slot: instance.slot, requests, connections: open - requests };
       }),
     );
@@ -137,28 +155,17 @@ export class Balancer {
     return this.#services.values();
   }
 
-  #find({ service, tag, id }: Destination): Found | undefined {
-    const label = dnsLabel(service, serviceOctetsMax);
-    const entry = this.#options.catalog.service(label);
-    if (entry === undefined) return undefined;
-    const whole = entry.whole();
-    // A tag has no slash.
-    if (id !== undefined) return { label, tag: `/${dnsLabel(id)}`, selection: entry.byId(dnsLabel(id)), whole };
-    if (tag === undefined) return { label, tag: '', selection: whole, whole };
-    // Every tag has a name that is a single label.
-    const tagLabel = dnsLabel(tag);
-    return { label, tag: tagLabel, selection: entry.byTag(tagLabel), whole };
-  }
-
-  #instancesOf({ label, tag, selection, whole }: Found): { service: ServiceLoad; rotation: Rotation } {
+  #instancesOf({ label, key, selection, whole }: Found): { service: ServiceLoad; rotation: Rotation } {
     const service = this.#services.get(label) ?? this.#follow(label);
-    return { service, rotation: service.rotation(tag, selection, whole) };
+    return { service, rotation: service.rotation(key, selection, whole) };
   }
 
   #follow(label: string): ServiceLoad {
     if (this.#services.size > this.#sweepAt) {
       for (const [known, { open }] of this.#services) {
-        if (open === 0 && this.#options.catalog.service(known) === undefined) this.#services.delete(known);
+        const { service, datacenter } = destinationOf(known);
+        const entry = this.#destinations.catalogOf(datacenter)?.service(service);
+        if (open === 0 && entry === undefined) this.#services.delete(known);
       }
       this.#sweepAt = 2 * this.#services.size + sweepSlack;
     }
@@ -174,12 +181,4 @@ export class Balancer {
     const addresses = this.#options.resolve(address) ?? [];
     return addresses[(total + failed) % addresses.length] ?? address;
   }
-}
-
-interface Found {
-  readonly label: string;
-  /** The label of the tag; empty for the whole service; `/ID` for one instance. */
-  readonly tag: string;
-  readonly selection: Selection;
-  readonly whole: Selection;
 }

@@ -21,8 +21,8 @@ interface Entry {
   credit: number;
 }
 
-/** More than any priority value. */
-const avoidedRank = 0x1_0000;
+export const priorityValueMax = 0xffff;
+const avoidedRank = priorityValueMax + 1;
 
 export class Rotation {
   readonly #entries = new Map<InstanceLoad, Entry>();

@@ -3,11 +3,12 @@
 //
 //   5432=db                                  127.0.0.1:5432 leads to the service db
 //   0.0.0.0:443=web?tag=v2&idle-timeout=5m   every interface; instances with the tag v2
+//   5433=db?dc=dc2                           the service db of the datacenter dc2
 
 import { formatHostPort, type HostPort, parseListenAddress } from '../../common/config/host-port.ts';
 import { nearestName } from '../../common/config/nearest.ts';
 import { parseDuration } from '../../common/config/units.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import { labelProblem, quoted } from '../../registry/model/dns-label.ts';
 import type { Destination } from './balancer.ts';
 
 export interface Route extends Destination {
@@ -47,6 +48,10 @@ const setters: Readonly<Record<string, Setter>> = {
   tag: (settings, value) => {
     settings.tag = value;
     return value === '' ? 'a tag' : undefined;
+  },
+  dc: (settings, value) => {
+    settings.datacenter = value.toLowerCase();
+    return labelProblem('datacenter', value) === undefined ? undefined : 'the name of a datacenter';
   },
   'proxy-protocol': (settings, value) => {
     settings.proxyProtocol = 'v2';

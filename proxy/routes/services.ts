@@ -20,13 +20,14 @@ export interface Services {
 
 /** Starts reading the registry, and does not wait for it. */
 export function followServices(registry: HostRegistry, { clock, random, log }: RoleEnvironment): Services {
-  const { catalog, feed } = registry;
+  const { catalog, feed, sites } = registry;
   const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log });
-  const unfollow = registry.onChange(() => hosts.follow(catalog.hostNames));
-  hosts.follow(catalog.hostNames);
+  const unfollow = registry.onChange(() => hosts.follow(sites.hostNames));
+  hosts.follow(sites.hostNames);
   const probes = new FrozenProbes(clock);
   const balancer = new Balancer({
     catalog,
+    sites,
     need: (need) => !catalog.complete || feed.need(need),
     thawed: (place) => probes.thawed(place),
     isExpired: () => feed.freshness === 'expired',

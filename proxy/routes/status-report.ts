@@ -24,6 +24,7 @@ export function statusReport(routes: Iterable<ReportedRoute>, balancer: Balancer
       listen: formatHostPort(address),
       service: route.service,
       tag: route.tag,
+      dc: route.datacenter,
       connections: { open: connections, total, refused },
       ...instancesReport(balancer.loads(route), nowMs),
     })),
@@ -32,7 +33,7 @@ export function statusReport(routes: Iterable<ReportedRoute>, balancer: Balancer
       connections: { open: service.open, total: service.total, failed: service.failed },
       bytesSent: service.bytesSent,
       bytesReceived: service.bytesReceived,
-      ...instancesReport(balancer.loads(service), nowMs),
+      ...instancesReport(balancer.loadsOf(service), nowMs),
       recentFailures: service.failures.list().map(({ atMs, ...failure }) => {
         return { time: new Date(atMs).toISOString(), ...failure };
       }),
@@ -45,6 +46,8 @@ function instancesReport(loads: readonly InstanceLoad[], nowMs: number): object 
   const instances = busiest.map((load) => ({
     id: load.instance.id,
     node: load.instance.node,
+    zone: load.instance.zone,
+    datacenter: load.instance.datacenter,
     address: formatHostPort({ host: load.instance.address, port: load.instance.port }),
     connections: { open: load.open, total: load.total, failed: load.failed },
     bytesSent: load.bytesSent,

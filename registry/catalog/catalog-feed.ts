@@ -238,6 +238,7 @@ export class CatalogFeed {
     if (this.#isClosed) return;
     if (saved !== undefined && !catalog.complete) {
       const { entries, revision, ageMs } = saved;
+      catalog.routing.restore(saved.routing, revision);
       catalog.restore(entries, revision);
       if (follower !== undefined) follower.isWhole = saved.isWhole;
       hosts?.follow(catalog.hostNames);

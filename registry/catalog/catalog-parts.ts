@@ -41,6 +41,7 @@ export function hasSameDefinition(a: Instance, b: Instance): boolean {
     a.address === b.address &&
     a.port === b.port &&
     a.node === b.node &&
+    a.zone === b.zone &&
     a.weight === b.weight &&
     JSON.stringify(consulDetails(a)) === JSON.stringify(consulDetails(b)) &&
     isSameList(a.tags, b.tags) &&

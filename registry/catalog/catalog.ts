@@ -6,12 +6,13 @@
 import type { Event, KeyValue } from '../../common/api/generated/messages.ts';
 import { dnsLabel, namesBelow, serviceOctetsMax } from '../model/dns-label.ts';
 import { DrainedInstances } from '../model/drained-instances.ts';
-import type { KeyLayout, Reading } from '../model/key-layout.ts';
+import { defaultPrefix, type KeyLayout, type Reading } from '../model/key-layout.ts';
 import { formatNode, type Node, nodeNameOf } from '../model/node.ts';
 import { AddressIndex, type Occupant } from './address-index.ts';
 import { CatalogChanges } from './catalog-changes.ts';
 import { hasSameDefinition } from './catalog-parts.ts';
 import { HostNames } from './host-names.ts';
+import { RoutingTable } from './routing-table.ts';
 import type { Member, Revisions, Versioned } from './selection.ts';
 import { ServiceEntry } from './service-entry.ts';
 import { SilentInstances } from './silent-instances.ts';
@@ -34,9 +35,13 @@ export interface CatalogEntry extends Revisions {
 
 /**
  * What the catalog must have for an answer. `service` is a name or a label; `exists` says that the
- * asker knows that.
+ * asker knows that; `isGuess` that a name which the keeper has not listed is not worth a read.
  */
-export type Need = 'everything' | 'nodes' | { readonly service: string; readonly exists?: boolean };
+export type Need =
+  | 'everything'
+  | 'nodes'
+  | 'routing'
+  | { readonly service: string; readonly exists?: boolean; readonly isGuess?: boolean };
 
 /** The entry in the catalog for a stored key. */
 type Held =
@@ -54,6 +59,7 @@ export class Catalog implements Versioned {
   readonly #holding: KeyLayout | undefined;
   /** Undefined without our own layout. */
   readonly drains: DrainedInstances | undefined;
+  readonly routing: RoutingTable;
   /** All host names that instances and nodes have as their address. */
   readonly hostNames = new HostNames();
   readonly #layouts: readonly KeyLayout[];
@@ -78,6 +84,7 @@ export class Catalog implements Versioned {
     this.#onUnreadable = onUnreadable;
     const own = layouts.find(({ holdsExpired }) => holdsExpired !== undefined);
     if (own !== undefined) this.drains = new DrainedInstances(own.prefix);
+    this.routing = new RoutingTable(own?.prefix ?? defaultPrefix);
     this.#holding = layouts.find(({ holdsExpired }) => holdsExpired);
     if (this.#holding !== undefined) this.silent = new SilentInstances(this.#holding.prefix);
   }
@@ -186,6 +193,7 @@ export class Catalog implements Versioned {
     const present = new Set(keyValues.map(({ key }) => key.toString('latin1')));
     const hasRestarted = revision < (this.#loaded.get(layout) ?? 0);
     if (layout.holdsExpired !== undefined) this.drains?.clear();
+    if (layout.holdsExpired !== undefined) this.routing.retain(present, revision);
     for (const [key, held] of this.#held) {
       if (held.layout === layout && !present.has(key)) this.#remove(key, held, revision);
     }
@@ -281,6 +289,7 @@ export class Catalog implements Versioned {
   #put(layout: KeyLayout, keyValue: KeyValue): void {
     const { key, value } = keyValue;
     if (this.drains?.isMark(key)) this.#mark(layout, keyValue, value);
+    else if (this.routing.owns(key)) this.#store(layout, keyValue, this.routing.put(keyValue));
     else this.#store(layout, keyValue, this.#prepared.get(keyValue) ?? layout.read(key.toString(), value));
   }
 
@@ -368,6 +377,7 @@ export class Catalog implements Versioned {
       this.#mark(layout, keyValue, undefined);
       return;
     }
+    if (this.routing.owns(octets)) this.routing.delete(octets.toString(), modRevision);
     const key = octets.toString('latin1');
     this.drains?.seen(key, undefined);
     const held = this.#held.get(key);
@@ -445,8 +455,8 @@ function isSameDefinition(before: Held | undefined, next: Held & { readonly kind
 /** Whether the place of a known node has changed, and not only its checks. */
 function hasMoved(before: Held | undefined, next: Held & { readonly kind: 'node' }): boolean {
   if (before?.kind !== 'node') return false;
-  const [old, now] = [before.node, next.node].map(({ name, address, meta, external }) =>
-    JSON.stringify([name, address, meta, external]),
+  const [old, now] = [before.node, next.node].map(({ name, address, meta, external, wanAddress }) =>
+    JSON.stringify([name, address, meta, external, wanAddress]),
   );
   return old !== now;
 }

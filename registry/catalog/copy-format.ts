@@ -9,6 +9,7 @@ import { formatInstance, type Hold } from '../model/instance.ts';
 import { parseInstanceValue } from '../model/instance-value.ts';
 import { formatNode, parseNodeValue } from '../model/node.ts';
 import type { CatalogEntry } from './catalog.ts';
+import type { RoutingRow } from './routing-table.ts';
 
 /** Increases when older versions could misread a copy. They would take a part for the whole. */
 export const copyFormats = { whole: 1, part: 2 } as const;
@@ -23,6 +24,8 @@ export interface CopyHeader {
   readonly prefixes: readonly string[];
   /** The labels of the services in use; absent with `--follow all`. */
   readonly used?: readonly string[] | undefined;
+  /** Datacenters and policies. */
+  readonly routing?: readonly RoutingRow[];
   readonly revision: number;
   readonly savedAt: SavedTime;
   /** How long before `savedAt` the registry was last in sync with the cluster. */

@@ -7,7 +7,7 @@ import { addressOctets } from '../../common/host/address-octets.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { HostNames } from './host-names.ts';
+import type { HostNameSet } from './host-names.ts';
 import type { Versioned } from './selection.ts';
 
 /**
@@ -98,7 +98,7 @@ export class HostAddresses implements Versioned {
   }
 
   /** Resolves these host names from now on, and no others. Cheap if the names are unchanged. */
-  follow(names: HostNames): void {
+  follow(names: HostNameSet): void {
     if (names.version === this.#followed) return;
     this.#followed = names.version;
     for (const name of this.#hosts.keys()) {

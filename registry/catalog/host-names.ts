@@ -38,3 +38,38 @@ export class HostNames {
     if (before === 0 || before + by === 0) this.#version++;
   }
 }
+
+/** What is needed to look them up. */
+export type HostNameSet = Pick<HostNames, 'version' | 'size' | 'has' | typeof Symbol.iterator>;
+
+/** The host names of several catalogs, of which there may be more or fewer each time. */
+export class HostNameSets implements HostNameSet {
+  readonly #sets: () => readonly HostNames[];
+  #seen: readonly (readonly [HostNames, number])[] = [];
+  #version = 0;
+
+  constructor(sets: () => readonly HostNames[]) {
+    this.#sets = sets;
+  }
+
+  get version(): number {
+    const [sets, seen] = [this.#sets(), this.#seen];
+    const isSame =
+      sets.length === seen.length && seen.every(([set, version], at) => set === sets[at] && set.version === version);
+    if (isSame) return this.#version;
+    this.#seen = sets.map((set) => [set, set.version]);
+    return ++this.#version;
+  }
+
+  get size(): number {
+    return this.#sets().reduce((sum, { size }) => sum + size, 0);
+  }
+
+  has(name: string): boolean {
+    return this.#sets().some((set) => set.has(name));
+  }
+
+  *[Symbol.iterator](): Iterator<string> {
+    for (const set of this.#sets()) yield* set;
+  }
+}

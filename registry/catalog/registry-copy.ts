@@ -25,6 +25,7 @@ import type { CatalogEntry } from './catalog.ts';
 import type { CatalogFeed } from './catalog-feed.ts';
 import { type CopyHeader, copyFormats, formatEntry, parseEntry } from './copy-format.ts';
 import type { RegistryValues } from './registry-options.ts';
+import type { RoutingRow } from './routing-table.ts';
 
 const fileName = 'registry.gz';
 /** The pause between two saves grows with the copy, so that it takes a small part of the time. */
@@ -70,6 +71,7 @@ export interface RegistryCopyOptions {
 /** The registry as an earlier process knew it. */
 export interface RestoredRegistry {
   readonly entries: readonly CatalogEntry[];
+  readonly routing: readonly RoutingRow[];
   readonly revision: number;
   readonly isWhole: boolean;
   /** How long ago it was last in sync with the cluster. */
@@ -170,7 +172,7 @@ export class RegistryCopy {
         if (entry !== undefined) entries.push(entry);
         if (++count % entriesPerTurn === 0) await this.#nextTurn();
       }
-      return { entries, revision: header.revision, ageMs, isWhole };
+      return { entries, routing: header.routing ?? [], revision: header.revision, ageMs, isWhole };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       log.warn('ignoring the saved copy of the registry', { path: this.#path, reason: messageOf(error) });
@@ -262,6 +264,7 @@ export class RegistryCopy {
       endpoints: [...new Set([...this.#names(), ...learned])],
       prefixes: catalog.layouts.map(({ prefix }) => prefix),
       used: follower?.usedLabels,
+      routing: catalog.routing.rows(),
       revision: catalog.revision,
       savedAt: timeToSave(this.#home, clock),
       ageMs: lostForMs,

@@ -6,6 +6,7 @@ import { defaultValues } from '../../common/config/load-options.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
+import { siteOptions } from '../sites/site-options.ts';
 import { type ForeignValues, foreignLayoutsOf, foreignOptions, withSlash } from './foreign-options.ts';
 
 const section = 'Registry';
@@ -65,6 +66,7 @@ export const registryOptions = defineOptions({
     section,
     help: 'directory for a copy of the registry, to answer from after a restart while the cluster is unavailable',
   },
+  ...siteOptions,
 });
 
 export type RegistryValues = OptionValues<typeof registryOptions>;

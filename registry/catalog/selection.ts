@@ -159,7 +159,7 @@ class ServingList {
 export const emptySelection: Selection = new Group();
 
 /** The content of `group` with the version of `by`. */
-export function versioned(group: Group, by: Versioned): Selection {
+export function versioned(group: Selection, by: Versioned): Selection {
   return {
     size: group.size,
     members: () => group.members(),

@@ -183,6 +183,7 @@ export class Follower {
       this.#choose();
       return this.isWhole || later;
     }
+    if (need === 'routing') return catalog.complete || later;
     if (need === 'nodes') {
       this.#needsNodes = true;
       const hasNodes = this.#anyPartial?.followNodes() === true && partial?.isLoaded === true;
@@ -200,6 +201,7 @@ export class Follower {
     if (followed.length > 0 && followed.every(({ isLoaded }) => isLoaded)) return true;
     if (this.#isLost) return isKnown;
     if (followed.length > 0 || this.#used.has(label)) return undefined;
+    if (need.isGuess === true && partial.hasAllNames) return true;
     const probe = this.#probes.ask(name);
     return probe === 'asked' ? undefined : probe === 'absent' || isKnown || partial.hasAllNames;
   }

@@ -1,6 +1,6 @@
 // A mirror of a part of the registry. To its receiver it looks like the mirror of the whole: one
-// snapshot, then changes. It always follows the directory of names, the keeper's key and the format;
-// services and nodes are added on demand.
+// snapshot, then changes. It always follows the directory of names, the keeper's key, the format,
+// and datacenters and policies; services and nodes are added on demand.
 
 import { Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
@@ -10,6 +10,7 @@ import { deletion } from '../catalog/silent-instances.ts';
 import { keeperKey } from '../model/keeper-keys.ts';
 import { formatKey } from '../model/key-format.ts';
 import { nodesPrefix } from '../model/key-layout.ts';
+import { routingPrefix } from '../model/routing-keys.ts';
 import { namesPrefix } from '../model/service-names.ts';
 import { FollowedService, type OpenMirror } from './followed-service.ts';
 import { labelOfService, NameDirectory } from './name-directory.ts';
@@ -49,6 +50,7 @@ export class PartialMirror implements Mirror {
   readonly #services = new Map<string, Map<string, FollowedService>>();
   readonly #keeper: Copied;
   readonly #format: Copied;
+  readonly #routing: Copied;
   #nodes: Copied | undefined;
   #isClosed = false;
 
@@ -61,6 +63,7 @@ export class PartialMirror implements Mirror {
     });
     this.#keeper = this.#copy(only(keeperKey(prefix)));
     this.#format = this.#copy(only(formatKey(prefix)));
+    this.#routing = this.#copy({ prefix: routingPrefix(prefix) });
     this.#followDirectory();
   }
 
@@ -226,7 +229,9 @@ export class PartialMirror implements Mirror {
     const services = [...this.#services.keys()].flatMap((label) => this.followed(label));
     if (!services.every(({ isLoaded }) => isLoaded)) return;
     this.isLoaded = true;
-    const copied = [this.#keeper, this.#format, this.#nodes].flatMap((each) => [...(each?.kvs.values() ?? [])]);
+    const copied = [this.#keeper, this.#format, this.#routing, this.#nodes].flatMap((each) => [
+      ...(each?.kvs.values() ?? []),
+    ]);
     this.#options.onSnapshot([...copied, ...services.flatMap((followed) => followed.contents())], this.revision);
   }
 }

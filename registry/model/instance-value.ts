@@ -25,6 +25,7 @@ import {
   tagCharsMax,
   tagsMax,
 } from './instance.ts';
+import { type Locality, locality, zoneProblem } from './locality.ts';
 
 export type ParsedInstance = { readonly instance: Instance } | { readonly problem: string };
 
@@ -161,7 +162,18 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
     ...(typeof ttl === 'number' && Number.isInteger(ttl) && ttl >= 0 ? { ttlSeconds: ttl } : {}),
     ...parseConsulDetails(fields),
     ...parseHoldTerms(fields),
+    ...localityFields(fields),
   };
+}
+
+/** Released versions ignore these fields, so a wrong one must not keep an instance out now. */
+function localityFields({ zone, wanAddress }: Record<string, unknown>): Locality | undefined {
+  if (zone === undefined && wanAddress === undefined) return undefined;
+  const wan = typeof wanAddress === 'string' ? parseAddress(wanAddress) : undefined;
+  return locality({
+    zone: typeof zone === 'string' && zoneProblem(zone) === undefined ? zone : undefined,
+    wanAddress: wan !== undefined && 'address' in wan ? wan.address : undefined,
+  });
 }
 
 function absent(value: unknown): value is undefined | null {

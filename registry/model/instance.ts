@@ -4,6 +4,7 @@
 
 import { type ConsulDetails, consulDetails } from './consul-details.ts';
 import { type HoldTerms, holdTerms } from './hold-terms.ts';
+import { type Locality, locality } from './locality.ts';
 
 export const checkStatuses = ['passing', 'warning', 'critical'] as const;
 export type CheckStatus = (typeof checkStatuses)[number];
@@ -36,7 +37,7 @@ export interface InstanceCheck {
   readonly ofNode?: true;
 }
 
-export interface Instance extends ConsulDetails, HoldTerms {
+export interface Instance extends ConsulDetails, HoldTerms, Locality {
   readonly service: string;
   /** Unique on its node, as in Consul: two hosts may use the same id. */
   readonly id: string;
@@ -68,6 +69,10 @@ export interface Instance extends ConsulDetails, HoldTerms {
   readonly checks: readonly InstanceCheck[];
   /** Why it is returned although its lease has expired. Never stored with it. */
   readonly hold?: Hold;
+  /** Only if it is in another one (remote-reading.ts). Never stored with it. */
+  readonly datacenter?: string;
+  /** Where it is within that datacenter, if address and port are those for clients outside. */
+  readonly lanPlace?: { readonly address: string; readonly port: number };
   /** Upper limit for DNS TTLs, from layouts that have one (SkyDNS). */
   readonly ttlSeconds?: number;
 }
@@ -128,5 +133,6 @@ export function formatInstance(instance: Instance): string {
     checks,
     ...consulDetails(instance),
     ...holdTerms(instance),
+    ...locality(instance),
   });
 }

@@ -5,11 +5,13 @@
 import { isIP } from 'node:net';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { defaultDatacenter } from './datacenter-record.ts';
 import { quoted } from './dns-label.ts';
 import { type Instance, type InstanceCheck, instanceBytesMax } from './instance.ts';
 import { parseInstanceValue } from './instance-value.ts';
+import { type Locality, locality } from './locality.ts';
 
-export interface Node {
+export interface Node extends Locality {
   readonly name: string;
   /** IPv4 or IPv6 address without brackets, or a host name. */
   readonly address: string;
@@ -23,6 +25,10 @@ export interface Node {
    * alive, and it stays until somebody deregisters it.
    */
   readonly external?: ExternalNode;
+  /** What its agent calls the datacenter; absent for the default. */
+  readonly datacenter?: string;
+  /** Its own address, if `address` is that for clients in other datacenters. Never stored. */
+  readonly lanAddress?: string;
 }
 
 /** What Consul's clients said about the node. */
@@ -42,9 +48,14 @@ export type ParsedNode = { readonly node: Node } | { readonly problem: string };
 const problemsMax = 10;
 const problemCharsMax = 200;
 
-export function formatNode({ name, address, meta, checks = [], problems = [], external }: Node): string {
+export function formatNode(node: Node): string {
+  const { name, address, meta, checks = [], problems = [], external, datacenter } = node;
   const lists = { ...(checks.length === 0 ? {} : { checks }), ...problemsField(problems) };
-  return JSON.stringify({ name, address, meta, ...lists, external });
+  return JSON.stringify({ name, address, meta, ...lists, external, ...locality(node), ...datacenterField(datacenter) });
+}
+
+function datacenterField(value: unknown): Pick<Node, 'datacenter'> {
+  return typeof value === 'string' && value !== defaultDatacenter ? { datacenter: value } : {};
 }
 
 function problemsField(value: unknown): Pick<Node, 'problems'> {
@@ -68,8 +79,10 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
     return { problem: `value is not valid JSON: ${messageOf(error)}` };
   }
   // The other fields follow the rules for instances; the port only satisfies the parser.
-  const { address, meta, checks, external, problems } = fields as Readonly<Record<string, unknown>>;
-  const like = JSON.stringify({ address, meta, checks, port: 1 });
+  const { address, meta, checks, external, problems, zone, wanAddress, datacenter } = fields as Readonly<
+    Record<string, unknown>
+  >;
+  const like = JSON.stringify({ address, meta, checks, zone, wanAddress, port: 1 });
   const parsed = parseInstanceValue(like, { service: 'node', id: name });
   if ('problem' in parsed) return parsed;
   const { instance } = parsed;
@@ -81,6 +94,8 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
       ...(instance.checks.length === 0 ? {} : { checks: instance.checks }),
       ...problemsField(problems),
       ...externalField(external),
+      ...locality(instance),
+      ...datacenterField(datacenter),
     },
   };
 }

@@ -5,8 +5,10 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import type { ExecutionContext } from 'ava';
+import { hostSettingsPath } from '../../cli/host-settings.ts';
 import { runVerb } from '../../cli/main.ts';
 import type { SessionEnvironment } from '../../cli/session.ts';
+import { readUserText } from '../../common/files/user-file.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
@@ -49,6 +51,7 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
     },
     lookupSrv: () => Promise.reject(new Error('there is no DNS here')),
     readFile: (path) => {
+      if (path !== hostSettingsPath) return readUserText(path);
       if (options.hostSettings !== undefined) return options.hostSettings();
       throw new Error(`there is no ${path}`);
     },

@@ -1,0 +1,48 @@
+// Which requests may name another datacenter (`?dc=`), and what the others get. Clients match the
+// beginning of Consul's two texts for an unknown and an unreachable one.
+
+import { quoted } from '../../registry/model/dns-label.ts';
+import { first } from './read-query.ts';
+import { Refusal } from './refusal.ts';
+
+/**
+ * The agent answers the first three for itself, whatever the datacenter: clients that have one in
+ * their configuration send it with every request. The reads of the catalog look at it themselves.
+ */
+const takesAnyDatacenter = /^\/v1\/(?:agent\/|event\/|catalog\/datacenters|health\/|catalog\/(?!register|deregister))/i;
+
+export interface KnownDatacenters {
+  /** The datacenter of this agent. */
+  readonly datacenter: string;
+  readonly registry: { otherDatacenters(): Promise<readonly string[]> };
+}
+
+/** The datacenter that a client names; undefined if that is our own. */
+export function otherDatacenter(wanted: string | readonly string[] | undefined, own: string): string | undefined {
+  const name = first(wanted) ?? '';
+  return name === '' || name === own ? undefined : name;
+}
+
+/** Undefined if the request may go on. Otherwise rejects with a Refusal. */
+export function refuseOtherDatacenter(
+  path: string,
+  wanted: string | readonly string[] | undefined,
+  { datacenter, registry }: KnownDatacenters,
+): Promise<never> | undefined {
+  const name = otherDatacenter(wanted, datacenter);
+  if (name === undefined || takesAnyDatacenter.test(path)) return undefined;
+  return registry.otherDatacenters().then((others) => {
+    if (!others.includes(name)) throw noPathTo(name, [datacenter, ...others]);
+    throw new Refusal(400, `only the catalog and the health of ${name} can be read from here: ask an agent there`);
+  });
+}
+
+/** `known` begins with our own. */
+export function noPathTo(name: string, [own, ...others]: readonly string[]): Refusal {
+  const known = others.length === 0 ? 'its only one' : `and knows ${others.join(', ')}`;
+  return new Refusal(500, `No path to datacenter: this cluster is ${own}, ${known}, not ${quoted(name)}`);
+}
+
+export function unreachable(name: string, reason: string | undefined): Refusal {
+  return new Refusal(500, `Remote DC has no server currently reachable: ${name}: ${reason ?? 'no answer yet'}`);
+}

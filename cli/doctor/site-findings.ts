@@ -1,0 +1,111 @@
+// What is wrong with zones, other datacenters and policies. A cluster without them has no findings.
+
+import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
+import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
+import { type Instance, isServing } from '../../registry/model/instance.ts';
+import type { Node } from '../../registry/model/node.ts';
+import { everyService, policyName } from '../../registry/model/routing-keys.ts';
+import { accessPath } from '../../registry/sites/remote-access.ts';
+import type { Session } from '../session.ts';
+import { placeInstances } from '../sites/placed-instances.ts';
+import { linkProblem } from '../sites/remote-session.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
+import { type Finding, ok, problem, shortened, warning } from './finding.ts';
+
+/** Each costs a connection to its other datacenters. */
+const placedMax = 10;
+const namesMax = 5;
+
+export async function siteFindings(
+  session: Session,
+  { instances, nodes }: { readonly instances: readonly Instance[]; readonly nodes: readonly Node[] },
+): Promise<Finding[]> {
+  const { table, unreadable } = await readRoutingIfAllowed(session);
+  const agents = nodes.filter(({ external }) => external === undefined);
+  const advice = 'set it again or remove it: until then, hosts do without it';
+  return [
+    ...shortened(
+      unreadable.map(({ key, problem: why }) => problem('policies', `${key} cannot be read: ${why}`, advice)),
+    ),
+    ...(await linkFindings(session, table)),
+    ...nameFindings(table, agents),
+    ...policyFindings(table, agents),
+    ...(await failoverFindings(session, table, instances)),
+  ];
+}
+
+function linkFindings(session: Session, { datacenters }: RoutingTable): Promise<Finding[]> {
+  return Promise.all(
+    [...datacenters.values()].map(async (record) => {
+      const { name, clusterId } = record;
+      const why = await linkProblem(session, record);
+      const again = `"rollcall datacenter add ${name} --urls …"`;
+      if (why !== undefined) {
+        const file = accessPath(session.global.datacenterDir, name);
+        const advice = `check that cluster, the way to it and ${file}; after a move or a restore there, run ${again}`;
+        return problem('datacenters', `${name} cannot be read from this host: ${why}`, advice);
+      }
+      if (clusterId !== '') return ok('datacenters', `${name} can be read from this host`);
+      return warning('datacenters', `any cluster at the URLs of ${name} is taken for it`, `run ${again} from here`);
+    }),
+  );
+}
+
+function nameFindings({ datacenters }: RoutingTable, agents: readonly Node[]): Finding[] {
+  const names = [...new Set(agents.map(({ datacenter = defaultDatacenter }) => datacenter))];
+  if (datacenters.size === 0 || (names.length <= 1 && !names.some((name) => datacenters.has(name)))) return [];
+  const text = names.map((name) => {
+    const hosts = agents.filter(({ datacenter = defaultDatacenter }) => datacenter === name);
+    return `${name} (${someNames(hosts)})`;
+  });
+  const advice = 'give all hosts of this cluster one --datacenter, which no other datacenter has';
+  return [problem('datacenters', `hosts call this datacenter ${text.join(' and ')}`, advice)];
+}
+
+function policyFindings({ datacenters, policies }: RoutingTable, agents: readonly Node[]): Finding[] {
+  const unknown = [...policies].flatMap(([service, policy]) =>
+    (policy?.failover ?? [])
+      .filter((name) => !datacenters.has(name))
+      .map((name) =>
+        problem(
+          'policies',
+          `${service} fails over to the unknown datacenter ${name}`,
+          'add it, or set the policy again',
+        ),
+      ),
+  );
+  const zoneless = agents.filter(({ zone }) => zone === undefined);
+  if (zoneless.length === 0 || ![...policies.values()].some((policy) => policy?.preferZone)) return shortened(unknown);
+  const text = `a policy prefers zones, but these hosts have none: ${someNames(zoneless)}`;
+  return [...shortened(unknown), warning('zones', text, 'start them with --zone')];
+}
+
+/** Services that are known here, by an instance or by their own policy, and have left. */
+async function failoverFindings(session: Session, routing: RoutingTable, all: readonly Instance[]): Promise<Finding[]> {
+  const byService = new Map<string, Instance[]>([...routing.policies.keys()].map((name) => [name, []]));
+  byService.delete(everyService);
+  for (const instance of routing.policies.size === 0 ? [] : all) {
+    const name = policyName(instance.service);
+    if (byService.get(name)?.push(instance) === undefined) byService.set(name, [instance]);
+  }
+  const short = [...byService].filter(([service, own]) => {
+    const policy = routing.policyOf(service);
+    return policy !== undefined && policy.failover.length > 0 && own.filter(isServing).length < policy.minInstances;
+  });
+  const findings = short.slice(0, placedMax).map(async ([service, own]) => {
+    const { chosen, tiers } = (await placeInstances(session, { service, routing, own }))!;
+    if (chosen === undefined || chosen.datacenter === tiers[0]!.datacenter) return [];
+    return [
+      warning('failover', `${service} is answered from ${chosen.datacenter}`, `"rollcall explain ${service}" says why`),
+    ];
+  });
+  const more = short.length - placedMax;
+  const rest =
+    more > 0 ? [warning('failover', `${more} more services have too few instances`, 'run "rollcall explain"')] : [];
+  return [...(await Promise.all(findings)).flat(), ...rest];
+}
+
+function someNames(nodes: readonly Node[]): string {
+  const names = nodes.slice(0, namesMax).map(({ name }) => name);
+  return nodes.length > namesMax ? `${names.join(', ')} and ${nodes.length - namesMax} more` : names.join(', ');
+}

@@ -1,0 +1,159 @@
+// `datacenter add`, `list` and `remove`: the other datacenters that the hosts of this cluster know.
+
+import {
+  DeleteRangeRequest,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
+  PutRequest,
+} from '../../common/api/generated/messages.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import {
+  type DatacenterRecord,
+  datacenterLimits,
+  datacenterProblem,
+  formatDatacenter,
+  parseRemoteUrls,
+} from '../../registry/model/datacenter-record.ts';
+import { datacentersPrefix } from '../../registry/model/routing-keys.ts';
+import { ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { usageError } from '../service/arguments.ts';
+import { printService } from '../service/output.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, flag, noOptions } from '../verb.ts';
+import { inRemote, linkProblem, readClusterId } from './remote-session.ts';
+import { anyAgent, ownDatacenter, readRouting } from './routing-read.ts';
+
+const markTtlSeconds = 10;
+
+export const datacenterAdd = defineVerb({
+  name: 'datacenter add',
+  usage: 'NAME --urls URL,… [flags]',
+  summary: 'tells all hosts of this cluster where another datacenter is',
+  details: 'Run it again if the URLs change, or after that cluster was restored from a backup.',
+  options: {
+    urls: {
+      kind: 'list',
+      default: '',
+      repeatable: true,
+      placeholder: 'URL,…',
+      section: 'Flags',
+      help: 'client URLs of its core nodes, or of proxies in front of them',
+    },
+    'lan-addresses': flag('use the own addresses of its instances, although they have WAN addresses'),
+  },
+  async run({ args, values, session }) {
+    const name = nameOf(args, 'add');
+    const problem = datacenterProblem(name);
+    if (problem !== undefined) throw usageError(problem);
+    if (values.urls.length === 0)
+      throw usageError('datacenter add needs --urls, such as https://core.dc2.example:2379');
+    const urls = parseRemoteUrls(values.urls);
+    if ('problem' in urls) throw usageError(`--urls: ${urls.problem}`);
+    const { datacenters } = (await readRouting(session)).table;
+    if (name === (await ownDatacenter(session))) throw refusal(`${name} is the name of this datacenter (--datacenter)`);
+    if (!datacenters.has(name) && datacenters.size >= datacenterLimits.count) {
+      throw refusal(`a cluster can know ${datacenterLimits.count} other datacenters`);
+    }
+    const unknown = { name, urls: urls.value, clusterId: '', lanAddresses: values.lanAddresses };
+    const before = datacenters.get(name);
+    const clusterId = (await identify(session, unknown)) ?? before?.clusterId ?? '';
+    const value = Buffer.from(formatDatacenter({ ...unknown, clusterId }));
+    await orExit(session.client.put(PutRequest.create({ key: keyOf(name), value }), session.call()));
+    const cluster = clusterId === '' ? '' : `, cluster ${clusterId}`;
+    session.out.write(`${before === undefined ? 'added' : 'changed'} ${name} at ${urls.value.join(',')}${cluster}\n`);
+    return 0;
+  },
+});
+
+export const datacenterList = defineVerb({
+  name: 'datacenter list',
+  usage: '[flags]',
+  summary: 'lists the other datacenters, and whether this host can read them',
+  options: noOptions,
+  async run({ args, session }) {
+    if (args.length > 0) throw usageError('datacenter list takes no arguments');
+    const { table, unreadable } = await readRouting(session);
+    const listed = await Promise.all(
+      [...table.datacenters.values()].map(async (record) => ({
+        ...record,
+        problem: await linkProblem(session, record),
+      })),
+    );
+    printService(session, {
+      header: ['DATACENTER', 'URLS', 'CLUSTER', 'FROM THIS HOST'],
+      rows: listed.map(({ name, urls, clusterId, problem }) => [
+        name,
+        urls.join(','),
+        clusterId || '-',
+        problem ?? 'ok',
+      ]),
+      json: listed,
+    });
+    for (const { key, problem } of unreadable) {
+      if (key.startsWith(datacentersPrefix())) session.out.complain(`unreadable: ${key}: ${problem}`);
+    }
+    return 0;
+  },
+});
+
+export const datacenterRemove = defineVerb({
+  name: 'datacenter remove',
+  usage: 'NAME',
+  summary: 'makes all hosts of this cluster forget another datacenter',
+  options: noOptions,
+  async run({ args, session }) {
+    const name = nameOf(args, 'remove');
+    const { policies } = (await readRouting(session)).table;
+    const request = DeleteRangeRequest.create({ key: keyOf(name) });
+    const { deleted } = await orExit(session.client.deleteRange(request, session.call()));
+    if (deleted === 0) throw refusal(`there is no datacenter "${name}"; see "rollcall datacenter list"`);
+    session.out.write(`removed ${name}\n`);
+    const users = [...policies].flatMap(([service, policy]) => (policy?.failover.includes(name) ? [service] : []));
+    if (users.length > 0) session.out.complain(`Warning: these policies now skip ${name}: ${users.join(', ')}`);
+    return 0;
+  },
+});
+
+function nameOf([name, ...more]: readonly string[], verb: string): string {
+  if (!name || more.length > 0) throw usageError(`datacenter ${verb} needs one argument, the name of the datacenter`);
+  return name.toLowerCase();
+}
+
+function keyOf(name: string): Buffer {
+  return Buffer.from(datacentersPrefix() + name);
+}
+
+function refusal(message: string): ExitError {
+  return new ExitError(exitCodes.error, message);
+}
+
+/**
+ * The id of the cluster at the URLs. Undefined if it cannot be read: an operator's machine may lack
+ * the way or the right that the hosts have. Throws if it is the wrong cluster.
+ */
+async function identify(session: Session, record: DatacenterRecord): Promise<string | undefined> {
+  const { name, urls } = record;
+  const found = await inRemote(session, record, async (remote) => ({
+    clusterId: await readClusterId(remote),
+    calledThere: (await anyAgent(remote))?.datacenter ?? name,
+    isOwn: await isSameCluster(session, remote),
+  })).catch((error: unknown) => {
+    session.out.complain(`Warning: cannot read ${name} from here, so its cluster is not checked: ${messageOf(error)}`);
+    return undefined;
+  });
+  if (found?.isOwn) throw refusal(`${urls.join(',')} leads to this cluster, not to another one`);
+  if (found === undefined || found.calledThere === name) return found?.clusterId;
+  throw refusal(`${urls.join(',')} leads to a cluster whose hosts call it ${found.calledThere}, not ${name}`);
+}
+
+/** Clusters that were started with the same peer URLs have the same id, but not the same leases. */
+async function isSameCluster(session: Session, remote: Session): Promise<boolean> {
+  if (remote.client.clusterId !== session.client.clusterId) return false;
+  const { call, client, random } = session;
+  const id = (random.bits64() >> 1n) | 1n;
+  await client.leaseGrant(LeaseGrantRequest.create({ id, ttl: markTtlSeconds }), call());
+  const { ttl } = await remote.client.leaseTimeToLive(LeaseTimeToLiveRequest.create({ id }), remote.call());
+  await client.leaseRevoke(LeaseRevokeRequest.create({ id }), call());
+  return ttl > 0;
+}

@@ -1,0 +1,41 @@
+// A command's way into another datacenter, with the same files as the hosts use.
+
+import { RangeRequest } from '../../common/api/generated/messages.ts';
+import { silentLogger } from '../../common/log.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { DatacenterRecord } from '../../registry/model/datacenter-record.ts';
+import { withFormatGuard } from '../../registry/model/format-guard.ts';
+import { keeperKey } from '../../registry/model/keeper-keys.ts';
+import { remoteAccess } from '../../registry/sites/remote-access.ts';
+import type { Session } from '../session.ts';
+
+/** A command that can do without a datacenter does not wait longer for it. */
+const callMsMax = 3_000;
+
+/** Rejects if the files of this host are wrong, or if `use` does. */
+export async function inRemote<T>(
+  session: Session,
+  record: DatacenterRecord,
+  use: (remote: Session) => Promise<T>,
+): Promise<T> {
+  const { clock, global, random, readFile } = session;
+  const environment = { clock, random, log: silentLogger };
+  const client = remoteAccess(record, { directory: global.datacenterDir, readFile }).open(environment);
+  try {
+    const call = () => session.call(Math.min(global.commandTimeout, callMsMax));
+    return await use({ ...session, client: withFormatGuard(client, environment), call });
+  } finally {
+    await client.close();
+  }
+}
+
+/** Reads a key of the registry there. Resolves with the id of the cluster in hex. */
+export async function readClusterId({ call, client }: Session): Promise<string> {
+  const { header } = await client.range(RangeRequest.create({ key: Buffer.from(keeperKey()), keysOnly: true }), call());
+  return header?.clusterId ? header.clusterId.toString(16) : '';
+}
+
+/** Why this host cannot read the datacenter; undefined if it can. */
+export function linkProblem(session: Session, record: DatacenterRecord): Promise<string | undefined> {
+  return inRemote(session, record, readClusterId).then(() => undefined, messageOf);
+}

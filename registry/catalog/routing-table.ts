@@ -1,0 +1,119 @@
+// The other datacenters and the policies of services, as the catalog has read them. Pure.
+
+import type { KeyValue } from '../../common/api/generated/messages.ts';
+import { type DatacenterRecord, parseDatacenter } from '../model/datacenter-record.ts';
+import { quoted } from '../model/dns-label.ts';
+import type { Reading } from '../model/key-layout.ts';
+import { datacentersPrefix, everyService, policiesPrefix, policyName, routingPrefix } from '../model/routing-keys.ts';
+import { parsePolicy, type ServicePolicy } from '../model/service-policy.ts';
+
+/** A key and its value, for the saved copy. */
+export type RoutingRow = readonly [key: string, value: string];
+
+interface Row {
+  readonly value: string;
+  readonly reading: Reading;
+}
+
+const readable: Reading = { kind: 'other' };
+
+export class RoutingTable {
+  /** Increases with every change. */
+  version = 0;
+  /** The greatest store revision that changed it. */
+  revision = 0;
+  readonly #prefix: string;
+  readonly #octets: Buffer;
+  readonly #rows = new Map<string, Row>();
+  readonly #datacenters = new Map<string, DatacenterRecord>();
+  /** Undefined for one that is unreadable. */
+  readonly #policies = new Map<string, ServicePolicy | undefined>();
+
+  /** `prefix`: that of the registry. */
+  constructor(prefix: string) {
+    this.#prefix = prefix;
+    this.#octets = Buffer.from(routingPrefix(prefix));
+  }
+
+  get datacenters(): ReadonlyMap<string, DatacenterRecord> {
+    return this.#datacenters;
+  }
+
+  /** By `policyName`; undefined for one that is unreadable. */
+  get policies(): ReadonlyMap<string, ServicePolicy | undefined> {
+    return this.#policies;
+  }
+
+  /** A service whose own policy is unreadable has none: it may be meant to exclude the default. */
+  policyOf(label: string): ServicePolicy | undefined {
+    return this.#policies.get(this.#policies.has(label) ? label : everyService);
+  }
+
+  owns(key: Buffer): boolean {
+    return key.length > this.#octets.length && this.#octets.compare(key, 0, this.#octets.length) === 0;
+  }
+
+  /** Returns whether the value is readable. */
+  put({ key, value, modRevision }: Pick<KeyValue, 'key' | 'value' | 'modRevision'>): Reading {
+    const [name, text] = [key.toString(), value.toString()];
+    const known = this.#rows.get(name);
+    if (known?.value === text) return known.reading;
+    this.#forget(name);
+    const problem = this.#read(name, text);
+    const reading: Reading = problem === undefined ? readable : { kind: 'problem', problem };
+    this.#rows.set(name, { value: text, reading });
+    this.#changed(modRevision);
+    return reading;
+  }
+
+  delete(key: string, revision: number): void {
+    if (!this.#rows.delete(key)) return;
+    this.#forget(key);
+    this.#changed(revision);
+  }
+
+  /** Deletes the keys that a snapshot lacks. `present` has them in latin1. */
+  retain(present: Pick<ReadonlySet<string>, 'has'>, revision: number): void {
+    for (const key of this.#rows.keys()) {
+      if (!present.has(Buffer.from(key).toString('latin1'))) this.delete(key, revision);
+    }
+  }
+
+  rows(): RoutingRow[] {
+    return Array.from(this.#rows, ([key, { value }]) => [key, value]);
+  }
+
+  restore(rows: readonly RoutingRow[], modRevision: number): void {
+    for (const [key, value] of rows) this.put({ key: Buffer.from(key), value: Buffer.from(value), modRevision });
+  }
+
+  /** Returns the problem, if there is one. Other keys are those of a newer version. */
+  #read(key: string, value: string): string | undefined {
+    const datacenter = below(datacentersPrefix(this.#prefix), key);
+    if (datacenter !== undefined) {
+      const parsed = parseDatacenter(value, datacenter);
+      if ('problem' in parsed) return parsed.problem;
+      this.#datacenters.set(datacenter, parsed.value);
+    }
+    const service = below(policiesPrefix(this.#prefix), key);
+    if (service === undefined) return undefined;
+    if (service !== policyName(service)) return `the key of this policy must end with ${quoted(policyName(service))}`;
+    const parsed = parsePolicy(value);
+    this.#policies.set(service, 'problem' in parsed ? undefined : parsed.value);
+    return 'problem' in parsed ? `${parsed.problem}; the policy is not applied` : undefined;
+  }
+
+  #forget(key: string): void {
+    this.#datacenters.delete(below(datacentersPrefix(this.#prefix), key) ?? '');
+    this.#policies.delete(below(policiesPrefix(this.#prefix), key) ?? '');
+  }
+
+  #changed(revision: number): void {
+    this.version++;
+    this.revision = Math.max(this.revision, revision);
+  }
+}
+
+function below(prefix: string, key: string): string | undefined {
+  return key.startsWith(prefix) ? key.slice(prefix.length) : undefined;
+}

@@ -1,0 +1,71 @@
+// Which instances of a service a client gets under a policy. DNS, proxy, the agent's API and the
+// client commands all decide here. Pure.
+//
+// With --min-instances 2, for these numbers of passing instances:
+//
+//     zone  dc1  dc2  dc3
+//       2    5    4    4    the zone
+//       1    5    4    4    dc1
+//       0    1    1    4    dc3, the first that has enough
+//       0    1    1    0    dc1, the nearest that has any
+
+import type { ServicePolicy } from './service-policy.ts';
+
+/** The instances of a service in the client's zone, or in one datacenter. */
+export interface Tier {
+  readonly datacenter: string;
+  /** Undefined for the whole datacenter. */
+  readonly zone: string | undefined;
+  readonly passing: number;
+  /** Another datacenter that is out of reach: `passing` is from its last known state. */
+  readonly isStale: boolean;
+}
+
+/** Where the client is. The zone is in lower case, and empty if it has none. */
+export interface Home {
+  readonly datacenter: string;
+  readonly zone: string;
+}
+
+export type TierPlace = Pick<Tier, 'datacenter' | 'zone'>;
+
+/** The tiers that a policy gives this client, the nearest first. */
+export function tierPlaces({ preferZone, failover }: ServicePolicy, home: Home): readonly TierPlace[] {
+  const datacenters = [home.datacenter, ...failover.filter((name) => name !== home.datacenter)];
+  const whole = datacenters.map((datacenter) => ({ datacenter, zone: undefined }));
+  return preferZone && home.zone !== '' ? [home, ...whole] : whole;
+}
+
+/**
+ * Lower is better. A site that we cannot read is probably one that clients cannot reach, so one
+ * instance that is known to run counts for more than many that once did.
+ */
+export function gradeOf({ passing, isStale }: Tier, { minInstances }: ServicePolicy): number {
+  if (passing === 0) return Number.POSITIVE_INFINITY;
+  return (isStale ? 2 : 0) + (passing >= minInstances ? 0 : 1);
+}
+
+/** What a client that has been running for a while knows. */
+export interface TierHistory<T> {
+  readonly current: T | undefined;
+  /** Whether the tier has had its grade for `failbackMs`. */
+  readonly isSettled: (tier: T) => boolean;
+}
+
+/**
+ * `tiers` are in the order of `tierPlaces`. Returns those that have a passing instance, the best
+ * first; clients get the first. They leave a tier at once, but go back only to a settled one.
+ */
+export function rankTiers<T extends Tier>(tiers: readonly T[], policy: ServicePolicy, history?: TierHistory<T>): T[] {
+  const grade = (tier: T): number => gradeOf(tier, policy);
+  const ranked = tiers.filter(({ passing }) => passing > 0).sort((a, b) => grade(a) - grade(b));
+  const [best] = ranked;
+  if (best === undefined || history?.current === undefined || grade(history.current) > grade(best)) return ranked;
+  const chosen = ranked.find((tier) => tier === history.current || history.isSettled(tier))!;
+  return [chosen, ...ranked.filter((tier) => tier !== chosen)];
+}
+
+/** `zone a`, `dc2` */
+export function tierName({ datacenter, zone }: TierPlace): string {
+  return zone === undefined ? datacenter : `zone ${zone}`;
+}

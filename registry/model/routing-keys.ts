@@ -1,0 +1,27 @@
+// The keys with which operators say where clients are sent: other datacenters, and the policies of
+// services. They are within the range that readers watch, but not in one that a keeper may write.
+
+import { dnsLabel, serviceOctetsMax } from './dns-label.ts';
+import { defaultPrefix } from './key-layout.ts';
+
+/** In the place of a service: all services without a policy of their own. */
+export const everyService = '*';
+
+export function routingPrefix(prefix: string = defaultPrefix): string {
+  return `${prefix}routing/`;
+}
+
+/** Followed by the name of a datacenter. */
+export function datacentersPrefix(prefix: string = defaultPrefix): string {
+  return `${routingPrefix(prefix)}datacenters/`;
+}
+
+/** Followed by a `policyName`. */
+export function policiesPrefix(prefix: string = defaultPrefix): string {
+  return `${routingPrefix(prefix)}policies/`;
+}
+
+/** A policy is for all services that look the same in DNS. */
+export function policyName(service: string): string {
+  return service === everyService ? service : dnsLabel(service, serviceOctetsMax);
+}

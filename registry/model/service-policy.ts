@@ -1,0 +1,48 @@
+// The policy of a service: which of its instances a client gets, if they are in several zones or
+// datacenters. This file has its stored form; nearest-tier.ts applies it. Pure.
+
+import { isTextList, type Parsed, parseFields } from './routing-value.ts';
+
+export interface ServicePolicy {
+  readonly preferZone: boolean;
+  /** How many passing instances are enough for a zone or a datacenter; at least 1. */
+  readonly minInstances: number;
+  /** Other datacenters, the nearest first. */
+  readonly failover: readonly string[];
+  /** How long a nearer place must have had enough before clients go back to it. */
+  readonly failbackMs: number;
+}
+
+export const policyDefaults: ServicePolicy = { preferZone: false, minInstances: 1, failover: [], failbackMs: 10_000 };
+
+export const policyLimits = { minInstances: 100_000, failover: 8, failbackMs: 3_600_000 } as const;
+
+export function formatPolicy({ preferZone, minInstances, failover, failbackMs }: ServicePolicy): string {
+  return JSON.stringify({ preferZone, minInstances, failover, failbackMs });
+}
+
+/** Missing fields have their defaults. */
+export function parsePolicy(value: Buffer | string): Parsed<ServicePolicy> {
+  const parsed = parseFields(value);
+  if ('problem' in parsed) return parsed;
+  const { preferZone, minInstances, failover, failbackMs }: Record<string, unknown> = {
+    ...policyDefaults,
+    ...parsed.value,
+  };
+  if (typeof preferZone !== 'boolean') return { problem: 'field preferZone must be true or false' };
+  if (!isWithin(minInstances, 1, policyLimits.minInstances)) {
+    return { problem: `field minInstances must be a whole number from 1 to ${policyLimits.minInstances}` };
+  }
+  if (!isTextList(failover, policyLimits.failover)) {
+    return { problem: `field failover must be a list of at most ${policyLimits.failover} names` };
+  }
+  if (!isWithin(failbackMs, 0, policyLimits.failbackMs)) {
+    return { problem: `field failbackMs must be a whole number from 0 to ${policyLimits.failbackMs}` };
+  }
+  const names = [...new Set(failover.map((name) => name.toLowerCase()))];
+  return { value: { preferZone, minInstances, failover: names, failbackMs } };
+}
+
+function isWithin(value: unknown, min: number, max: number): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
+}

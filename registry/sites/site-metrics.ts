@@ -1,0 +1,37 @@
+// What every process that reads the registry reports about other datacenters and failover.
+
+import { type MetricsRegistry, seriesMax } from '../../common/operations/metrics.ts';
+import type { Sites } from './sites.ts';
+
+export function registerSiteMetrics(metrics: MetricsRegistry, sites: Sites): void {
+  const gauge = { type: 'gauge' } as const;
+  metrics.readsSeries({
+    ...gauge,
+    name: 'rollcall_datacenter_age_seconds',
+    help: 'How long ago another datacenter that this process uses was last in sync; 0 while it is.',
+    labels: ['datacenter'],
+    read: () => Array.from(sites.links.values(), ({ name, lostForMs }) => [[name], lostForMs / 1000]),
+  });
+  metrics.readsSeries({
+    ...gauge,
+    name: 'rollcall_service_failed_over',
+    help: 'Is 1 for a service that is answered from another datacenter.',
+    labels: ['service', 'datacenter'],
+    read: () =>
+      [...sites.placements]
+        .filter(([, { whole }]) => whole.ranked.length > 0 && whole.tier.datacenter !== sites.home.datacenter)
+        .slice(0, seriesMax)
+        .map(([service, { whole }]) => [[service, whole.tier.datacenter], 1]),
+  });
+  metrics.readsSeries({
+    ...gauge,
+    name: 'rollcall_service_outside_zone',
+    help: 'Is 1 for a service that prefers the zone of this process, and is answered from elsewhere.',
+    labels: ['service'],
+    read: () =>
+      [...sites.placements]
+        .filter(([, { whole }]) => whole.ranked.length > 0 && whole.tiers[0]!.zone !== whole.tier.zone)
+        .slice(0, seriesMax)
+        .map(([service]) => [[service], 1]),
+  });
+}

@@ -1,0 +1,54 @@
+// Options that say where a process is, and how it gets into other datacenters. All roles at the
+// edge and the client commands have them, and read the same variables.
+
+import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { UsageError } from '../../common/runtime/role.ts';
+import { defaultDatacenter } from '../model/datacenter-record.ts';
+import { labelProblem } from '../model/dns-label.ts';
+import { zoneProblem } from '../model/locality.ts';
+import type { Home } from '../model/nearest-tier.ts';
+
+const section = 'Location';
+
+export const siteOptions = defineOptions({
+  datacenter: {
+    kind: 'string',
+    default: defaultDatacenter,
+    placeholder: 'NAME',
+    env: ['ROLLCALL_DATACENTER'],
+    section,
+    help: 'name of the datacenter of this cluster: web.service.NAME.DOMAIN, ?dc=NAME',
+  },
+  zone: {
+    kind: 'string',
+    default: '',
+    placeholder: 'NAME',
+    env: ['ROLLCALL_ZONE'],
+    section,
+    help: 'zone of this host: its instances are in it, and its clients prefer it where a policy says so',
+  },
+  'datacenter-dir': {
+    kind: 'string',
+    default: '/etc/rollcall/datacenters',
+    placeholder: 'DIR',
+    env: ['ROLLCALL_DATACENTER_DIR'],
+    section,
+    help: 'directory with a file NAME.env for each other datacenter that needs a CA, a certificate or a user',
+  },
+});
+
+export type SiteValues = OptionValues<typeof siteOptions>;
+
+/** Throws a UsageError. */
+export function homeOf({ datacenter, zone }: Pick<SiteValues, 'datacenter' | 'zone'>): Home {
+  const problem = labelProblem('datacenter', datacenter);
+  if (problem !== undefined) throw new UsageError(`--datacenter: ${problem}`);
+  return { datacenter: datacenter.toLowerCase(), zone: checkedZone(zone).toLowerCase() };
+}
+
+/** Throws a UsageError. */
+export function checkedZone(zone: string): string {
+  const problem = zone === '' ? undefined : zoneProblem(zone);
+  if (problem !== undefined) throw new UsageError(`--zone: ${problem}`);
+  return zone;
+}

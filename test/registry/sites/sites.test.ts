@@ -1,0 +1,251 @@
+import test from 'ava';
+import { nameFromText } from '../../../dns/name.ts';
+import type { Destination } from '../../../proxy/routes/balancer.ts';
+import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
+import { rankTiers } from '../../../registry/model/nearest-tier.ts';
+import { policyDefaults } from '../../../registry/model/service-policy.ts';
+import { ThreeSites } from './three-sites.ts';
+
+const failing = { status: 'critical' };
+const everywhere = { preferZone: true, failover: ['dc2', 'dc3'] };
+
+function usual(world: ThreeSites): void {
+  world.put(11, { zone: 'a' });
+  world.put(12, { zone: 'b', tags: ['v2'] });
+  world.put(21, { zone: 'a', tags: ['v2', 'v3'] });
+  world.put(31);
+  world.policy('web', everywhere);
+}
+
+/** The ports that one request tries, if all of them refuse it. */
+function tried({ balancer }: ThreeSites, destination: Destination): number[] {
+  const loads: InstanceLoad[] = [];
+  for (
+    let next = balancer.pick(destination, { tried: loads });
+    next;
+    next = balancer.pick(destination, { tried: loads })
+  ) {
+    loads.push(next.load);
+    next.closed();
+  }
+  return loads.map(({ instance }) => instance.port);
+}
+
+test('a client gets the nearest tier that has enough, or else the nearest that has any', (t) => {
+  const chosen = (counts: number[], stale: number[] = []) => {
+    const tiers = counts.map((passing, at) => ({ datacenter: '', zone: '', passing, at, isStale: stale.includes(at) }));
+    return rankTiers(tiers, { ...policyDefaults, minInstances: 2 })[0]?.at;
+  };
+  t.is(chosen([2, 5, 4, 4]), 0);
+  t.is(chosen([1, 5, 4, 4]), 1);
+  t.is(chosen([0, 1, 1, 4]), 3);
+  t.is(chosen([0, 1, 1, 0]), 1);
+  t.is(chosen([0, 0, 0, 0]), undefined);
+  t.is(chosen([0, 0, 4, 1], [2]), 3);
+  t.is(chosen([0, 0, 1, 4], [2, 3]), 3);
+});
+
+for (const follow of ['all', 'used'] as const) {
+  const title = (text: string) => `${text}, with --follow ${follow}`;
+
+  test(title('answers go from zone to datacenter to other datacenters without a gap'), async (t) => {
+    const world = await ThreeSites.started(follow, usual);
+    t.deepEqual(await world.ask(), [11]);
+    await world.clock.runFor(100);
+    const seen: string[] = [];
+    world.registry.onChange(() => seen.push(String(world.now())));
+    // The fallbacks have been read, so no more reads are needed.
+    world.silent.add('dc3');
+    world.put(11, { zone: 'a', ...failing });
+    t.deepEqual(await world.after(10), [12]);
+    world.remove(12);
+    t.deepEqual(await world.after(10), [21]);
+    world.remove(21);
+    t.deepEqual(await world.after(10), [31]);
+    t.deepEqual(
+      [...new Set(seen)].filter((ports) => ports !== '11'),
+      ['12', '21', '31'],
+    );
+  });
+
+  test(title('going back waits until the nearer tier has stopped flapping'), async (t) => {
+    const world = await ThreeSites.started(follow, usual);
+    await world.ask();
+    world.remove(11);
+    world.remove(12);
+    for (let round = 0; round < 5; round++) {
+      t.deepEqual(await world.after(1_000), [21]);
+      world.put(11, { zone: 'a' });
+      t.deepEqual(await world.after(9_000), [21]);
+      world.put(11, { zone: 'a', ...failing });
+    }
+    world.put(12, { zone: 'b' });
+    await world.clock.runFor(5_000);
+    world.put(11, { zone: 'a' });
+    t.deepEqual(await world.after(5_100), [11, 12]);
+    t.deepEqual(await world.after(5_000), [11]);
+  });
+
+  test(title('a service that exists only elsewhere is answered at its first use'), async (t) => {
+    const world = await ThreeSites.started(follow, (each) => {
+      each.put(21, {}, 'Far');
+      each.put(31, {}, 'far');
+      each.put(32, {}, 'farther');
+      each.policy('*', everywhere);
+    });
+    t.deepEqual(await world.ask('far.service'), [21]);
+    t.deepEqual(await world.ask('_farther._tcp.service'), [32]);
+    t.is(await world.ask('nowhere.service'), 'NXDOMAIN');
+  });
+
+  test(title('a host that starts does not fail over before it has read its own instances'), async (t) => {
+    const world = await ThreeSites.started(follow, (each) => {
+      usual(each);
+      each.registry.keep('web');
+    });
+    t.deepEqual(world.now(), [11]);
+    world.silent.add('dc2').add('dc3');
+    world.remove(11);
+    world.remove(12);
+    t.deepEqual(await world.after(10), [21]);
+  });
+}
+
+test('each tag fails over by itself, and names with a datacenter or an instance do not', async (t) => {
+  const world = await ThreeSites.started('all', usual);
+  t.deepEqual(await world.ask('v2.web.service'), [12]);
+  t.deepEqual(await world.ask('v3.web.service'), [21]);
+  t.deepEqual(await world.ask('web.service.dc1'), [11, 12]);
+  t.deepEqual(await world.ask('web.service.dc3.dc'), [31]);
+  t.deepEqual(await world.ask('_web._v2.service.dc2'), [21]);
+  t.deepEqual(await world.ask('i12.web.instance'), [12]);
+  t.deepEqual(await world.ask('i21.web.instance.dc2'), [21]);
+  for (const name of ['v4.web.service', 'i21.web.instance', 'web.service.dc4', '_etcd-server._tcp.dc2']) {
+    t.is(await world.ask(name), 'NXDOMAIN', name);
+  }
+});
+
+test('an SRV record of another datacenter names its target there, at the WAN address', async (t) => {
+  const world = await ThreeSites.started('all', (each) => {
+    each.put(21, { taggedAddresses: { wan: { address: '192.0.2.1', port: 2100 } } });
+    each.policy('web', everywhere);
+  });
+  const record = () => {
+    const result = world.lookUp('web.service');
+    if (!('answers' in result) || !('members' in result.answers)) throw new Error('no answer');
+    const [{ record: srv, glue } = { record: undefined, glue: [] }] = result.answers.recordsOf(
+      result.answers.members[0]!,
+    );
+    return [srv?.data, glue[0]?.data];
+  };
+  await world.ask();
+  const srv = { kind: 'srv', priority: 1, weight: 1, target: nameFromText('i21.web.instance.dc2.test') };
+  t.deepEqual(record(), [
+    { ...srv, port: 2100 },
+    { kind: 'octets', octets: Buffer.of(192, 0, 2, 1) },
+  ]);
+  world.addDatacenter('dc2', { lanAddresses: true });
+  await world.clock.runFor(100);
+  t.deepEqual(record(), [
+    { ...srv, port: 21 },
+    { kind: 'octets', octets: Buffer.of(10, 0, 0, 1) },
+  ]);
+});
+
+test('a lost datacenter ranks after a live one, and is served as stale until --stale-for', async (t) => {
+  const world = await ThreeSites.started('all', usual);
+  await world.ask();
+  await world.clock.runFor(100);
+  world.remove(11);
+  world.remove(12);
+  world.cut('dc2');
+  t.deepEqual(await world.after(5_000), [31]);
+  t.like(world.lookUp('web.service.dc2'), { isStale: true });
+  t.is(await world.ask('db.service.dc2'), 'SERVFAIL');
+  world.remove(31);
+  t.deepEqual(await world.after(100), [21]);
+  t.like(world.lookUp('web.service'), { isStale: true });
+  t.true(world.registry.sites.links.get('dc2')!.lostForMs > 4_000);
+  world.cut('dc3');
+  await world.clock.runFor(world.staleForMs);
+  t.is(world.now(), 'NXDOMAIN');
+  t.is(world.now('web.service.dc2'), 'SERVFAIL');
+});
+
+test('a silent datacenter delays no local answer, and an empty one only once', async (t) => {
+  const world = await ThreeSites.started('all', (each) => {
+    usual(each);
+    each.policy('*', { ...everywhere, minInstances: 5 });
+    each.put(13, {}, 'db');
+    each.silent.add('dc2').add('dc3');
+  });
+  t.deepEqual(world.now(), [11]);
+  t.deepEqual(world.now('db.service'), [13]);
+  t.true('answers' in world.lookUp('db.service', 28), 'no AAAA record');
+  const beforeMs = world.clock.monotonicMs();
+  t.is(await world.ask('nowhere.service'), 'NXDOMAIN');
+  t.is(world.clock.monotonicMs() - beforeMs, 1_000);
+  t.is(world.now('nowhere-else.service'), 'NXDOMAIN');
+});
+
+test('failover does not chain: the policy of the other datacenter does not count', async (t) => {
+  const world = await ThreeSites.started('all', (each) => {
+    each.put(31);
+    each.policy('web', { failover: ['dc2', 'dc1'] });
+    each.etcd.dc2.put('/rollcall/routing/datacenters/dc3', '{"urls":["dc3:2379"]}');
+    each.etcd.dc2.put('/rollcall/routing/policies/web', '{"failover":["dc3"]}');
+  });
+  t.is(await world.ask(), 'NXDOMAIN');
+  t.is(await world.ask('web.service.dc2'), 'NXDOMAIN');
+  t.is(world.reads.dc3, 0);
+});
+
+test('random names cost no memory and no read in other datacenters', async (t) => {
+  const world = await ThreeSites.started('all', (each) => each.policy('*', everywhere));
+  await world.ask();
+  const [reads, watches] = [world.reads.dc2, world.etcd.dc2.watches];
+  for (let count = 0; count < 2_000; count++) t.is(world.now(`random-${count}.service`), 'NXDOMAIN');
+  await world.clock.runFor(100);
+  t.deepEqual([world.reads.dc2, world.etcd.dc2.watches, world.registry.sites.placements.size], [reads, watches, 0]);
+});
+
+test('an unreadable policy is reported, and its service is answered without one', async (t) => {
+  const world = await ThreeSites.started('used', (each) => {
+    usual(each);
+    each.policy('*', everywhere);
+  });
+  t.deepEqual(await world.ask(), [11]);
+  for (const value of ['{', '[]', '{"minInstances":0}', '{"failover":"dc2"}']) {
+    world.policy('web', value);
+    t.deepEqual(await world.after(10), [11, 12], value);
+    t.like([...world.registry.catalog.unreadable()], [{ key: '/rollcall/routing/policies/web' }]);
+  }
+  world.etcd.dc1.delete('/rollcall/routing/policies/web');
+  t.deepEqual(await world.after(10), [11]);
+  t.is(world.registry.catalog.unreadableCount, 0);
+});
+
+test('a datacenter that is removed is no longer used or read', async (t) => {
+  const world = await ThreeSites.started('all', usual);
+  world.remove(11);
+  world.remove(12);
+  await world.clock.runFor(10);
+  t.deepEqual(await world.ask(), [21]);
+  const watches = world.etcd.dc2.watches;
+  world.etcd.dc1.delete('/rollcall/routing/datacenters/dc2');
+  t.deepEqual(await world.after(10), [31]);
+  t.is(world.now('web.service.dc2'), 'NXDOMAIN');
+  t.true(world.etcd.dc2.watches < watches);
+});
+
+test('the proxy tries the farther tiers when the near instances refuse it', async (t) => {
+  const world = await ThreeSites.started('all', usual);
+  t.true(world.balancer.knows({ service: 'web' }));
+  await world.clock.runFor(100);
+  t.deepEqual(tried(world, { service: 'web' }), [11, 12, 21, 31]);
+  t.deepEqual(tried(world, { service: 'web', tag: 'v3' }), [21]);
+  t.deepEqual(tried(world, { service: 'web', datacenter: 'dc3' }), [31]);
+  t.deepEqual(tried(world, { service: 'web', datacenter: 'dc1' }).sort(), [11, 12]);
+  t.false(world.balancer.knows({ service: 'web', datacenter: 'dc4', isAnyDatacenter: true }));
+  t.is(world.balancer.whyUnknown({ service: 'web', datacenter: 'dc4' }), 'unknown datacenter');
+});
