@@ -147,8 +147,11 @@ export class Sites implements Versioned {
   }
 
   #prepare(service: string, datacenter: string): void {
-    if (datacenter === this.home.datacenter) this.placement(labelOfService(service));
-    else void this.link(datacenter)?.need({ service, exists: true });
+    const label = labelOfService(service);
+    const isHere = datacenter === this.home.datacenter;
+    const names = isHere ? (this.#options.catalog.routing.policyOf(label)?.failover ?? []) : [datacenter];
+    for (const name of names) void this.link(name)?.need({ service, exists: true });
+    if (isHere) this.placement(label);
   }
 
   #prepareKept(): void {

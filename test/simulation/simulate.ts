@@ -1,5 +1,6 @@
-// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--edge]: runs seeds
-// N, N+1, …, with a proxy in front of the cluster, with users, or with agents and readers.
+// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--edge] [--sites]:
+// runs seeds N, N+1, …, with a proxy in front of the cluster, with users, with agents and readers,
+// or with two sites of those.
 // Prints what happened in them and, for the first failure, the reason, the last events and the
 // command that replays it.
 
@@ -9,7 +10,7 @@ import { proxiedWorld, securedWorld } from './options.ts';
 import { defaultSteps, type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
 const values = developerOptions(
-  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--edge] [--keep-going]',
+  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--edge] [--sites] [--keep-going]',
   {
     seed: { type: 'string', default: '1' },
     steps: { type: 'string', default: String(defaultSteps) },
@@ -17,6 +18,7 @@ const values = developerOptions(
     proxied: { type: 'boolean', default: false },
     secured: { type: 'boolean', default: false },
     edge: { type: 'boolean', default: false },
+    sites: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
   },
 );
@@ -24,8 +26,9 @@ const seed = wholeNumber('seed', values.seed);
 const steps = wholeNumber('steps', values.steps);
 const count = wholeNumber('count', values.count);
 const world = { ...(values.proxied ? proxiedWorld : {}), ...(values.secured ? securedWorld : {}) };
-const flags = values.edge
-  ? ' --edge'
+const isEdge = values.edge || values.sites;
+const flags = isEdge
+  ? ` --${values.sites ? 'sites' : 'edge'}`
   : ` --steps ${steps}${values.proxied ? ' --proxied' : ''}${values.secured ? ' --secured' : ''}`;
 const coreTotals = {
   /** Number of runs with an election, and with a crash. */
@@ -49,7 +52,7 @@ const totals = {
   events: 0,
   simulatedMs: 0,
   acknowledged: 0,
-  ...(values.edge ? { faults: 0 } : coreTotals),
+  ...(isEdge ? { faults: 0, failovers: 0 } : coreTotals),
 };
 
 function report(failure: SimulationFailure, failed: number): void {
@@ -73,7 +76,9 @@ const beganMs = performance.now();
 for (let next = seed; next < seed + count; next++) {
   totals.runs++;
   try {
-    const outcome = await (values.edge ? simulateEdge(next) : simulate({ seed: next, steps, world }));
+    const outcome = await (isEdge
+      ? simulateEdge(next, undefined, values.sites ? 2 : 1)
+      : simulate({ seed: next, steps, world }));
     add(outcome);
     if (count === 1) console.log(JSON.stringify(outcome, null, 2));
   } catch (error) {

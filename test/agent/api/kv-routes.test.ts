@@ -30,6 +30,7 @@ async function serving(t: ExecutionContext) {
   const bodies = new BodyReader(realClock, requestBytesMax);
   const listener = agentRequestListener({
     control: { polls: new LongPolls(realClock, random) },
+    registry: { otherDatacenters: async () => [] },
     kv,
     transactions: kv.store,
     sessionChecks: {

@@ -68,7 +68,7 @@ export async function serving(
       clock,
       random,
       log: silentLogger,
-      values: { ...registryDefaults, discoverySrv: '', endpoints: [] },
+      values: { ...registryDefaults, datacenter, discoverySrv: '', endpoints: [] },
       name: 'agent on host-a',
     }),
     clock,

@@ -8,7 +8,11 @@ test('names below service.<domain> lead to a service, as in DNS', (t) => {
     ['WEB.Service.Rollcall.Internal.', { service: 'web' }],
     ['v2.web.service.rollcall.internal', { service: 'web', tag: 'v2' }],
     ['v1.2.web.service.rollcall.internal', { service: 'web', tag: 'v1.2' }],
-    ['web.service.dc1.rollcall.internal', { service: 'web' }],
+    ['web.service.dc1.rollcall.internal', { service: 'web', datacenter: 'dc1', isAnyDatacenter: true }],
+    [
+      'v2.web.service.dc2.dc.rollcall.internal',
+      { service: 'web', tag: 'v2', datacenter: 'dc2', isAnyDatacenter: true },
+    ],
     ['service.service.rollcall.internal', { service: 'service' }],
     ['Web-1.web.instance.rollcall.internal', { service: 'web', id: 'web-1' }],
     ['web.instance.service.rollcall.internal', { service: 'instance', tag: 'web' }],

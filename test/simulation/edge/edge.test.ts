@@ -14,6 +14,12 @@ test.serial('agents and readers keep their promises under faults', async (t) => 
   t.true(outcomes.some(({ acknowledged, faults }) => acknowledged > 10 && faults > 10));
 });
 
+test.serial('a host fails over between two sites, and back, under faults', async (t) => {
+  let failovers = 0;
+  for (let seed = 1; seed <= 3; seed++) failovers += (await simulateEdge(seed, undefined, 2)).failovers;
+  t.true(failovers > 0);
+});
+
 test.serial('the same seed gives the same run', async (t) => {
   t.deepEqual(await simulateEdge(13), await simulateEdge(13));
 });

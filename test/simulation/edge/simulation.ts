@@ -1,10 +1,16 @@
 // One run of the edge, from a seed: agents and readers on a simulated core, with changes and faults
-// for a while, then time to heal, then time in which nothing may happen.
+// for a while, then time to heal, then time in which nothing may happen. With two sites, each has
+// all that, and the first has a host whose services fail over to the second.
 
+import { PutRequest } from '../../../common/api/generated/messages.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { Catalog } from '../../../registry/catalog/catalog.ts';
+import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { call } from '../caller.ts';
 import { demand, Journal } from '../journal.ts';
 import { SimulationFailure } from '../simulation.ts';
 import { Timeline } from '../timeline.ts';
+import { BorderHost, siteRules } from './border-host.ts';
 import { EdgeCore } from './core.ts';
 import { EdgeFaults } from './faults.ts';
 import { SimHost } from './host.ts';
@@ -24,6 +30,8 @@ const lateWritesMs = 45_000;
 const idleMs = 20_000;
 /** Several times as many as any run needs. */
 const eventsMax = 200_000;
+/** In both sites, in the first, and in the second. */
+const sharedServices = ['web', 'db', 'only-1', 'only-11'];
 /** Enough for a whole run. */
 const linesMax = 2_000;
 
@@ -35,11 +43,16 @@ export interface EdgeOutcome {
   readonly simulatedMs: number;
   readonly acknowledged: number;
   readonly faults: number;
+  readonly failovers: number;
 }
 
 /** Throws `SimulationFailure` at the first broken rule. */
-export async function simulateEdge(seed: number, onlyFaults?: readonly string[]): Promise<EdgeOutcome> {
-  const run = new EdgeRun(seed);
+export async function simulateEdge(
+  seed: number,
+  onlyFaults?: readonly string[],
+  sites: 1 | 2 = 1,
+): Promise<EdgeOutcome> {
+  const run = new EdgeRun(seed, sites);
   const onRejection = (reason: unknown): void => run.fail(reason instanceof Error ? reason : new Error(String(reason)));
   process.on('unhandledRejection', onRejection);
   try {
@@ -51,28 +64,27 @@ export async function simulateEdge(seed: number, onlyFaults?: readonly string[])
   }
 }
 
-class EdgeRun {
+/** A cluster with its machines. */
+interface Fleet {
   readonly site: Site;
-  readonly #hosts: readonly SimHost[];
-  readonly #readers: readonly SimReader[];
+  readonly hosts: readonly SimHost[];
+  readonly readers: readonly SimReader[];
+}
+
+class EdgeRun {
+  /** The first one. All have the same timeline, journal and random numbers. */
+  readonly site: Site;
+  readonly #fleets: readonly Fleet[];
+  readonly #border: BorderHost | undefined;
   #failure: Error | undefined;
 
-  constructor(seed: number) {
+  constructor(seed: number, sites: 1 | 2) {
     const timeline = new Timeline();
-    const journal = new Journal(() => timeline.nowMs, linesMax);
-    const random = seededRandom(seed);
-    const size = random.below(5) === 0 ? 3 : 1;
-    const core = new EdgeCore({ size, timeline, journal, random, fail: (error) => this.fail(error) });
-    const isListening = (address: string, port: number): boolean =>
-      this.#hosts.some((host) => host.address === address && host.isListening(port));
-    const site = { timeline, journal, random, core, isListening };
-    this.site = site;
-    this.#hosts = Array.from({ length: 1 + random.below(3) }, (_, index) => new SimHost(index + 1, site));
-    this.#readers = [
-      new SimReader('reader-1', site),
-      new SimReader('reader-2', site),
-      new SimReader('reader-3', site, 'used'),
-    ];
+    const shared = { timeline, journal: new Journal(() => timeline.nowMs, linesMax), random: seededRandom(seed) };
+    this.#fleets = Array.from({ length: sites }, (_, index) => this.#fleet(shared, 10 * index));
+    const [own, other] = this.#fleets.map(({ site }) => site);
+    this.site = own!;
+    this.#border = other && new BorderHost([own!, other], sharedServices, (error) => this.fail(error));
   }
 
   fail(error: Error): void {
@@ -80,33 +92,88 @@ class EdgeRun {
   }
 
   async play(only: readonly string[] | undefined): Promise<EdgeOutcome> {
-    const { site } = this;
-    const { core, journal, timeline } = site;
-    const [hosts, readers] = [this.#hosts, this.#readers];
-    const machines = [...hosts, ...readers];
-    await this.#runUntil(() => core.isWhole);
-    for (const machine of machines) machine.start();
+    const { journal, timeline } = this.site;
+    const [fleets, border] = [this.#fleets, this.#border];
+    const machinesOf = ({ hosts, readers, site }: Fleet) => [
+      ...hosts,
+      ...readers,
+      ...(border !== undefined && site === this.site ? [border] : []),
+    ];
+    await this.#runUntil(() => fleets.every(({ site }) => site.core.isWhole));
+    if (border !== undefined) await this.#outcomeOf(this.#addSecondSite());
+    for (const machine of fleets.flatMap(machinesOf)) machine.start();
     await this.#runFor(startMs);
-    const invariants = new EdgeInvariants(site, hosts, readers);
-    this.#watch(invariants);
-    const workload = new Workload({ site, hosts, readers, invariants });
+    const running = fleets.map((fleet) => {
+      const invariants = new EdgeInvariants(fleet.site, fleet.hosts, fleet.readers);
+      this.#watch(invariants, fleet);
+      return { ...fleet, invariants, workload: new Workload({ ...fleet, invariants }) };
+    });
     await this.#runFor(quietMs);
-    const faults = new EdgeFaults({
+    const faults = running.map(
+      (each) =>
+        new EdgeFaults({ ...each, machines: machinesOf(each), only, provoke: (host) => each.workload.change(host) }),
+    );
+    if (border !== undefined) this.#cutBetweenSites(border, timeline.nowMs + faultsMs);
+    await this.#runFor(faultsMs);
+    for (const { workload } of running) workload.stop();
+    for (const each of faults) each.stop();
+    await this.#runFor(healMs);
+    for (const { workload } of running) await this.#outcomeOf(workload.undoDrains());
+    await this.#runFor(lateWritesMs);
+    const revisions = fleets.map(({ site }) => site.core.revision);
+    await this.#runFor(idleMs);
+    for (const [index, { invariants, site }] of running.entries()) {
+      await this.#checkIdle(site.core, revisions[index]!);
+      await this.#outcomeOf(invariants.checkAgreement());
+    }
+    if (border !== undefined) await this.#checkBorder(border);
+    return {
+      hash: journal.digest(),
+      events: timeline.happened,
+      simulatedMs: Math.round(timeline.nowMs),
+      acknowledged: fleets.flatMap(({ hosts }) => hosts).reduce((sum, { acknowledged }) => sum + acknowledged, 0),
+      faults: faults.reduce((sum, { count }) => sum + count, 0),
+      failovers: border?.failovers ?? 0,
+    };
+  }
+
+  /** Its machines have the numbers after `base`. */
+  #fleet(shared: Pick<Site, 'timeline' | 'journal' | 'random'>, base: number): Fleet {
+    const { random } = shared;
+    const core = new EdgeCore({ ...shared, size: random.below(5) === 0 ? 3 : 1, fail: (error) => this.fail(error) });
+    const isListening = (address: string, port: number): boolean =>
+      hosts.some((host) => host.address === address && host.isListening(port));
+    const site = { ...shared, core, isListening };
+    const hosts: SimHost[] = Array.from({ length: 1 + random.below(3) }, (_, at) => new SimHost(base + at + 1, site));
+    const follows = ['all', 'all', 'used'] as const;
+    return {
       site,
       hosts,
-      machines,
-      invariants,
-      only,
-      provoke: (host) => workload.change(host),
-    });
-    await this.#runFor(faultsMs);
-    workload.stop();
-    faults.stop();
-    await this.#runFor(healMs);
-    await this.#outcomeOf(workload.undoDrains());
-    await this.#runFor(lateWritesMs);
-    const { revision } = core;
-    await this.#runFor(idleMs);
+      readers: follows.map((follow, at) => new SimReader(`reader-${base + at + 1}`, site, follow)),
+    };
+  }
+
+  async #addSecondSite(): Promise<void> {
+    const rows = { 'datacenters/dc2': '{"urls":["m1:2379"]}', 'policies/*': '{"failover":["dc2"]}' };
+    for (const [key, value] of Object.entries(rows)) {
+      const request = PutRequest.create({ key: Buffer.from(`/rollcall/routing/${key}`), value: Buffer.from(value) });
+      await this.site.core.leader!.node!.service.put(request, call);
+    }
+  }
+
+  #cutBetweenSites({ gateway: { link } }: BorderHost, untilMs: number): void {
+    const { journal, random, timeline } = this.site;
+    const flip = (): void => {
+      const isOver = timeline.nowMs >= untilMs;
+      if (link.isPaused || isOver) link.resume();
+      else link.pause();
+      journal.note(`the link between the sites is ${link.isPaused ? 'cut' : 'whole'}`);
+      if (!isOver) timeline.after(Math.min(random.below(25_000), untilMs + 1 - timeline.nowMs), flip);
+    };
+    timeline.after(random.below(faultsMs), flip);
+  }
+
+  async #checkIdle(core: EdgeCore, revision: number): Promise<void> {
     const written = await this.#outcomeOf(core.writtenAfter(revision));
     // Up to five minutes after the last change, the journal notes once how far it has read.
     const isNote = written.length === 1 && written[0]!.endsWith('"entries":[]}');
@@ -114,23 +181,30 @@ class EdgeRun {
       core.revision === revision + Number(isNote),
       () => `${rules.idle}: ${core.revision - revision} writes, to ${written}`,
     );
-    await this.#outcomeOf(invariants.checkAgreement());
-    return {
-      hash: journal.digest(),
-      events: timeline.happened,
-      simulatedMs: Math.round(timeline.nowMs),
-      acknowledged: hosts.reduce((sum, { acknowledged }) => sum + acknowledged, 0),
-      faults: faults.count,
-    };
   }
 
-  #watch(invariants: EdgeInvariants): void {
+  async #checkBorder(border: BorderHost): Promise<void> {
+    const catalogs: Catalog[] = [];
+    for (const { site } of this.#fleets) {
+      const catalog = new Catalog([rollcallLayout()]);
+      catalog.load(catalog.layouts[0]!, await this.#outcomeOf(site.core.registry()), site.core.revision);
+      catalogs.push(catalog);
+    }
+    for (const service of sharedServices) {
+      const serving = catalogs.map((catalog) => catalog.service(service)?.whole().serving ?? []);
+      const wanted = (serving.find(({ length }) => length > 0) ?? []).map(({ instance }) => instance.slot).sort();
+      const answer = border.answer(service);
+      demand(String(answer) === String(wanted), () => `${siteRules.agree}: ${service} is ${answer}, not ${wanted}`);
+    }
+  }
+
+  #watch(invariants: EdgeInvariants, { readers }: Fleet): void {
     const look = (): void => {
       invariants.look();
       this.site.timeline.after(lookMs, look);
     };
     look();
-    for (const reader of this.#readers) {
+    for (const reader of readers) {
       reader.onChange = () => {
         // The reader must not see the error: it might handle it.
         try {
@@ -147,7 +221,10 @@ class EdgeRun {
     const { timeline } = this.site;
     await timeline.settle();
     while (!isOver()) {
-      demand(timeline.happened < eventsMax && (await timeline.step()), () => 'the run makes no progress');
+      demand(
+        timeline.happened < eventsMax * this.#fleets.length && (await timeline.step()),
+        () => 'the run makes no progress',
+      );
       if (this.#failure !== undefined) throw this.#failure;
     }
   }

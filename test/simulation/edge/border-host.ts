@@ -1,0 +1,111 @@
+// A host of one site whose clients use services that may fail over to the other site. It checks, at
+// each change, that what they get follows from what it knows.
+
+import type { TxnRequest } from '../../../common/api/generated/messages.ts';
+import type { Catalog } from '../../../registry/catalog/catalog.ts';
+import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
+import { HostRegistry } from '../../../registry/host-registry.ts';
+import { policyDefaults } from '../../../registry/model/service-policy.ts';
+import { wholeService } from '../../../registry/sites/choice.ts';
+import type { RemoteClient } from '../../../registry/sites/link.ts';
+import { Breach, demand } from '../journal.ts';
+import { type Life, Machine, type Site } from './machine.ts';
+
+export const siteRules = {
+  nearest: 'a client gets the nearest instances, and none only if no site has any',
+  steady: 'clients go back only to a site that has recovered for a while',
+  readOnly: 'nothing is written to another site',
+  agree: 'after healing, a client gets what the cores have',
+} as const;
+
+/** The way to the other site. Its `link` is the one between the sites. */
+class Gateway extends Machine {
+  client(life: Life, fail: (error: Error) => void): RemoteClient {
+    const client = this.connect(life, { follow: false });
+    const refuse = (): never => {
+      const breach = new Breach(siteRules.readOnly);
+      fail(breach);
+      throw breach;
+    };
+    const isRead = ({ success, failure }: TxnRequest) => [...success, ...failure].every((op) => op.requestRange);
+    const txn: RemoteClient['txn'] = (request, call) => (isRead(request) ? client.txn(request, call) : refuse());
+    return { ...client, txn, put: refuse, deleteRange: refuse, leaseGrant: refuse };
+  }
+
+  protected open(): never {
+    throw new Error('it runs no process');
+  }
+}
+
+interface Seen {
+  datacenter: string | undefined;
+  /** On the clock of the process; undefined while no instance here passes. */
+  passingSinceMs: number | undefined;
+}
+
+export class BorderHost extends Machine {
+  readonly gateway: Gateway;
+  failovers = 0;
+  readonly #services: readonly string[];
+  readonly #fail: (error: Error) => void;
+  #registry: HostRegistry | undefined;
+
+  constructor([own, other]: readonly [Site, Site], services: readonly string[], fail: (error: Error) => void) {
+    super('border', own);
+    this.gateway = new Gateway('gateway', other);
+    this.#services = services;
+    this.#fail = fail;
+  }
+
+  /** The slots of the instances that a client gets; undefined for an error. */
+  answer(service: string): readonly string[] | undefined {
+    const { feed, sites } = this.#registry!;
+    if (feed.need({ service }) !== true) return undefined;
+    const serving = sites.placement(service)?.choose(wholeService).tier.selection.serving ?? [];
+    return serving.map(({ instance }) => instance.slot).sort();
+  }
+
+  protected async open(life: Life) {
+    const follow = this.site.random.below(2) === 0 ? 'all' : 'used';
+    const registry = new HostRegistry({
+      ...life,
+      name: this.name,
+      service: this.connect(life),
+      values: { ...registryDefaults, follow, endpoints: this.endpoints, discoverySrv: '' },
+      access: () => ({ fingerprint: '', open: () => this.gateway.client(life, this.#fail) }),
+    });
+    this.#registry = registry;
+    const seen = new Map(this.#services.map((name) => [name, { datacenter: undefined, passingSinceMs: undefined }]));
+    registry.onChange(() => {
+      try {
+        for (const [service, state] of seen) this.#check(registry, service, state, life.clock.monotonicMs());
+      } catch (error) {
+        this.#fail(error as Error);
+      }
+    });
+    registry.answer({});
+    for (const service of this.#services) registry.keep(service);
+    return () => registry.close();
+  }
+
+  #check({ catalog, sites }: HostRegistry, service: string, seen: Seen, nowMs: number): void {
+    const passing = (of: Catalog | undefined) => of?.service(service)?.whole().serving.length ?? 0;
+    const link = sites.links.get('dc2');
+    const [here, there] = [passing(catalog), passing(link?.hasState ? link.catalog : undefined)];
+    seen.passingSinceMs = here === 0 ? undefined : (seen.passingSinceMs ?? nowMs);
+    const answer = catalog.complete ? this.answer(service) : undefined;
+    const tier = sites.placements.get(service)?.whole.tier;
+    const before = seen.datacenter;
+    seen.datacenter = answer === undefined || answer.length === 0 ? undefined : tier?.datacenter;
+    if (answer === undefined) return;
+    const text = `${service}: ${here} here, ${there} there, ${answer.length} from ${seen.datacenter}`;
+    demand(answer.length === (seen.datacenter === 'dc2' ? there : here), () => `${siteRules.nearest}: ${text}`);
+    demand(answer.length > 0 || here + there === 0, () => `${siteRules.nearest}: ${text}`);
+    demand(before !== 'dc1' || here === 0 || seen.datacenter === 'dc1', () => `${siteRules.nearest}: ${text}`);
+    if (before === 'dc1' && seen.datacenter === 'dc2') this.failovers++;
+    const isBack = before === 'dc2' && seen.datacenter === 'dc1' && there > 0 && link?.freshness === 'live';
+    // Timers have whole milliseconds.
+    const isSteady = nowMs - (seen.passingSinceMs ?? nowMs) >= policyDefaults.failbackMs - 1;
+    demand(!isBack || isSteady, () => `${siteRules.steady}: ${text}`);
+  }
+}
