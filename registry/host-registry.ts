@@ -11,6 +11,7 @@ import { openRegistryCopy, type RegistryCopy, type RegistryCopyOptions } from '.
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { createKeeper } from './create-keeper.ts';
 import type { Keeper } from './keeper/keeper.ts';
+import type { Probes } from './keeper/probe-queue.ts';
 import { remoteAccess } from './sites/remote-access.ts';
 import { homeOf } from './sites/site-options.ts';
 import { Sites, type SitesOptions } from './sites/sites.ts';
@@ -22,6 +23,8 @@ export interface HostRegistryOptions extends RoleEnvironment {
   readonly name: string;
   /** Default: over the network, with the files in --datacenter-dir. */
   readonly access?: SitesOptions['access'];
+  /** For the keeper. Default: over the network. */
+  readonly probes?: Probes;
 }
 
 /** What a role adds to the record for drains. */
@@ -57,7 +60,7 @@ export class HostRegistry {
     });
     this.#copy = copy;
     this.#followServices = values.followServices;
-    this.#keeper = createKeeper({ ...options, prefix });
+    this.#keeper = createKeeper({ ...options, prefix }, options.probes);
     this.#presence = new ReaderPresence({
       ...options,
       prefix,

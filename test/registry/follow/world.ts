@@ -22,11 +22,14 @@ export class World {
     this.random = seededRandom(seed);
   }
 
+  readonly probes = {
+    reach: async (_: string, port: number) => (this.deadPorts.has(port) ? ('dead' as const) : ('alive' as const)),
+    failsCheck: async () => false,
+  };
+
   keeper() {
-    const reach = async (_: string, port: number) =>
-      this.deadPorts.has(port) ? ('dead' as const) : ('alive' as const);
     const parts = { service: this.etcd.service, clock: this.clock, random: this.random, log: silentLogger };
-    const keeper = createKeeper({ ...parts, name: 'keeper' }, { reach, failsCheck: async () => false });
+    const keeper = createKeeper({ ...parts, name: 'keeper' }, this.probes);
     keeper.start();
     return keeper;
   }
@@ -56,7 +59,7 @@ export class World {
       },
     };
     const values = { ...registryDefaults, follow, followServices, endpoints: [], discoverySrv: '' };
-    const registry = new HostRegistry({ service, values, name, clock, random, log: silentLogger });
+    const registry = new HostRegistry({ service, values, name, clock, random, log: silentLogger, probes: this.probes });
     registry.answer({});
     const { catalog, feed } = registry;
     const members = (label: string) =>

@@ -19,6 +19,8 @@ import { SimulatedClock } from '../../harness/simulated-clock.ts';
 type Name = 'dc1' | 'dc2' | 'dc3';
 const names = ['dc1', 'dc2', 'dc3'] as const;
 
+const probes = { reach: async () => 'alive' as const, failsCheck: async () => false };
+
 const zone = createZone({
   domain: 'test',
   datacenter: 'dc1',
@@ -39,8 +41,8 @@ export class ThreeSites {
   readonly balancer: Balancer;
 
   constructor(follow: 'all' | 'used') {
-    const parts = { clock: this.clock, random: seededRandom(1), log: silentLogger };
-    for (const name of names) createKeeper({ ...parts, service: this.etcd[name].service, name }).start();
+    const parts = { clock: this.clock, random: seededRandom(1), log: silentLogger, probes };
+    for (const name of names) createKeeper({ ...parts, service: this.etcd[name].service, name }, probes).start();
     for (const name of names.slice(1)) this.addDatacenter(name);
     this.registry = new HostRegistry({
       ...parts,

@@ -70,6 +70,7 @@ export class BorderHost extends Machine {
     const registry = new HostRegistry({
       ...life,
       name: this.name,
+      probes: this.probes(life),
       service: this.connect(life),
       values: { ...registryDefaults, follow, endpoints: this.endpoints, discoverySrv: '' },
       access: () => ({ fingerprint: '', open: () => this.gateway.client(life, this.#fail) }),
