@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { loadRole, type RoleName, roleNames, roles, roleTable } from '../bin/roles.ts';
 import { environmentSample } from '../common/config/option-text.ts';
 import { definitionSchema } from './definition-schema.ts';
-import { type GeneratedFile, referencePages } from './reference.ts';
+import { type GeneratedFile, metricsPage, referencePages } from './reference.ts';
 
 export async function deployFiles(): Promise<GeneratedFile[]> {
   const files: GeneratedFile[] = [{ path: 'deploy/schema/service-definition.json', text: definitionSchema() }];
@@ -173,6 +173,6 @@ WantedBy=multi-user.target
 }
 
 if (process.argv[1] === import.meta.filename) {
-  const files = [...(await deployFiles()), ...(await referencePages())];
+  const files = [...(await deployFiles()), ...(await referencePages()), await metricsPage()];
   for (const { path, text } of files) writeFileSync(join(process.cwd(), path), text);
 }

@@ -1,7 +1,7 @@
 // Generates the reference tables of docs/: the settings of each role from its option table, the
-// keys of a service definition from those that the agent reads. `npm run generate` writes them
-// together with the files of deploy/; a test compares. The text around the tables is written by
-// hand.
+// keys of a service definition from those that the agent reads, and the metrics. `npm run generate`
+// writes them together with the files of deploy/; tests compare. The text around the tables is
+// written by hand.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,6 +17,7 @@ import {
 import { options as runOptions } from '../agent/run-options.ts';
 import { loadRole, roleNames, roles, roleTable } from '../bin/roles.ts';
 import { markdownTable } from '../common/config/option-text.ts';
+import { metricTables } from './metrics-reference.ts';
 
 export interface GeneratedFile {
   /** From the project's root. */
@@ -39,9 +40,14 @@ export async function referencePages(): Promise<GeneratedFile[]> {
     ['probe keys', keyTable(probeKeys)],
     ['http keys', keyTable(httpKeys)],
     ['tls keys', keyTable(tlsKeys)],
-    ['run flags', markdownTable({ command: 'rollcall run', table: runOptions, prefixes: [] })],
   ]);
-  return [pageWith('docs/settings.md', settings), pageWith('docs/registration.md', keys)];
+  const run = new Map([['run flags', markdownTable({ command: 'rollcall run', table: runOptions, prefixes: [] })]]);
+  return [pageWith('docs/settings.md', settings), pageWith('docs/registration.md', keys), pageWith('docs/run.md', run)];
+}
+
+/** Apart from the other pages, because it starts a core node and a host. */
+export async function metricsPage(): Promise<GeneratedFile> {
+  return pageWith('docs/metrics.md', await metricTables());
 }
 
 /**

@@ -69,7 +69,7 @@ export const serviceKeys = {
   drop_expired: {
     example: 'true',
     default: '`false`',
-    help: 'never [hold](#when-agents-go-silent) the instance when its agent goes silent; for services with a single writer',
+    help: 'never [hold](holds.md) the instance when its agent goes silent; for services with a single writer',
   },
   checks: {
     example: '[{ http: /healthz }]',

@@ -108,7 +108,7 @@ export function memberFindings(asked: readonly AskedMember[], nowMs: number): Fi
   }
   for (const alarm of alarms) {
     const advice = alarm.startsWith('CORRUPT')
-      ? 'replace that member: see "Replace a member" in docs/operations.md'
+      ? 'replace that member: see "Replace a member" in docs/recovery.md'
       : 'free space: see "Disk and memory" in docs/operations.md';
     findings.push(problem('alarms', alarm, advice));
   }

@@ -1,20 +1,12 @@
-// What a machine can check of the documentation: links lead somewhere.
+// What a machine can check of the documentation: links and other references lead somewhere, and
+// the README lists every page.
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test from 'ava';
+import { projectFiles, read, root } from './project-files.ts';
 
-const root = join(import.meta.dirname, '..', '..', '..');
-const docs = readdirSync(join(root, 'docs')).map((name) => `docs/${name}`);
-const pages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'CHANGELOG.md', ...docs];
-/** The pages beside the code. */
-const inside = ['agent', 'cli', 'common', 'dashboard', 'dns', 'proxy', 'registry', 'server', 'test', 'ui'].flatMap(
-  (folder) =>
-    readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
-      .filter((name) => name.endsWith('.md'))
-      .map((name) => join(folder, name)),
-);
-const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const pages = projectFiles.filter((path) => path.endsWith('.md'));
 
 /** As GitHub makes them. */
 function anchors(page: string): Set<string> {
@@ -30,7 +22,7 @@ function anchors(page: string): Set<string> {
 }
 
 test('every link within the project leads to a file and a heading that exist', (t) => {
-  for (const path of [...pages, ...inside]) {
+  for (const path of pages) {
     for (const [, target] of read(path).matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^https?:/.test(target!)) continue;
       const [file, anchor] = target!.split('#');
@@ -41,4 +33,36 @@ test('every link within the project leads to a file and a heading that exist', (
       }
     }
   }
+});
+
+test('the README lists every page of docs/', (t) => {
+  const list = read('README.md').split('\n## Documentation\n')[1]!;
+  t.deepEqual(
+    pages.filter((path) => path.startsWith('docs/') && !list.includes(`](${path})`)),
+    [],
+  );
+});
+
+test('every page and heading that a message, a comment or a page names exists', (t) => {
+  const dead = projectFiles.flatMap((path) =>
+    [...read(path).matchAll(/(?:"([^"\n]+)" in )?\b(docs\/[\w-]+\.md|[\w/-]+\/DESIGN\.md)(?:#([\w-]+))?/g)]
+      .filter(([, heading, name, anchor]) => {
+        // The path of a design page may be relative.
+        const page = pages.find((each) => `/${each}`.endsWith(`/${name!.replace(/^\//, '')}`));
+        if (page === undefined) return true;
+        if (heading !== undefined && !read(page).includes(`# ${heading}\n`)) return true;
+        return anchor !== undefined && !anchors(read(page)).has(anchor);
+      })
+      .map(([reference]) => `${path}: ${reference}`),
+  );
+  t.deepEqual(dead, []);
+});
+
+test('every source file that a page names exists', (t) => {
+  const dead = pages.flatMap((path) =>
+    [...read(path).matchAll(/`(?:\.\.\/)*([\w][\w./-]*\.(?:tsx?|mjs|css))`/g)]
+      .filter(([, name]) => !name!.includes('NAME') && !projectFiles.some((file) => `/${file}`.endsWith(`/${name}`)))
+      .map(([reference]) => `${path}: ${reference}`),
+  );
+  t.deepEqual(dead, []);
 });

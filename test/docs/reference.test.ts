@@ -57,12 +57,12 @@ test('the table of the stored value has the fields that are stored', (t) => {
   const parsed = parseInstance('/rollcall/services/db/db-1', value);
   if ('problem' in parsed) return t.fail(parsed.problem);
   const stored = Object.keys(JSON.parse(formatInstance(parsed.instance)) as object);
-  const documented = firstCells(read('docs/registration.md'), '## The stored value');
+  const documented = firstCells(read('docs/registry-keys.md'), '## The stored value');
   return t.deepEqual(documented.toSorted(), [...stored, 'localId', 'dropExpired', 'holdChecks'].toSorted());
 });
 
 test("the page lists the agent's routes, all of them and no others", (t) => {
-  const documented = firstCells(read('docs/registration.md'), "## The agent's HTTP API").map((cell) => {
+  const documented = firstCells(read('docs/agent-api.md'), '## Routes').map((cell) => {
     // The second path of a cell has the method of the first; names in capitals stand for any.
     const route = cell.startsWith('/') ? `GET ${cell}` : cell;
     return { route, pattern: new RegExp(`^${route.replace(/(?<=\/)[A-Z]+/g, '[^/]+')}$`) };
