@@ -1,0 +1,79 @@
+// Runs the `console` blocks of a page in one bash, and compares what the commands print with what
+// the page shows. `$ ` begins a command and `> ` continues it; `…` in the output stands for any text.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { ExecutionContext } from 'ava';
+import { eventually, Hopeless } from '../harness/eventually.ts';
+import { cleanEnvironment, memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
+
+interface Step {
+  readonly command: string;
+  readonly output: string;
+}
+
+export function stepsOf(page: string): Step[] {
+  const blocks = [...page.matchAll(/^```console\n([\s\S]*?)^```/gm)].map(([, block]) => block!);
+  return blocks
+    .flatMap((block) => block.split(/^\$ /m).slice(1))
+    .map((step) => {
+      const [first, ...lines] = step.trimEnd().split('\n');
+      const continued = lines.filter((line) => line.startsWith('> ')).map((line) => line.slice(2));
+      return { command: [first, ...continued].join('\n'), output: lines.slice(continued.length).join('\n') };
+    });
+}
+
+/** The width of columns depends on what is in them, so runs of spaces count as one. */
+export function isShownAs(printed: string, shown: string): boolean {
+  const squeezed = (text: string): string => text.trim().replace(/ +/g, ' ');
+  const parts = squeezed(shown).split('…');
+  const pattern = parts.map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('.*');
+  return new RegExp(`^${pattern}$`, 's').test(squeezed(printed));
+}
+
+/**
+ * A command with output is repeated until it prints that, as a reader would repeat it while the
+ * processes start. All others run once, and must succeed.
+ */
+export async function runSteps(t: ExecutionContext, steps: readonly Step[], env: Record<string, string> = {}) {
+  const directory = memoryDirectory(t);
+  const path = [dirname(rollcallBin), dirname(process.execPath), process.env.PATH].join(':');
+  const shell = spawn('bash', {
+    cwd: directory,
+    detached: true,
+    stdio: ['pipe', 'pipe', 'ignore'],
+    env: cleanEnvironment({ ...env, PATH: path, no_proxy: '', NO_PROXY: '' }),
+  });
+  const closed = once(shell, 'close');
+  // The shell has a process group of its own, and kills it when its input ends, even if we crash.
+  shell.stdin.write("trap 'kill -KILL -- -$$' EXIT\n");
+  t.teardown(async () => {
+    shell.stdin.end();
+    await closed;
+  });
+  const exitCodes = createInterface({ input: shell.stdout })[Symbol.asyncIterator]();
+
+  for (const [index, { command, output }] of steps.entries()) {
+    // A file for each step, because jobs in the background go on writing to theirs.
+    const file = join(directory, `step-${index}.out`);
+    let printed = '';
+    const run = async (): Promise<string> => {
+      shell.stdin.write(`{ ${command}\n} > '${file}' 2>&1 < /dev/null; echo $?\n`);
+      const { done, value } = await exitCodes.next();
+      if (done) throw new Hopeless(`the shell ended at: ${command}`);
+      printed = readFileSync(file, 'utf8');
+      return value;
+    };
+    if (output === '') {
+      t.is(await run(), '0', `${command}\n${printed}`);
+      continue;
+    }
+    await eventually(
+      () => `${command}\nshould print:\n${output}\nbut prints:\n${printed}`,
+      () => run().then(() => isShownAs(printed, output)),
+    );
+  }
+}

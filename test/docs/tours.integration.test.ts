@@ -1,0 +1,49 @@
+// Runs the commands of the README's tour and of docs/getting-started.md, on ports that are free.
+
+import test from 'ava';
+import { freePorts } from '../harness/free-ports.ts';
+import { memoryDirectory, startRollcall } from '../harness/rollcall.ts';
+import { missingTools, testUnless, withTools } from '../harness/tools.ts';
+import { isShownAs, runSteps, stepsOf } from './console-session.ts';
+import { read } from './project-files.ts';
+
+const documentedPorts = [2379, 2380, 8500, 8600, 23790, 8080, 8081];
+
+async function withFreePorts(path: string): Promise<{ page: string; port: (documented: number) => number }> {
+  const free = await freePorts(documentedPorts.length);
+  const port = (documented: number): number => free[documentedPorts.indexOf(documented)] ?? documented;
+  const page = read(path).replace(/\b\d{4,5}\b/g, (text) => String(port(Number(text))));
+  return { page, port };
+}
+
+test('output counts as shown only if it differs in widths and where the page has an ellipsis', (t) => {
+  t.true(isShownAs('web   up  12:00\n', 'web up …'));
+  t.false(isShownAs('web down 12:00', 'web up …'));
+  t.false(isShownAs('127.0.0.1\n127.0.0.2', '127.0.0.1'));
+  t.false(isShownAs('127-0-0-1', '127.0.0.1'));
+});
+
+withTools('dig', 'curl')("the README's tour prints what it shows", async (t) => {
+  t.timeout(180_000);
+  const { page, port } = await withFreePorts('README.md');
+  const flags = /`npm start -- (--services-port \d+)`/.exec(page)![1]!.split(' ');
+  const ports = Object.entries({ client: 2379, peer: 2380, http: 8500, dns: 8600, proxy: 23790 });
+  const others = ports.map(([name, documented]) => `--${name}-port=${port(documented)}`);
+  await startRollcall(t, ['dev', `--data-dir=${memoryDirectory(t)}`, ...others, ...flags], { readyLines: 4 });
+  const steps = stepsOf(page.replaceAll('$ bin/rollcall', '$ rollcall'));
+
+  await runSteps(t, steps, { ROLLCALL_ENDPOINTS: `127.0.0.1:${port(2379)}` });
+
+  t.is(steps.at(-1)?.output, 'hello');
+});
+
+const withoutAddresses = process.platform === 'linux' ? undefined : 'only Linux has 127.0.0.2';
+
+testUnless(withoutAddresses ?? missingTools('dig', 'curl'))('getting started prints what it shows', async (t) => {
+  t.timeout(180_000);
+  const steps = stepsOf((await withFreePorts('docs/getting-started.md')).page);
+
+  await runSteps(t, steps);
+
+  t.true(steps.some(({ output }) => output === 'hello'));
+});
