@@ -30,8 +30,8 @@ interface ServiceHistory {
   readonly last: Map<string, JournalEntry>;
   /** Changes of the state of an instance in the last hour, oldest first. */
   readonly changes: Change[];
-  /** When its first instance was registered; 0 if that was before the journal began. */
-  bornMs: number;
+  /** The time of the last change that `changes` had no room for; 0 if there was none. */
+  forgottenMs: number;
   /** When an instance was lost for the last time; 0 if none was. */
   lostMs: number;
   /** The version of the history with the last entry. */
@@ -71,11 +71,10 @@ export class History {
     }
     if (entry.kind !== 'instance') return;
     const name = entry.service.toLowerCase();
-    const known = this.#services.get(name) ?? noHistory(entry.atMs);
+    const known = this.#services.get(name) ?? noHistory();
     this.#services.set(name, known);
     const { changes, last } = known;
-    if (entry.before !== undefined && !last.has(entry.slot)) known.bornMs = 0;
-    const before = endsStart(last.get(entry.slot), entry) ? undefined : letterOfRecord(entry.before);
+    const before = endsStart(last.get(entry.slot), entry, this.#startMs) ? undefined : letterOfRecord(entry.before);
     last.delete(entry.slot);
     last.set(entry.slot, entry);
     if (last.size > slotsPerServiceMax) last.delete(last.keys().next().value!);
@@ -83,7 +82,7 @@ export class History {
     const isFlap = entry.event === 'status' && before === letterOfRecord(entry.after);
     if (!isFlap) changes.push({ slot: entry.slot, atMs: entry.atMs, before });
     while (changes.length > 0 && changes[0]!.atMs <= entry.atMs - stripMs) changes.shift();
-    if (changes.length > changesPerServiceMax) changes.shift();
+    if (changes.length > changesPerServiceMax) known.forgottenMs = changes.shift()!.atMs;
     if (isLost(entry)) known.lostMs = Math.max(known.lostMs, entry.atMs);
     known.version = this.#version;
   }
@@ -124,39 +123,52 @@ export class History {
     unchecked: ReadonlySet<string> = new Set(),
   ): readonly ConditionChange[] {
     const sinceMs = nowMs - stripMs;
-    const { bornMs, changes, last } = this.#of(service);
+    const { forgottenMs, changes, last } = this.#of(service);
     const letters = new SlotLetters();
-    const past: Change[] = changes.filter(({ atMs }) => atMs > sinceMs);
-    // Of a large service, some registrations have been forgotten.
-    if (bornMs > sinceMs) for (const slot of last.keys()) past.push({ slot, atMs: bornMs, before: undefined });
+    const startMs = this.#startMs ?? nowMs;
+    // An entry says what was before it, but not since when. That reaches back only as far as all
+    // changes are known.
+    const knownMs = Math.max(startMs, forgottenMs);
+    const slots = knownMs > sinceMs ? new Set([...last.keys(), ...changes.map(({ slot }) => slot)]) : [];
+    const past: Change[] = [
+      ...[...slots].map((slot) => ({ slot, atMs: knownMs, before: undefined })),
+      ...changes.filter(({ atMs }) => atMs > sinceMs && atMs >= knownMs),
+    ];
     for (const instance of present) {
       const { slot } = instance;
       const entry = last.get(slot);
       if (unchecked.has(slot) || isUnchecked(instance, entry, nowMs)) continue;
       letters.set(slot, letterOf(stateOf(instance)));
-      const unrecorded =
-        entry === undefined ? beforeJournal(instance, this.#startMs ?? nowMs) : afterEntry(instance, entry);
+      const unrecorded = entry === undefined ? beforeJournal(instance, startMs) : afterEntry(instance, entry);
       past.push(...unrecorded.filter(({ atMs }) => atMs > sinceMs));
     }
     for (const { slot } of this.expired(service, present, nowMs)) letters.set(slot, 'g');
-    const conditions: ConditionChange[] = [];
-    let after = letters.condition;
-    // From now back to the past.
-    for (const { slot, atMs, before } of past.sort((a, b) => a.atMs - b.atMs).reverse()) {
-      letters.set(slot, before);
-      const earlier = letters.condition;
-      if (earlier !== after) conditions.push([atMs, after]);
-      after = earlier;
-    }
-    return conditions.length === 0 ? [] : [[0, after], ...conditions.reverse()];
+    return undone(letters, past, knownMs);
   }
 }
 
-function noHistory(bornMs: number): ServiceHistory {
-  return { last: new Map(), changes: [], bornMs, lostMs: 0, version: 0 };
+/** Undoes the changes, from now back to the past, and returns the conditions on the way. */
+function undone(letters: SlotLetters, changes: Change[], knownMs: number): ConditionChange[] {
+  const conditions: ConditionChange[] = [];
+  let after = letters.condition;
+  changes.sort((a, b) => a.atMs - b.atMs).reverse();
+  for (const [index, { slot, atMs, before }] of changes.entries()) {
+    letters.set(slot, before);
+    // The service never was in a state between the changes of one moment.
+    if (changes[index + 1]?.atMs === atMs) continue;
+    // Before that time, only an instance's own `since` is known: others may have been passing.
+    const earlier = atMs <= knownMs && letters.condition === 'down' ? 'failing' : letters.condition;
+    if (earlier !== after) conditions.push([atMs, after]);
+    after = earlier;
+  }
+  return conditions.length === 0 ? [] : [[0, after], ...conditions.reverse()];
 }
 
-const nothing: Readonly<ServiceHistory> = noHistory(0);
+function noHistory(): ServiceHistory {
+  return { last: new Map(), changes: [], forgottenMs: 0, lostMs: 0, version: 0 };
+}
+
+const nothing: Readonly<ServiceHistory> = noHistory();
 
 /** The letters of a service's instances, counted: the condition depends on which letters occur. */
 class SlotLetters {
@@ -200,10 +212,14 @@ function letterOfRecord(state: RecordedState | undefined): string | undefined {
   return isServing ? 'p' : letterOf(status === 'passing' ? 'gone' : status);
 }
 
-/** Whether `entry` is the first pass of an instance that was checked before it listened. */
-function endsStart(previous: JournalEntry | undefined, entry: JournalEntry): boolean {
-  if (previous?.event !== 'registered' || previous.after?.status !== 'critical') return false;
-  return entry.after?.isServing === true && entry.atMs - previous.atMs <= startMsMax;
+/**
+ * Whether `entry` is the first pass of an instance that was checked before it listened. One without
+ * a `previous` entry may have been registered just before the journal began.
+ */
+function endsStart(previous: JournalEntry | undefined, entry: JournalEntry, journalStartMs: number): boolean {
+  if (entry.before?.status !== 'critical' || entry.after?.isServing !== true) return false;
+  if (previous !== undefined && previous.event !== 'registered') return false;
+  return entry.atMs - (previous?.atMs ?? journalStartMs) <= startMsMax;
 }
 
 /** An instance that has just been registered has not failed. `last`: the last entry about it. */

@@ -135,6 +135,62 @@ test('nothing is claimed about the time before the journal', (t) => {
   t.deepEqual(historyOf([]).strip('web', [instance('a', 'passing', nowMs - 90 * minute)], nowMs), []);
 });
 
+test('an instance that was starting when the journal began has not failed', (t) => {
+  const history = historyOf([
+    entry(4, 'registered', 'x', { service: 'db' }),
+    entry(3.9, 'status', 'a', { before: critical, after: passing }),
+  ]);
+  t.deepEqual(history.strip('web', [instance('a')], nowMs), [
+    [0, 'absent'],
+    [nowMs - 3.9 * minute, 'ok'],
+  ]);
+});
+
+test('what was before the first entry of an instance reaches back only to the start of the journal', (t) => {
+  const warning: RecordedState = { status: 'warning', isServing: false };
+  const firsts = [
+    entry(2, 'status', 'a', { before: critical, after: passing }),
+    entry(2, 'status', 'a', { before: warning, after: passing }),
+    entry(2, 'status', 'a', { before: maintenance, after: passing }),
+    entry(2, 'deregistered', 'a', { before: critical }),
+    entry(2, 'expired', 'a', { before: critical }),
+  ];
+  for (const first of firsts) {
+    const history = historyOf([entry(4, 'registered', 'x', { service: 'db' }), first]);
+    const [earliest, next] = history.strip('web', first.after === undefined ? [] : [instance('a')], nowMs);
+    t.deepEqual([earliest, next?.[0]], [[0, 'absent'], nowMs - 4 * minute]);
+  }
+});
+
+test('a failure does not reach back over changes that were forgotten', (t) => {
+  const changes = Array.from({ length: 400 }, (_, index) => {
+    const [before, after] = index % 2 === 0 ? [passing, critical] : [critical, passing];
+    return entry(10 - index / 50, 'status', 'a', { before, after });
+  });
+  const last = entry(1, 'status', 'a', { before: passing, after: critical });
+  const history = historyOf([entry(90, 'registered', 'a', { after: passing }), ...changes, last]);
+  const [earliest, next] = history.strip('web', [instance('a', 'critical')], nowMs);
+  t.deepEqual(earliest, [0, 'absent']);
+  t.true(next![0] >= nowMs - 10 * minute);
+});
+
+test('a service is not called down for a time in which only its failing instance is known', (t) => {
+  const history = historyOf([entry(20, 'registered', 'x', { service: 'db' })]);
+  t.deepEqual(history.strip('web', [instance('a', 'critical', nowMs - 50 * minute), instance('b')], nowMs), [
+    [0, 'absent'],
+    [nowMs - 50 * minute, 'failing'],
+  ]);
+});
+
+test('instances that are replaced in one moment leave no outage', (t) => {
+  const history = historyOf([
+    entry(90, 'registered', 'x', { service: 'db' }),
+    entry(10, 'status', 'a', { before: passing, after: critical }),
+    entry(10, 'status', 'b', { before: critical, after: passing }),
+  ]);
+  t.deepEqual(history.strip('web', [instance('a', 'critical'), instance('b')], nowMs), []);
+});
+
 test('a new service was not there before, however many instances it has', (t) => {
   const ids = Array.from({ length: 500 }, (_, index) => `${index}`);
   const history = historyOf(ids.map((id) => entry(2, 'registered', id, { after: passing })));
@@ -155,7 +211,10 @@ test('a failure shows at once, before the journal has it', (t) => {
 });
 
 test('a service that recovers was down until then, before the journal has it', (t) => {
-  const history = historyOf([entry(30, 'status', 'a', { before: passing, after: critical })]);
+  const history = historyOf([
+    entry(90, 'registered', 'a', { after: passing }),
+    entry(30, 'status', 'a', { before: passing, after: critical }),
+  ]);
   t.deepEqual(history.strip('web', [instance('a', 'passing', nowMs - minute)], nowMs), [
     [0, 'ok'],
     [nowMs - 30 * minute, 'down'],
@@ -226,6 +285,7 @@ test('the timeline counts events, and failures apart', (t) => {
 
 test('maintenance is no failure: not in the strip, the timeline or the past', (t) => {
   const entries = [
+    entry(90, 'registered', 'a', { after: passing }),
     entry(50, 'status', 'a', { before: passing, after: maintenance, cause: 'new disk' }),
     entry(40, 'status', 'a', { before: maintenance, after: passing }),
     entry(30, 'status', 'a', { before: passing, after: critical, cause: 'http: 500' }),
