@@ -12,12 +12,16 @@ import type { Routes } from '../common/serve/routes.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { defaultPrefix } from '../registry/model/key-layout.ts';
+import { dataPrefix } from '../registry/model/kv-layout.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
 import { readKey, readLevel } from './key-reader.ts';
 import { PageFiles } from './page-files.ts';
 import { rowsAt } from './past.ts';
 import { leasesOf, serviceDetails } from './service-details.ts';
+
+/** What a client that may read the agent's API can read there as well. */
+const agentPrefixes = [defaultPrefix, dataPrefix];
 
 export interface DashboardRoutesOptions {
   readonly dashboard: Dashboard;
@@ -158,8 +162,8 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   );
   const keyOf = (context: Context, name: string): Buffer => Buffer.from(String(context.query[name] ?? ''), 'base64url');
   const refuseOthers = (key: Buffer): void => {
-    if (dashboard.hello.showsAllKeys || key.toString().startsWith(defaultPrefix)) return;
-    const message = `an agent shows only keys below ${defaultPrefix}; the dashboard of a core node shows all`;
+    if (dashboard.hello.showsAllKeys || agentPrefixes.some((prefix) => key.toString().startsWith(prefix))) return;
+    const message = `an agent shows only keys below ${agentPrefixes.join(' and ')}; the dashboard of a core node shows all`;
     throw new ApiError(Status.PERMISSION_DENIED, message);
   };
   router.get('/ui/data/keys', 'read', (context) =>

@@ -140,6 +140,13 @@ export interface Update {
   readonly timeline?: Timeline;
 }
 
+export interface CheckDetails {
+  readonly id: string;
+  readonly notes: string;
+  /** As the registry has it: agents publish only one line. Empty while it passes. */
+  readonly output: string;
+}
+
 export interface InstanceDetails {
   readonly id: string;
   /** The last part of its key. */
@@ -156,6 +163,12 @@ export interface InstanceDetails {
   readonly problem: string;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
+  readonly weight: number;
+  readonly priority: number;
+  /** The layout of its key, such as `skydns`, if another system owns it. Nothing can change it. */
+  readonly foreignLayout?: string;
+  /** Those that have notes or do not pass, without maintenance. */
+  readonly checks: readonly CheckDetails[];
   readonly chain: readonly ChainLink[];
   /** Who changed it last, and why. */
   readonly lastChange?: JournalEntry;

@@ -9,10 +9,12 @@ import { formatHostPort } from '../common/config/host-port.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { shellWord } from '../common/shell-word.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Member } from '../registry/catalog/selection.ts';
 import { type ExplainedInstance, explain } from '../registry/journal/explanation.ts';
+import type { Instance } from '../registry/model/instance.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { servicePrefix } from '../registry/model/key-layout.ts';
-import { nodeMaintenanceId, problemOf } from '../registry/model/verdict.ts';
+import { isMaintenance, nodeMaintenanceId, problemOf } from '../registry/model/verdict.ts';
 import { dnsAnswer } from './dns-answer.ts';
 import { type InstanceState, isUnchecked, severityOf, stateOf } from './instance-state.ts';
 import type { InstanceDetails, ServiceDetails } from './messages.ts';
@@ -55,6 +57,7 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
     unchecked.has(instance) ? 'unchecked' : stateOf(instance);
   const severity = (explained: ExplainedInstance): number => severityOf(stateIn(explained));
   const worstFirst = instances.toSorted((a, b) => severity(b) - severity(a) || (a.slot < b.slot ? -1 : 1));
+  const foreign = foreignLayoutsOf(catalog, known);
   return {
     name,
     total: instances.length,
@@ -62,6 +65,7 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
       ...instanceDetails(explained),
       state: stateIn(explained),
       isPermanent: leases.get(explained.slot) === 0n,
+      ...(foreign.has(explained.instance) ? { foreignLayout: foreign.get(explained.instance)! } : {}),
     })),
     gone: gone.slice(0, goneMax).map(({ end }) => end),
     ...(entry === undefined ? {} : { dns: dnsAnswer(entry, dns) }),
@@ -69,9 +73,24 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
   };
 }
 
+/** The names of the layouts of those members whose keys belong to other systems. */
+function foreignLayoutsOf(catalog: Catalog, members: readonly Member[]): ReadonlyMap<Instance, string> {
+  const found = new Map<Instance, string>();
+  if (catalog.layouts.length === 1) return found;
+  const instances = new Set(members.map(({ instance }) => instance));
+  const layouts = catalog.layouts.filter(({ holdsExpired }) => holdsExpired === undefined);
+  // Members do not know their keys.
+  for (const { key, reading } of catalog.entries()) {
+    if (reading.kind !== 'instance' || !instances.has(reading.instance)) continue;
+    const layout = layouts.find(({ prefix }) => key.startsWith(Buffer.from(prefix).toString('latin1')));
+    if (layout !== undefined) found.set(reading.instance, layout.name);
+  }
+  return found;
+}
+
 function instanceDetails(explained: ExplainedInstance): Omit<InstanceDetails, 'state' | 'isPermanent'> {
   const { id, slot, node, instance, verdict, sinceMs: since, lastChange } = explained;
-  const { address, port, meta, tags } = instance;
+  const { address, port, meta, tags, weight, priority } = instance;
   return {
     id,
     slot,
@@ -82,6 +101,11 @@ function instanceDetails(explained: ExplainedInstance): Omit<InstanceDetails, 's
     problem: problemOf(verdict) ?? '',
     tags,
     meta,
+    weight,
+    priority,
+    checks: instance.checks
+      .filter((check) => !isMaintenance(check) && (check.notes || check.status !== 'passing'))
+      .map(({ id, notes = '', status, output }) => ({ id, notes, output: status === 'passing' ? '' : output })),
     chain: verdict.chain,
     ...(lastChange === undefined ? {} : { lastChange }),
   };

@@ -1,7 +1,7 @@
 // node dist/test/ui/run-screenshots.js [--dir DIR] [--open]
 //
 // Photographs every view of the dashboard with made-up data, light and dark, wide and narrow. Two
-// of the pictures are in README (ui/images). With --open, it only starts the cluster, for people
+// of the pictures are in the docs (ui/images). With --open, it only starts the cluster, for people
 // who want to look around. `pngquant` makes the files small, if it is on PATH.
 
 import { mkdirSync } from 'node:fs';
@@ -32,7 +32,7 @@ const places = {
   keys: '#/keys',
 } as const;
 
-/** The size of the pictures in README. */
+/** The size of the pictures in the docs. */
 const readme = { width: 1200, height: 732 };
 
 async function startDemo(): Promise<string> {

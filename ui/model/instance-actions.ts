@@ -24,10 +24,14 @@ export interface Possibilities {
   readonly commands: readonly string[];
 }
 
-type Subject = Pick<InstanceDetails, 'id' | 'slot' | 'node' | 'state' | 'isPermanent' | 'isNodeInMaintenance'>;
+type Subject = Pick<
+  InstanceDetails,
+  'id' | 'slot' | 'node' | 'state' | 'isPermanent' | 'isNodeInMaintenance' | 'foreignLayout'
+>;
 
 export function possibilities(hello: Hello, service: string, instance: Subject, access: AgentAccess): Possibilities {
   const { id, node, state, isPermanent, isNodeInMaintenance } = instance;
+  if (instance.foreignLayout !== undefined) return { actions: [], commands: [] };
   const isInMaintenance = state === 'maintenance';
   const drains = hello.mayWrite ? drainActions(service, instance) : [];
   if (isPermanent) return { actions: hello.mayWrite ? [...drains, removal(service, instance)] : [], commands: [] };

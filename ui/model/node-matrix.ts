@@ -72,6 +72,15 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
   };
 }
 
+/** The worst state of a cell, and how many have it: `1/2`, `2` if all do, empty for one instance. */
+export function cellOf(letters: string): { readonly worst: InstanceState; readonly count: string } {
+  const states = [...letters].map(stateOfLetter);
+  const worst = states.reduce((a, b) => (severityOf(a) > severityOf(b) ? a : b));
+  const concerned = states.filter((state) => state === worst).length;
+  if (concerned < states.length) return { worst, count: `${concerned}/${states.length}` };
+  return { worst, count: concerned === 1 ? '' : String(concerned) };
+}
+
 /** Those that are held are answered as well. */
 const answeredLetters: ReadonlySet<string> = new Set([letterOf('passing'), letterOf('held')]);
 

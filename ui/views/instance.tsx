@@ -8,6 +8,7 @@ import { clockText, spanText } from '../model/time-text.ts';
 import { agentAccess, hello, nowMs } from '../state.ts';
 import { Actions } from './actions.tsx';
 import { Chain } from './chain.tsx';
+import { Checks } from './checks.tsx';
 import { DrainProgress } from './drain-progress.tsx';
 import { StateWord } from './marks.tsx';
 
@@ -19,7 +20,7 @@ interface InstanceProps {
 }
 
 export function Instance({ service, instance, startsOpen }: InstanceProps) {
-  const { id, node, state, since, problem } = instance;
+  const { id, node, state, since, problem, place, tags, weight } = instance;
   const [isOpen, setOpen] = useState(startsOpen);
   return (
     <li>
@@ -36,6 +37,9 @@ export function Instance({ service, instance, startsOpen }: InstanceProps) {
             {since === undefined ? null : (
               <time title={`for ${spanText(nowMs.value - since)}`}>{clockText(since, nowMs.value)}</time>
             )}
+          </span>
+          <span class="brief">
+            <bdi>{line([place, ...tags, ...(weight === 1 ? [] : [`weight ${weight}`])].join(' · '))}</bdi>
           </span>
           {problem === '' ? null : <span class="problem">{line(problem)}</span>}
         </summary>
@@ -54,15 +58,20 @@ function Steps({ service, instance }: Pick<InstanceProps, 'service' | 'instance'
     <>
       <Chain chain={chain} state={state} canUndo={canUndo} />
       {state === 'draining' ? <DrainProgress service={service} slot={instance.slot} /> : null}
+      <Checks instance={instance} />
       <Facts instance={instance} />
       <Actions service={service} instance={instance} />
     </>
   );
 }
 
-function Facts({ instance: { place, tags, meta, lastChange } }: { readonly instance: InstanceDetails }) {
+function Facts({ instance }: { readonly instance: InstanceDetails }) {
+  const { place, tags, meta, weight, priority, foreignLayout, lastChange } = instance;
   const facts: (readonly [string, string])[] = [['Address', place]];
   if (tags.length > 0) facts.push(['Tags', tags.join('  ')]);
+  if (weight !== 1) facts.push(['Weight', String(weight)]);
+  if (priority !== 1) facts.push(['Priority', String(priority)]);
+  if (foreignLayout !== undefined) facts.push(['Owner', `another system (${foreignLayout}): change it there`]);
   if (lastChange?.actor) {
     facts.push(['Changed by', `${lastChange.actor}, ${clockText(lastChange.atMs, nowMs.value)}`]);
   }

@@ -11,8 +11,9 @@ import { hello, place } from '../state.ts';
 import { KeyValue } from './key-value.tsx';
 
 const loader = new Loader<KeyDetails>();
-/** `/rollcall/` in base64url: an agent shows nothing else. */
+/** An agent shows nothing but these two. Keys are in base64url. */
 const registryFolder = btoa('/rollcall/').replace(/=+$/, '');
+const consulFolder: KeyEntry = { name: "Consul's KV", key: btoa('/rollcall-kv/data/'), isFolder: true };
 
 export function Keys() {
   useSignalEffect(() => {
@@ -27,7 +28,10 @@ export function Keys() {
       <nav aria-label="Tree of keys">
         <Folder prefix={known.showsAllKeys ? '' : registryFolder} />
         {known.showsAllKeys ? null : (
-          <p class="note">An agent shows only the keys of the registry. Open this page on a core node to see all.</p>
+          <>
+            <SubFolder entry={consulFolder} />
+            <p class="note">An agent shows only the registry and Consul's KV. The page of a core node has all keys.</p>
+          </>
         )}
       </nav>
       <section class={place.value.item === '' ? 'value' : 'value opened'} aria-label="Chosen key" tabIndex={-1}>

@@ -1,9 +1,8 @@
 // Nodes × services: what runs where. A problem of a host is a row, a problem of a service a column.
 
 import { computed } from '@preact/signals';
-import { type InstanceState, severityOf, stateOfLetter } from '../../dashboard/instance-state.ts';
 import { shapeOf } from '../model/mark-shapes.ts';
-import { type NodeMatrix, nodeMatrix } from '../model/node-matrix.ts';
+import { cellOf, type NodeMatrix, nodeMatrix } from '../model/node-matrix.ts';
 import { hashOf } from '../model/place.ts';
 import { line, short } from '../model/shown-text.ts';
 import { clockText } from '../model/time-text.ts';
@@ -95,14 +94,14 @@ interface CellProps {
 }
 
 function Cell({ label, states, title }: CellProps) {
-  const worst = [...states].map(stateOfLetter).reduce((a: InstanceState, b) => (severityOf(a) > severityOf(b) ? a : b));
-  const text = `${line(title)}: ${worst}`;
+  const { worst, count } = cellOf(states);
+  const text = `${line(title)}: ${count === '' ? '' : `${count} `}${worst}`;
   return (
     <a class="cell" href={hashOf({ view: 'services', item: label })} title={text} aria-label={text}>
       <svg aria-hidden="true" width="8" height="8" viewBox="0 0 8 8">
         <path class={`mark ${worst}`} d={shapeOf(worst)} />
       </svg>
-      {states.length > 1 ? <small>{states.length}</small> : null}
+      {count === '' ? null : <small>{count}</small>}
     </a>
   );
 }
