@@ -10,7 +10,6 @@ import { productVersion } from '../common/version.ts';
 /** Files that name the current version. npm changes its own. */
 export const versionedFiles = [
   'common/version.ts',
-  'README.md',
   'deploy/kubernetes/README.md',
   'deploy/kubernetes/core.yaml',
   'deploy/kubernetes/node.yaml',

@@ -39,7 +39,7 @@ const rowsPerWriteMax = 8192;
  * batch may have any size.
  */
 const queuedRowsMax = 1_000_000;
-/** Rows per native read. Reading more at once is hardly faster (see DESIGN.md). */
+/** Rows per native read. Reading more at once is hardly faster. */
 const rowsPerRead = 256;
 const keysPerRead = 1024;
 /** A value may have 1.5 MiB, so the first rows of a scan decide how many later reads may have. */

@@ -1,5 +1,4 @@
-// Bugs of etcd's watches, with one test for each, which fails on a server that has the bug. The
-// table is in the DESIGN.md of the watch engine.
+// Bugs of etcd's watches, with one test for each, which fails on a server that has the bug.
 
 import test from 'ava';
 import {

@@ -23,7 +23,7 @@ import type { Timeline } from '../timeline.ts';
 import { Trouble } from './trouble.ts';
 
 const clusterId = 0x5151n;
-/** As docs/operations.md recommends. */
+/** As docs/backup.md recommends. */
 const bumpRevision = 1_000_000_000;
 
 export interface CoreParts {
