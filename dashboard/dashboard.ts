@@ -8,17 +8,21 @@ import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { Sites } from '../registry/sites/sites.ts';
 import { Board, renewalMs } from './board.ts';
 import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
 import type { ActionAccess } from './instance-actions.ts';
 import { JournalFollower } from './journal-follower.ts';
 import type { KeyAccess } from './key-reader.ts';
-import type { Hello, Timeline } from './messages.ts';
+import type { Hello, SiteFacts, Timeline } from './messages.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
 import { timelineOf } from './past.ts';
+import { siteFacts } from './site-facts.ts';
 
 /** After a keeper has died, there is another one within this time. */
 const electionMaxMs = 10_000;
+/** Counting the instances of zones looks at all of them. */
+const sitesPeriodMs = 1_000;
 
 /** What the client of a page may see and do. */
 export interface PageCaller extends KeyAccess, ActionAccess {
@@ -36,6 +40,8 @@ export interface PageCaller extends KeyAccess, ActionAccess {
 /** The registry, as current as this process knows it. */
 export interface RegistryView {
   readonly catalog: Catalog;
+  /** Absent on a core node. */
+  readonly sites?: Sites;
   readonly freshness: Freshness;
   /** For how long the cluster has been unavailable; 0 while it is not. */
   readonly lostForMs: number;
@@ -69,6 +75,9 @@ export class Dashboard implements PageSource {
   #clusterChange = 0;
   #timelineChange = 0;
   #timeline: Timeline | undefined;
+  #sites: SiteFacts | undefined;
+  #sitesChange = 0;
+  #sitesDueMs = 0;
   #historyVersion = 0;
   #freshness: Freshness | undefined;
   /** The last time that parts of the board could grow old, in units of `renewalMs`. */
@@ -155,6 +164,18 @@ export class Dashboard implements PageSource {
     this.#catalogVersion = catalog.version;
     this.#freshness = freshness;
     this.#historyVersion = history.version;
+    this.#refreshSites();
+  }
+
+  #refreshSites(): void {
+    const { clock } = this.#options;
+    const { catalog, freshness, sites } = this.registry;
+    if (freshness === 'loading' || clock.monotonicMs() < this.#sitesDueMs) return;
+    this.#sitesDueMs = clock.monotonicMs() + sitesPeriodMs;
+    const facts = siteFacts(catalog, sites, clock.wallMs());
+    if (JSON.stringify(facts) === JSON.stringify(this.#sites)) return;
+    this.#sites = facts;
+    this.#sitesChange = this.#board.touch();
   }
 
   updateSince(change: number): string {
@@ -168,6 +189,7 @@ export class Dashboard implements PageSource {
       unreadable: catalog.unreadableCount,
       isUnkept: this.#hasNoKeeper || undefined,
       cluster: this.#clusterChange > change ? this.#cluster.facts : undefined,
+      sites: this.#sitesChange > change ? (this.#sites ?? null) : undefined,
       timeline: this.#timelineChange > change ? this.#timeline : undefined,
     };
     return `${JSON.stringify(head).slice(0, -1)},${this.#board.since(change)}}`;

@@ -91,6 +91,42 @@ export interface ClusterFacts {
   readonly problem?: string;
 }
 
+export interface ZoneFacts {
+  readonly name: string;
+  readonly nodes: number;
+  /** Instances. */
+  readonly answered: number;
+  readonly total: number;
+}
+
+/** Another datacenter. A core node has no link to it, and knows only name and URLs. */
+export interface DatacenterFacts {
+  readonly name: string;
+  readonly urls: readonly string[];
+  readonly freshness?: Update['freshness'];
+  /** When it was last in sync, or first tried; absent while it is in sync. */
+  readonly lostSince?: number;
+  readonly problem?: string;
+}
+
+/** A service that this host does not answer from the nearest place that its policy has. */
+export interface MovedService {
+  readonly label: string;
+  readonly datacenter: string;
+  readonly since: number;
+  /** `zone a: 0, dc1: 0, dc2: 3` */
+  readonly passing: string;
+}
+
+export interface SiteFacts {
+  /** Where this host is; absent on a core node. */
+  readonly home?: { readonly datacenter: string; readonly zone: string };
+  readonly zones: readonly ZoneFacts[];
+  readonly datacenters: readonly DatacenterFacts[];
+  readonly policies: readonly { readonly service: string; readonly text: string }[];
+  readonly moved: readonly MovedService[];
+}
+
 /** The values of client flags, or `CA_FILE` and such for the user to replace. */
 export interface CommandAccess {
   readonly cacert?: string;
@@ -136,8 +172,17 @@ export interface Update {
   /** No process keeps the registry, so nothing is written to the journal. */
   readonly isUnkept?: true;
   readonly cluster?: ClusterFacts;
+  /** Sent when it has changed; null if there is nothing to say. */
+  readonly sites?: SiteFacts | null;
   /** Sent when the journal has new entries. */
   readonly timeline?: Timeline;
+}
+
+export interface CheckDetails {
+  readonly id: string;
+  readonly notes: string;
+  /** As the registry has it: agents publish only one line. Empty while it passes. */
+  readonly output: string;
 }
 
 export interface InstanceDetails {
@@ -156,6 +201,13 @@ export interface InstanceDetails {
   readonly problem: string;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
+  readonly weight: number;
+  readonly priority: number;
+  readonly zone?: string | undefined;
+  /** The layout of its key, such as `skydns`, if another system owns it. Nothing can change it. */
+  readonly foreignLayout?: string;
+  /** Those that have notes or do not pass, without maintenance. */
+  readonly checks: readonly CheckDetails[];
   readonly chain: readonly ChainLink[];
   /** Who changed it last, and why. */
   readonly lastChange?: JournalEntry;

@@ -37,7 +37,7 @@ const serviceTypes: Record<keyof typeof serviceKeys, Schema> = {
   meta: { type: 'object', additionalProperties: textOrNothing, maxProperties: metaPairsMax },
   weight: integer(0, 65535),
   priority: integer(0, 65535),
-  zone: { type: 'string' },
+  zone: { type: ['string', 'integer'] },
   drop_expired: flag,
   checks: list({ $ref: '#/definitions/check' }, definitionLimits.checksPerService),
 };
@@ -80,7 +80,7 @@ function mapping(
 ): Schema & { readonly properties: Schema } {
   const properties = [required, ...optional].map((name) => {
     const type = name === required ? types[name] : { anyOf: [types[name], { type: 'null' }] };
-    return [name, { description: keys[name]!.help, ...type }] as const;
+    return [name, { description: keys[name]!.help.replace(/\[([^[\]]+)\]\([^()]+\)/g, '$1'), ...type }] as const;
   });
   return {
     type: 'object',

@@ -18,6 +18,7 @@ export const services = computed(() => overview.value.services);
 export const nodes = computed(() => overview.value.nodes);
 export const nodesCount = computed(() => countNodes({ services: services.value, nodes: nodes.value }));
 export const cluster = computed(() => overview.value.cluster);
+export const sites = computed(() => overview.value.sites);
 export const timeline = computed(() => overview.value.timeline);
 export const isUnkept = computed(() => overview.value.latest?.isUnkept === true);
 export const freshness = computed(() => overview.value.latest?.freshness);

@@ -15,7 +15,7 @@ export function apiGuards(access: ApiAccess, known: KnownDatacenters): Readonly<
     const refusal = access.refusal(right, context.req);
     if (refusal !== undefined) throw new Refusal(403, refusal);
     refuseNamespaces(context.query);
-    return refuseOtherDatacenter(context.path, context.query.dc, known);
+    return refuseOtherDatacenter(context.path, context.query.dc ?? context.query.datacenter, known);
   };
   return {
     async read(context, proceed) {

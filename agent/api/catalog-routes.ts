@@ -62,7 +62,7 @@ export function addCatalogRoutes(
       const isNearAgent = context.query.near === '_agent';
       const query = readQuery(isNearAgent ? { ...context.query, near: ownNode() } : context.query);
       checkFilter(read, query.filter);
-      const other = otherDatacenter(context.query.dc, datacenter);
+      const other = otherDatacenter(context.query.dc ?? context.query.datacenter, datacenter);
       const source = sourceOf(registry, { read, name, query }, other);
       await source.prepare();
       if (query.index > 0) await waiting.whileKnown(source, query, context);

@@ -69,12 +69,12 @@ export const serviceKeys = {
   zone: {
     example: 'eu-west-1a',
     default: 'that of the agent',
-    help: 'zone of the instance: letters, digits, `.`, `-` and `_`, at most 63 characters',
+    help: '[zone](datacenters.md) of the instance',
   },
   drop_expired: {
     example: 'true',
     default: '`false`',
-    help: 'never [hold](#when-agents-go-silent) the instance when its agent goes silent; for services with a single writer',
+    help: 'never [hold](holds.md) the instance when its agent goes silent; for services with a single writer',
   },
   checks: {
     example: '[{ http: /healthz }]',

@@ -119,7 +119,9 @@ function readName(value: unknown, path: FieldPath, reader: FieldReader, octetsMa
 
 export function readZone(value: unknown, path: FieldPath, reader: FieldReader): Pick<Locality, 'zone'> {
   if (value === undefined || value === '') return {};
-  const zone = reader.text(value, path, { lengthMax: nameCharsMax, expected: 'the name of a zone' });
+  // Some clouds number their zones.
+  const text = Number.isInteger(value) ? String(value) : value;
+  const zone = reader.text(text, path, { lengthMax: nameCharsMax, expected: 'the name of a zone' });
   const problem = zone === undefined ? undefined : zoneProblem(zone);
   if (problem !== undefined) reader.fail(path, problem);
   return locality({ zone });

@@ -8,6 +8,7 @@ import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { inheritedLocality } from '../../registry/model/locality.ts';
 import { formatNode, type Node } from '../../registry/model/node.ts';
+import { wanOf } from '../../registry/model/remote-reading.ts';
 import { worstStatus } from '../checks/check-status.ts';
 
 export interface ExternalNode {
@@ -97,7 +98,7 @@ function settled(node: Node, instances: ReadonlyMap<string, Instance>, wallMs: n
     const since = instance.status === status && instance.since !== undefined ? instance.since : wallMs;
     const slot = instanceSlot({ ...instance, node: node.name, address });
     const { wanAddress: _, ...own } = instance;
-    const place = inheritedLocality(instance, { zone: node.zone, wanAddress: node.external?.taggedAddresses?.wan });
+    const place = inheritedLocality(instance, { zone: node.zone, wanAddress: wanOf(node.external?.taggedAddresses) });
     return { ...own, ...place, node: node.name, address, slot, checks, status, since };
   });
   return { node, instances: new Map(after.map((instance) => [instance.id, instance])) };

@@ -5,9 +5,9 @@ import { printableLine } from '../../common/printable-text.ts';
 import type { Explanation } from '../../registry/journal/explanation.ts';
 import { isLost } from '../../registry/model/journal-entry.ts';
 import { tierName } from '../../registry/model/nearest-tier.ts';
+import { policyText } from '../../registry/model/service-policy.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { PlacedInstances, ReadTier } from './placed-instances.ts';
-import { policyText } from './policy.ts';
 
 /** `answered from dc2: dc1 has 0 of 3 passing since …` */
 function placementSummary({ chosen, tiers }: PlacedInstances, explanation: Explanation): string {

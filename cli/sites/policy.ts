@@ -4,7 +4,13 @@ import { DeleteRangeRequest, PutRequest } from '../../common/api/generated/messa
 import type { OptionValues } from '../../common/config/option.ts';
 import { formatDuration } from '../../common/config/units.ts';
 import { everyService, policiesPrefix, policyName } from '../../registry/model/routing-keys.ts';
-import { formatPolicy, policyDefaults, policyLimits, type ServicePolicy } from '../../registry/model/service-policy.ts';
+import {
+  formatPolicy,
+  policyDefaults,
+  policyLimits,
+  policyText,
+  type ServicePolicy,
+} from '../../registry/model/service-policy.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { serviceNameOf, usageError } from '../service/arguments.ts';
 import { printService } from '../service/output.ts';
@@ -127,12 +133,4 @@ async function show(session: Session, name: string | undefined): Promise<void> {
 
 function keyOf(name: string): Buffer {
   return Buffer.from(policiesPrefix() + name);
-}
-
-/** `own zone, then this datacenter, then dc2; enough is 2 passing` */
-export function policyText({ failover, minInstances, preferZone }: ServicePolicy): string {
-  const places = [...(preferZone ? ['own zone'] : []), 'this datacenter', ...failover];
-  return places.length === 1
-    ? 'all of this datacenter'
-    : `${places.join(', then ')}; enough is ${minInstances} passing`;
 }

@@ -46,7 +46,7 @@ export class AccessRules {
     return {
       status: 403,
       error: 'http_request_denied',
-      message: `${host} is not the name of a service (${names}); --http-allow-host allows other hosts`,
+      message: `${host} is not the name of a service (${names}); --http-allow-host (of rollcall host: --proxy-http-allow-host) allows other hosts`,
     };
   }
 

@@ -171,7 +171,7 @@ function localityFields({ zone, wanAddress }: Record<string, unknown>): Locality
   if (zone === undefined && wanAddress === undefined) return undefined;
   const wan = typeof wanAddress === 'string' ? parseAddress(wanAddress) : undefined;
   return locality({
-    zone: typeof zone === 'string' && zoneProblem(zone) === undefined ? zone : undefined,
+    zone: ['string', 'number'].includes(typeof zone) && zoneProblem(`${zone}`) === undefined ? `${zone}` : undefined,
     wanAddress: wan !== undefined && 'address' in wan ? wan.address : undefined,
   });
 }

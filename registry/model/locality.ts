@@ -1,7 +1,5 @@
 // Where a node or an instance is: its zone, and its address for other datacenters. Pure.
 
-import { quoted } from './dns-label.ts';
-
 export interface Locality {
   /** Zones are compared without regard to case. */
   readonly zone?: string;
@@ -9,8 +7,8 @@ export interface Locality {
   readonly wanAddress?: string;
 }
 
-const zoneCharsMax = 63;
-const zoneName = /^[A-Za-z0-9][A-Za-z0-9._-]*$/;
+/** Consul's clients may send any text. */
+const zoneName = /^\P{Cc}{1,255}$/u;
 
 /** The same fields in the order in which they are stored, without those that are empty. */
 export function locality({ zone, wanAddress }: { [Field in keyof Locality]?: string | undefined }): Locality {
@@ -27,8 +25,7 @@ export function inheritedLocality(
 
 /** Why a zone cannot have this name, or undefined. */
 export function zoneProblem(name: string): string | undefined {
-  if (zoneName.test(name) && name.length <= zoneCharsMax) return undefined;
-  return `${quoted(name)} is not the name of a zone: letters, digits, ".", "-" and "_", at most ${zoneCharsMax} long`;
+  return zoneName.test(name) ? undefined : 'the name of a zone is one line of up to 255 characters';
 }
 
 /** `zone` is in lower case. */

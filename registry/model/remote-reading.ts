@@ -1,5 +1,5 @@
 // The instances and nodes of another datacenter as its clients here see them: with its name, and at
-// their WAN addresses. These follow Consul's `translate_wan_addrs`. Pure.
+// their WAN addresses. Unlike Consul, this never joins the LAN address with the WAN port. Pure.
 
 import type { DatacenterRecord } from './datacenter-record.ts';
 import type { Instance } from './instance.ts';
@@ -10,14 +10,14 @@ export function remoteReading(reading: Reading, datacenter: DatacenterRecord): R
   if (reading.kind === 'instance') return { ...reading, instance: remoteInstance(reading.instance, datacenter) };
   if (reading.kind !== 'node' || datacenter.lanAddresses) return reading;
   const { node } = reading;
-  const wan = validAddress(node.external?.taggedAddresses?.wan ?? node.wanAddress);
+  const wan = validAddress(wanOf(node.external?.taggedAddresses) ?? node.wanAddress);
   return wan === undefined ? reading : { ...reading, node: { ...node, address: wan, lanAddress: node.address } };
 }
 
 /** Its own tagged address `wan` comes first. That of its host counts if it has no address itself. */
 export function remoteInstance(instance: Instance, { name, lanAddresses }: DatacenterRecord): Instance {
   const { address, port, taggedAddresses, wanAddress } = instance;
-  const tagged = taggedAddresses?.wan;
+  const tagged = wanOf(taggedAddresses);
   if (lanAddresses || (tagged === undefined && wanAddress === undefined)) return { ...instance, datacenter: name };
   return {
     ...instance,
@@ -26,6 +26,11 @@ export function remoteInstance(instance: Instance, { name, lanAddresses }: Datac
     port: tagged?.port || port,
     lanPlace: { address, port },
   };
+}
+
+/** Of tagged addresses, the one for other datacenters. */
+export function wanOf<T>(tagged: Readonly<Record<string, T>> | undefined): T | undefined {
+  return tagged?.wan ?? tagged?.wan_ipv4 ?? tagged?.wan_ipv6;
 }
 
 function validAddress(text: string | undefined): string | undefined {

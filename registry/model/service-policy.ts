@@ -43,6 +43,14 @@ export function parsePolicy(value: Buffer | string): Parsed<ServicePolicy> {
   return { value: { preferZone, minInstances, failover: names, failbackMs } };
 }
 
+/** `own zone, then this datacenter, then dc2; enough is 2 passing` */
+export function policyText({ failover, minInstances, preferZone }: ServicePolicy): string {
+  const places = [...(preferZone ? ['own zone'] : []), 'this datacenter', ...failover];
+  return places.length === 1
+    ? 'all of this datacenter'
+    : `${places.join(', then ')}; enough is ${minInstances} passing`;
+}
+
 function isWithin(value: unknown, min: number, max: number): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
 }

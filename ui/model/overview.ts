@@ -1,11 +1,12 @@
 // What the page knows: the sum of the updates that it has received. Pure.
 
-import type { ClusterFacts, NodeRow, ServiceRow, Timeline, Update } from '../../dashboard/messages.ts';
+import type { ClusterFacts, NodeRow, ServiceRow, SiteFacts, Timeline, Update } from '../../dashboard/messages.ts';
 
 export interface Overview {
   readonly services: ReadonlyMap<string, ServiceRow>;
   readonly nodes: ReadonlyMap<string, NodeRow>;
   readonly cluster: ClusterFacts | undefined;
+  readonly sites?: SiteFacts | undefined;
   readonly timeline: Timeline | undefined;
   readonly latest:
     | Pick<Update, 'at' | 'revision' | 'freshness' | 'lostForMs' | 'problem' | 'unreadable' | 'isUnkept'>
@@ -26,6 +27,7 @@ export function withUpdate(before: Overview, update: Update): Overview {
     services: merged(before.services, { isFull, set: services, gone: goneServices, keyOf: ({ label }) => label }),
     nodes: merged(before.nodes, { isFull, set: nodes, gone: goneNodes, keyOf: ({ name }) => name }),
     cluster: update.cluster ?? before.cluster,
+    sites: update.sites === undefined && !isFull ? before.sites : (update.sites ?? undefined),
     timeline: update.timeline ?? before.timeline,
     latest: update,
   };

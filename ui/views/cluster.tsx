@@ -6,6 +6,7 @@ import { bytesText } from '../model/bytes-text.ts';
 import { line } from '../model/shown-text.ts';
 import { cluster as facts } from '../state.ts';
 import { StateWord } from './marks.tsx';
+import { Sites } from './sites.tsx';
 
 export function Cluster() {
   const cluster = facts.value;
@@ -36,6 +37,7 @@ export function Cluster() {
           ))}
         </tbody>
       </table>
+      <Sites />
     </section>
   );
 }

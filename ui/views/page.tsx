@@ -23,6 +23,7 @@ import { Nodes } from './nodes.tsx';
 import { ServiceDetails } from './service-details.tsx';
 import { Services } from './services.tsx';
 import { SignIn } from './sign-in.tsx';
+import { SiteNotes } from './sites.tsx';
 import { TimeSlider } from './time-slider.tsx';
 import { Facts, Verdict } from './verdict.tsx';
 
@@ -57,6 +58,7 @@ export function Page() {
         {hasData ? (
           <>
             <Facts />
+            <SiteNotes />
             {showsPast.has(place.value.view) || past.value !== undefined ? <TimeSlider /> : null}
             <div class="view">
               {past.value === undefined || showsPast.has(place.value.view) ? null : (

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { siteFacts } from '../../../dashboard/site-facts.ts';
 import { nameFromText } from '../../../dns/name.ts';
 import type { Destination } from '../../../proxy/routes/balancer.ts';
 import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
@@ -248,4 +249,24 @@ test('the proxy tries the farther tiers when the near instances refuse it', asyn
   t.deepEqual(tried(world, { service: 'web', datacenter: 'dc1' }).sort(), [11, 12]);
   t.false(world.balancer.knows({ service: 'web', datacenter: 'dc4', isAnyDatacenter: true }));
   t.is(world.balancer.whyUnknown({ service: 'web', datacenter: 'dc4' }), 'unknown datacenter');
+});
+
+test('the dashboard of an idle host shows zones, links and what has failed over', async (t) => {
+  const world = await ThreeSites.started('all', usual);
+  const { catalog, sites } = world.registry;
+  const facts = async () => {
+    siteFacts(catalog, sites, world.clock.wallMs());
+    await world.clock.runFor(5_000);
+    return siteFacts(catalog, sites, world.clock.wallMs());
+  };
+  t.like(await facts(), { zones: [{ name: 'a', answered: 1 }], datacenters: [{ freshness: 'live' }], moved: [] });
+  world.put(11, { zone: 'a', ...failing });
+  world.remove(12);
+  world.cut('dc3');
+  await world.clock.runFor(10);
+  t.like(await facts(), {
+    zones: [{ name: 'a', answered: 0, total: 1 }],
+    datacenters: [{ freshness: 'live' }, { freshness: 'stale', problem: 'connection refused' }],
+    moved: [{ label: 'web', datacenter: 'dc2' }],
+  });
 });

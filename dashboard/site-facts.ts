@@ -1,0 +1,78 @@
+// What a page shows about zones, other datacenters and failover. On a host, looking counts as a
+// use: it opens the links, and follows the fallbacks of services that need them.
+
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import { isServing } from '../registry/model/instance.ts';
+import { tierName } from '../registry/model/nearest-tier.ts';
+import { everyService } from '../registry/model/routing-keys.ts';
+import { policyText } from '../registry/model/service-policy.ts';
+import { wholeService } from '../registry/sites/choice.ts';
+import type { Sites } from '../registry/sites/sites.ts';
+import type { DatacenterFacts, MovedService, SiteFacts, ZoneFacts } from './messages.ts';
+
+/** For each list. */
+const rowsMax = 100;
+
+/** Undefined if the cluster has neither zones, nor other datacenters, nor policies. */
+export function siteFacts(catalog: Catalog, sites: Sites | undefined, nowMs: number): SiteFacts | undefined {
+  const { datacenters, policies } = catalog.routing;
+  const zones = zoneFacts(catalog);
+  if (zones.length + datacenters.size + policies.size === 0) return undefined;
+  return {
+    ...(sites && { home: sites.home }),
+    zones,
+    datacenters: [...datacenters.values()].map(({ name, urls }) => ({ name, urls, ...linkFacts(sites, name, nowMs) })),
+    policies: [...policies]
+      .slice(0, rowsMax)
+      .map(([service, policy]) => ({ service, text: policy === undefined ? 'cannot be read' : policyText(policy) })),
+    moved: sites === undefined ? [] : movedServices(catalog, sites),
+  };
+}
+
+function zoneFacts(catalog: Catalog): ZoneFacts[] {
+  const zones = new Map<string, { name: string; nodes: number; answered: number; total: number }>();
+  const of = (zone: string) => {
+    const name = zone.toLowerCase();
+    if (!zones.has(name)) zones.set(name, { name, nodes: 0, answered: 0, total: 0 });
+    return zones.get(name)!;
+  };
+  for (const { zone } of catalog.nodes()) if (zone !== undefined) of(zone).nodes++;
+  for (const service of catalog.services()) {
+    for (const { instance } of service.whole().members()) {
+      if (instance.zone === undefined) continue;
+      const counts = of(instance.zone);
+      counts.total++;
+      if (isServing(instance)) counts.answered++;
+    }
+  }
+  return [...zones.values()].sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, rowsMax);
+}
+
+function linkFacts(sites: Sites | undefined, name: string, nowMs: number): Omit<DatacenterFacts, 'name' | 'urls'> {
+  const link = sites?.link(name);
+  if (link === undefined) return {};
+  const { freshness, lostForMs, problem } = link;
+  if (freshness === 'live') return { freshness };
+  // In whole seconds, so that it stays the same.
+  return { freshness, lostSince: Math.round((nowMs - lostForMs) / 1000) * 1000, ...(problem && { problem }) };
+}
+
+function movedServices(catalog: Catalog, sites: Sites): MovedService[] {
+  const { routing } = catalog;
+  const known = routing.policies.has(everyService) ? Array.from(catalog.services(), ({ label }) => label) : [];
+  const isShort = (label: string): boolean =>
+    (catalog.service(label)?.whole().serving.length ?? 0) < (routing.policyOf(label)?.minInstances ?? 0);
+  const short = [...routing.policies.keys(), ...known].filter((label) => label !== everyService && isShort(label));
+  for (const label of short.slice(0, rowsMax)) sites.placement(label)?.choose(wholeService);
+  return [...sites.placements]
+    .filter(([, { whole }]) => whole.ranked.length > 0 && whole.tier !== whole.tiers[0])
+    .slice(0, rowsMax)
+    .map(([label, { sinceMs, whole }]) => ({
+      label,
+      datacenter: whole.tier.datacenter,
+      since: sinceMs,
+      passing: whole.tiers
+        .map((tier) => `${tierName(tier)}: ${tier.passing}${tier.isStale ? ' (stale)' : ''}`)
+        .join(', '),
+    }));
+}
