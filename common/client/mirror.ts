@@ -18,7 +18,9 @@ import { type Backoff, createBackoff } from './backoff.ts';
 import { copyOfEvent, copyOfKeyValue } from './event-copy.ts';
 import { advanceMark, type HistoryMark, historyIsBroken, judgeHeader } from './history-check.ts';
 import { type OutgoingCall, outgoingCall } from './outgoing-call.ts';
+import type { Pace } from './pace.ts';
 import { type KeyRange, prefixRange } from './prefix-range.ts';
+import type { WatchStream } from './watch-stream.ts';
 import { createWatcher, requireLeader, type Watcher } from './watcher.ts';
 
 /**
@@ -45,6 +47,12 @@ export interface MirrorOptions {
   readonly pageKeys?: number;
   /** How long the watch may be silent before the server is probed; default 10 s. */
   readonly silenceMs?: number;
+  /** A stream that is shared with other mirrors; default: one of its own. */
+  readonly stream?: WatchStream | undefined;
+  /** Each load waits until the cluster has room. */
+  readonly pace?: Pace | undefined;
+  /** Somebody waits for the first snapshot, so the first load ignores `pace`. */
+  readonly isAwaited?: boolean;
   /**
    * Returns an error for a key that makes all others unusable. The mirror is then `lost`, and
    * delivers nothing until that key has changed.
@@ -77,8 +85,13 @@ export interface Mirror {
 /** Starts loading at once. */
 export function createMirror(service: Service, options: MirrorOptions): Mirror {
   const mirror = new PrefixMirror(service, options);
-  mirror.load();
+  mirror.load(options.isAwaited);
   return mirror;
+}
+
+interface Snapshot {
+  readonly kvs: readonly KeyValue[];
+  readonly header: ResponseHeader;
 }
 
 class PrefixMirror implements Mirror {
@@ -118,13 +131,13 @@ class PrefixMirror implements Mirror {
     this.#timer?.cancel();
   }
 
-  load(): void {
+  load(isAwaited = false): void {
     if (this.#generation === 0) return;
     this.#stop();
     const generation = this.#generation;
-    this.#readPages(generation).then(
-      ({ kvs, header }) => {
-        if (generation === this.#generation) this.#loaded(kvs, header);
+    this.#readPages(generation, isAwaited ? undefined : this.#options.pace).then(
+      (snapshot) => {
+        if (snapshot !== undefined && generation === this.#generation) this.#loaded(snapshot);
       },
       (error: Error) => {
         if (generation === this.#generation) this.#reloadLater(error);
@@ -132,7 +145,9 @@ class PrefixMirror implements Mirror {
     );
   }
 
-  async #readPages(generation: number): Promise<{ kvs: KeyValue[]; header: ResponseHeader }> {
+  async #readPages(generation: number, pace: Pace | undefined): Promise<Snapshot | undefined> {
+    if (pace !== undefined) await pace.room(this.#key);
+    if (generation !== this.#generation) return undefined;
     const first = await this.#readPage(this.#key, 0);
     const header = first.header;
     if (header === undefined) throw new Error('the response to a range request has no header');
@@ -158,17 +173,18 @@ class PrefixMirror implements Mirror {
     return this.#service.range(RangeRequest.create({ key, rangeEnd: this.#rangeEnd, revision, limit }), this.#call);
   }
 
-  #loaded(kvs: KeyValue[], header: ResponseHeader): void {
+  #loaded({ kvs, header }: Snapshot): void {
     if (this.#isRefused(kvs)) return;
     const generation = this.#generation;
     this.#mark = header;
     this.revision = header.revision;
     this.#options.onSnapshot(kvs, header.revision);
     if (generation !== this.#generation) return;
-    const { clock, random, silenceMs } = this.#options;
+    const { clock, random, silenceMs, stream } = this.#options;
     this.#watcher = createWatcher(this.#service, {
       clock,
       random,
+      stream,
       key: this.#key,
       rangeEnd: this.#rangeEnd,
       startRevision: header.revision + 1,

@@ -7,36 +7,23 @@ import {
   type Event,
   ResponseHeader,
   WatchCreateRequest,
-  WatchCreateRequestFilterType,
-  WatchRequest,
+  type WatchCreateRequestFilterType,
   type WatchResponse,
 } from '../api/generated/messages.ts';
 import type { Service } from '../api/generated/service.ts';
 import { Status } from '../api/status.ts';
 import { assert } from '../runtime/assert.ts';
-import type { Clock, Timer } from '../runtime/clock.ts';
-import type { Random } from '../runtime/random.ts';
 import { TokenEnded } from './authenticated-stream.ts';
-import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
 import { cancelReasonError, isLasting } from './stream-errors.ts';
+import { type CarriedWatch, WatchStream, type WatchStreamOptions } from './watch-stream.ts';
 
-/** Default of `silenceMs`. */
-const silenceDefaultMs = 10_000;
-/**
- * How long a probe, or the creation of the watch, may stay unanswered before the stream counts as
- * dead.
- */
-export const answerMs = 5_000;
+export { requireLeader } from './watch-stream.ts';
 
-const watchId = 1;
-/**
- * etcd's WithRequireLeader: the server ends the stream with `no leader` instead of going silent.
- */
-export const requireLeader: ReadonlyMap<string, string> = new Map([['hasleader', 'true']]);
+const noBytes = Buffer.alloc(0);
 
-export interface WatcherOptions {
-  readonly clock: Clock;
-  readonly random: Random;
+export interface WatcherOptions extends WatchStreamOptions {
+  /** A stream that is shared with other watchers; its options count. Default: one of its own. */
+  readonly stream?: WatchStream | undefined;
   readonly key: Buffer;
   /** Absent or empty for a single key. */
   readonly rangeEnd?: Buffer;
@@ -44,13 +31,6 @@ export interface WatcherOptions {
   readonly startRevision?: number;
   readonly prevKv?: boolean;
   readonly filters?: readonly WatchCreateRequestFilterType[];
-  /**
-   * Default: `hasleader`, so that a member cut off from its cluster ends the watch instead of going
-   * silent.
-   */
-  readonly metadata?: ReadonlyMap<string, string>;
-  /** How long the watch may be silent before the server is probed; default 10 s. */
-  readonly silenceMs?: number;
   /**
    * Whole revisions in order. Byte fields are views: copy those that you keep after the callback.
    */
@@ -83,36 +63,22 @@ export function createWatcher(service: Service, options: WatcherOptions): Watche
   return new ResumableWatch(service, options);
 }
 
-class ResumableWatch implements Watcher {
+class ResumableWatch implements Watcher, CarriedWatch {
+  readonly keys: CarriedWatch['keys'];
   readonly #options: WatcherOptions;
-  readonly #stream: ReopeningStream<WatchRequest>;
-  readonly #silenceMs: number;
+  readonly #stream: WatchStream;
   #nextRevision: number;
-  #closed = false;
-  /** Whether the server has confirmed the watch on the current stream. */
-  #created = false;
+  /** The server's revision when it created the watch on the current stream. */
+  #createdRevision = Number.POSITIVE_INFINITY;
   /** Events of a revision whose remaining fragments have not arrived yet. */
   #fragments: Event[] = [];
-  #lastHeardMs = 0;
-  #probeSent = false;
-  /** Id of the last probe on the current stream; probe ids continue from the watch's own id. */
-  #probeId = watchId;
-  #timer: Timer | undefined;
 
   constructor(service: Service, options: WatcherOptions) {
+    this.keys = { key: options.key, rangeEnd: options.rangeEnd ?? noBytes };
     this.#options = options;
-    this.#silenceMs = options.silenceMs ?? silenceDefaultMs;
     this.#nextRevision = options.startRevision ?? 0;
-    this.#stream = createReopeningStream<WatchRequest, WatchResponse>({
-      open: (call, out) => service.watch(call, out),
-      clock: options.clock,
-      random: options.random,
-      metadata: options.metadata ?? requireLeader,
-      opened: () => this.#opened(),
-      message: (response) => this.#message(response),
-      lost: (error) => this.#lost(error),
-    });
-    this.#stream.open();
+    this.#stream = options.stream ?? new WatchStream(service, options);
+    this.#stream.add(this);
   }
 
   get nextRevision(): number {
@@ -120,19 +86,14 @@ class ResumableWatch implements Watcher {
   }
 
   close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
-    this.#stream.close();
+    this.#stream.remove(this);
   }
 
-  #opened(): void {
-    this.#created = false;
+  request(): WatchCreateRequest {
     this.#fragments = [];
-    this.#probeId = watchId;
-    this.#probeSent = false;
-    this.#lastHeardMs = this.#options.clock.monotonicMs();
-    this.#armTimer(answerMs);
-    this.#create(watchId, {
+    this.#createdRevision = Number.POSITIVE_INFINITY;
+    return WatchCreateRequest.create({
+      ...this.keys,
       startRevision: this.#nextRevision,
       progressNotify: true,
       prevKv: this.#options.prevKv ?? false,
@@ -141,39 +102,29 @@ class ResumableWatch implements Watcher {
     });
   }
 
-  #create(id: number, init: Partial<WatchCreateRequest>): void {
-    const { key, rangeEnd } = this.#options;
-    const createRequest = WatchCreateRequest.create({ ...init, key, watchId: id });
-    if (rangeEnd !== undefined) createRequest.rangeEnd = rangeEnd;
-    this.#stream.send(WatchRequest.create({ createRequest }));
-  }
-
-  #message(response: WatchResponse): void {
-    this.#lastHeardMs = this.#options.clock.monotonicMs();
-    this.#probeSent = false;
-    // A confirmation alone does not prove that the stream works: a member may confirm and fail
-    // repeatedly.
-    if (this.#created && !response.canceled) this.#stream.healthy();
-    // Failed create requests are answered with id -1, in order. Until the watch is created, that
-    // response is for the watch.
-    const mine = response.watchId === watchId || (response.created && response.canceled && !this.#created);
-    if (!mine) {
-      if (response.created && !response.canceled) {
-        this.#stream.send(
-          WatchRequest.create({ cancelRequest: { watchId: response.watchId } }), // the probe has done its work
-        );
-      }
-      return;
-    }
+  message(response: WatchResponse): void {
     if (response.canceled) this.#cancelled(response);
     else if (response.created) this.#confirmed(response.header ?? ResponseHeader.create());
     else if (response.events.length > 0 || response.fragment) this.#events(response);
     else this.#progress(response.header?.revision ?? 0);
   }
 
+  streamProgress(revision: number): void {
+    // Only a later revision proves that the server had this watch when it answered.
+    if (revision > this.#createdRevision) this.#progress(revision);
+  }
+
+  lost(error: Error | undefined): void {
+    if (isLasting(error)) {
+      this.close();
+      this.#options.onRefused(error as Error);
+    } else if (!(error instanceof TokenEnded)) {
+      this.#options.onLost?.(error ?? new Error('the server ended the watch stream'));
+    }
+  }
+
   #confirmed(header: ResponseHeader): void {
-    this.#created = true;
-    this.#armTimer(this.#silenceMs);
+    this.#createdRevision = header.revision;
     // A watch from "now" gets its start here: if it is lost before its first event, it resumes
     // after this revision.
     if (this.#nextRevision === 0) this.#nextRevision = header.revision + 1;
@@ -197,10 +148,6 @@ class ResumableWatch implements Watcher {
     this.#options.onEvents(fresh, revision);
   }
 
-  /**
-   * Only notifications with the watch's own id are ordered with its events; those with id -1 are
-   * not (etcd#15220).
-   */
   #progress(revision: number): void {
     if (revision < this.#nextRevision) return;
     this.#nextRevision = revision + 1;
@@ -217,42 +164,6 @@ class ResumableWatch implements Watcher {
       this.#options.onRefused(error);
     } else {
       this.#stream.drop(error);
-    }
-  }
-
-  #lost(error: Error | undefined): void {
-    this.#timer?.cancel();
-    if (isLasting(error)) {
-      this.close();
-      this.#options.onRefused(error as Error);
-    } else if (!(error instanceof TokenEnded)) {
-      this.#options.onLost?.(error ?? new Error('the server ended the watch stream'));
-    }
-  }
-
-  #armTimer(delayMs: number): void {
-    this.#timer?.cancel();
-    this.#timer = this.#options.clock.after(delayMs, () => this.#silence());
-  }
-
-  /**
-   * Probes with a second watch that filters out everything. Every version of etcd answers a create
-   * request at once. A progress request stays unanswered while any watch on the stream waits for a
-   * future revision, as a watch after a list does (etcd server/storage/mvcc: progressIfSync).
-   */
-  #silence(): void {
-    if (this.#closed || !this.#stream.isOpen) return;
-    const silentMs = this.#options.clock.monotonicMs() - this.#lastHeardMs;
-    if (this.#probeSent || (!this.#created && silentMs >= answerMs)) {
-      this.#stream.drop(new Error(`nothing heard on the watch stream for ${Math.round(silentMs)} ms`));
-    } else if (silentMs < this.#silenceMs) {
-      this.#armTimer(this.#created ? this.#silenceMs - silentMs : answerMs);
-    } else {
-      this.#probeSent = true;
-      this.#create(++this.#probeId, {
-        filters: [WatchCreateRequestFilterType.NOPUT, WatchCreateRequestFilterType.NODELETE],
-      });
-      this.#armTimer(answerMs);
     }
   }
 }

@@ -57,6 +57,8 @@ export class WatchGroup {
   #progressAsked: ProgressAsker[] = [];
   /** They asked later, and wait for the response to the next request. */
   #progressWanted: ProgressAsker[] = [];
+  /** Most servers do not answer such a request, so later askers do not wait for it. */
+  #askedWithoutWatches = false;
 
   constructor(options: WatchGroupOptions) {
     this.#options = options;
@@ -88,7 +90,7 @@ export class WatchGroup {
 
   askProgress(asker: ProgressAsker): void {
     this.#progressWanted.push(asker);
-    if (this.#progressAsked.length === 0) this.#sendProgressRequest();
+    if (this.#progressAsked.length === 0 || this.#askedWithoutWatches) this.#sendProgressRequest();
   }
 
   /** Permissions may have changed: ask the cluster before anyone else is let in. */
@@ -216,6 +218,7 @@ export class WatchGroup {
   }
 
   #sendProgressRequest(): void {
+    this.#askedWithoutWatches = this.#byId.size === 0;
     this.#progressAsked = this.#progressWanted;
     this.#progressWanted = [];
     this.#send(WatchRequest.create({ progressRequest: {} }));

@@ -61,6 +61,8 @@ export class ModelEtcd {
   fragmentEvents = Number.POSITIVE_INFINITY;
   /** Cuts all streams after this many more answers on watch streams, even between two fragments. */
   answersUntilCut = Number.POSITIVE_INFINITY;
+  /** Answers progress requests also on a stream without watches, as etcd up to 3.4.24 does. */
+  hasUnorderedProgress = false;
   readonly watchStreams = new Set<ModelWatchStream>();
   readonly leaseStreams = new Set<ModelLeaseStream>();
   /** Tests may change it; the model follows at the next call. */
@@ -248,7 +250,8 @@ export class ModelEtcd {
     if (cancelRequest !== undefined && stream.watches.delete(cancelRequest.watchId)) {
       this.#answer(stream, { watchId: cancelRequest.watchId, canceled: true });
     }
-    if (progressRequest !== undefined) this.#answer(stream, { watchId: -1 });
+    const answersProgress = this.hasUnorderedProgress || stream.watches.size > 0;
+    if (progressRequest !== undefined && answersProgress) this.#answer(stream, { watchId: -1 });
   }
 
   #createWatch(stream: ModelWatchStream, request: WatchCreateRequest): void {

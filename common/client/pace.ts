@@ -1,0 +1,91 @@
+// Holds back bulk work while the cluster is busy: reading a registry, or registering all services of
+// a host. Hosts do not know of each other, so each measures a read of one key. If that is slow, the
+// host pauses for a random time and measures again. The cluster's queues then stay short, so the
+// calls that do not ask here (keepalives, changes of health, watches) go first, on etcd too.
+
+import { RangeRequest } from '../api/generated/messages.ts';
+import type { Service } from '../api/generated/service.ts';
+import type { Clock, Timer } from '../runtime/clock.ts';
+import type { Random } from '../runtime/random.ts';
+import { backoffMs } from './backoff.ts';
+import { isDenied } from './is-denied.ts';
+import { outgoingCall } from './outgoing-call.ts';
+import { requireLeader } from './watch-stream.ts';
+
+/** A cluster that answers within this time has room. */
+const promptMs = 250;
+/**
+ * That time grows by this share of the time waited, so that a distant or slow cluster is used as
+ * well: by a second in 50 s, but by no more than the quickest answer took.
+ */
+const patienceShare = 0.02;
+const pauses = { minMs: 200, maxMs: 10_000 } as const;
+/** Work that follows a prompt answer this soon needs no other. */
+const validMs = 1_000;
+const timeoutMs = 5_000;
+
+export interface PaceOptions {
+  readonly service: Pick<Service, 'range'>;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+export class Pace {
+  readonly #options: PaceOptions;
+  #waiting: Promise<void> | undefined;
+  #validUntilMs = Number.NEGATIVE_INFINITY;
+  #pause: { readonly timer: Timer; readonly end: () => void } | undefined;
+  #isClosed = false;
+
+  constructor(options: PaceOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Resolves when the cluster has room, or when this is closed. Rejects if the read of `key` fails.
+   * Concurrent callers share the wait.
+   */
+  async room(key: Buffer): Promise<void> {
+    if (this.#options.clock.monotonicMs() < this.#validUntilMs) return;
+    this.#waiting ??= this.#wait(key).finally(() => {
+      this.#waiting = undefined;
+    });
+    await this.#waiting;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#pause?.timer.cancel();
+    this.#pause?.end();
+  }
+
+  async #wait(key: Buffer): Promise<void> {
+    const { clock, random } = this.#options;
+    const begunMs = clock.monotonicMs();
+    let quickestMs = Number.POSITIVE_INFINITY;
+    for (let attempts = 0; !this.#isClosed; attempts++) {
+      const sentMs = clock.monotonicMs();
+      await this.#read(key);
+      const tookMs = clock.monotonicMs() - sentMs;
+      quickestMs = Math.min(quickestMs, tookMs);
+      if (this.#isClosed || tookMs <= promptMs + Math.min(quickestMs, (sentMs - begunMs) * patienceShare)) break;
+      // All reads in a long queue are answered together. The longer it was, the more hosts must spread.
+      const pauseMs = backoffMs(attempts, { ...pauses, random }) + 2 * tookMs * random.next();
+      await new Promise<void>((end) => {
+        this.#pause = { timer: clock.after(pauseMs, end), end };
+      });
+    }
+    this.#validUntilMs = clock.monotonicMs() + validMs;
+  }
+
+  /** Linearizable, so that it also waits for the leader and for the member's backlog. */
+  async #read(key: Buffer): Promise<void> {
+    const request = RangeRequest.create({ key, countOnly: true });
+    try {
+      await this.#options.service.range(request, outgoingCall({ metadata: requireLeader, timeoutMs }));
+    } catch (error) {
+      // The work itself reports that, if it is refused as well.
+      if (!isDenied(error)) throw error;
+    }
+  }
+}

@@ -1,0 +1,237 @@
+// One stream that carries any number of watches. It gives each an id, routes the responses, probes
+// the server when it is silent, and creates all watches again on the next stream. Where a watch
+// resumes and what its responses mean is decided in watcher.ts. Watches of one stream are not
+// ordered with each other.
+
+import {
+  WatchCreateRequest,
+  WatchCreateRequestFilterType,
+  WatchRequest,
+  type WatchResponse,
+} from '../api/generated/messages.ts';
+import type { Service } from '../api/generated/service.ts';
+import type { Clock, Timer } from '../runtime/clock.ts';
+import type { Random } from '../runtime/random.ts';
+import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
+
+/** Default of `silenceMs`. */
+const silenceDefaultMs = 10_000;
+/** How long a stream may be silent after a create request before it counts as dead. */
+const answerMs = 5_000;
+/** Less than `silenceDefaultMs`, so that the answers make probes unnecessary. */
+const progressMs = 9_000;
+const noWatchId = -1;
+/**
+ * etcd's WithRequireLeader: the server ends the stream with `no leader` instead of going silent.
+ */
+export const requireLeader: ReadonlyMap<string, string> = new Map([['hasleader', 'true']]);
+
+export interface WatchStreamOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  /**
+   * Default: `hasleader`, so that a member cut off from its cluster ends the stream instead of
+   * going silent.
+   */
+  readonly metadata?: ReadonlyMap<string, string>;
+  /** How long the stream may be silent before the server is probed; default 10 s. */
+  readonly silenceMs?: number;
+}
+
+export interface SharedStreamOptions extends WatchStreamOptions {
+  /**
+   * Asks every few seconds how far the watches have got. A watch of keys that rarely change then
+   * resumes near the present: the next member searches little history, and a compaction does no
+   * harm. Default: no.
+   */
+  readonly asksProgress?: boolean;
+}
+
+export interface CarriedWatch {
+  readonly keys: Pick<WatchCreateRequest, 'key' | 'rangeEnd'>;
+  /** Called for each stream on which the watch is created. The stream sets the id. */
+  request(): WatchCreateRequest;
+  message(response: WatchResponse): void;
+  /** The server had sent all events up to `revision` to the watches that it had then. */
+  streamProgress(revision: number): void;
+  /** The stream is reopened, unless all its watches are removed. */
+  lost(error: Error | undefined): void;
+}
+
+export class WatchStream {
+  readonly #clock: Clock;
+  readonly #silenceMs: number;
+  readonly #asksProgress: boolean;
+  readonly #stream: ReopeningStream<WatchRequest>;
+  /** With their ids on the current stream. */
+  readonly #watches = new Map<CarriedWatch, number>();
+  readonly #byId = new Map<number, CarriedWatch>();
+  /** Ids of the create requests without a response, the oldest first. */
+  readonly #unconfirmed = new Set<number>();
+  #lastId = 0;
+  /** The last response, or the request that began the wait for one. */
+  #silentSinceMs = 0;
+  #lastHeardMs = 0;
+  #timer: Timer | undefined;
+  /** Runs while the current stream is trusted to order progress with events. */
+  #progress: Timer | undefined;
+  /** Before that, only the first progress request can have been answered. */
+  #hasAskedAgain = false;
+
+  /** The stream is open only while it has watches. */
+  constructor(service: Service, options: SharedStreamOptions) {
+    this.#clock = options.clock;
+    this.#silenceMs = options.silenceMs ?? silenceDefaultMs;
+    this.#asksProgress = options.asksProgress ?? false;
+    this.#stream = createReopeningStream<WatchRequest, WatchResponse>({
+      open: (call, out) => service.watch(call, out),
+      clock: options.clock,
+      random: options.random,
+      metadata: options.metadata ?? requireLeader,
+      opened: () => this.#opened(),
+      message: (response) => this.#message(response),
+      lost: (error) => this.#lost(error),
+    });
+  }
+
+  add(watch: CarriedWatch): void {
+    this.#watches.set(watch, 0);
+    if (this.#stream.isOpen) this.#create(watch);
+    else if (this.#watches.size === 1) this.#stream.open();
+  }
+
+  /** The watch gets no more calls. Idempotent. */
+  remove(watch: CarriedWatch): void {
+    const watchId = this.#watches.get(watch);
+    if (watchId === undefined) return;
+    this.#watches.delete(watch);
+    const isKnownToServer = this.#byId.delete(watchId) && !this.#unconfirmed.has(watchId);
+    if (this.#watches.size === 0) {
+      this.#forgetStream();
+      this.#stream.suspend();
+    } else if (isKnownToServer) {
+      this.#cancel(watchId);
+    }
+  }
+
+  /** Gives up the current stream: all watches are lost, and resume on the next. */
+  drop(error: Error): void {
+    this.#stream.drop(error);
+  }
+
+  #opened(): void {
+    this.#lastHeardMs = this.#clock.monotonicMs();
+    if (this.#asksProgress) this.#startProgress();
+    // A service in this process answers at once, so watches and stream may end during the loop.
+    for (const [watch, id] of this.#watches) if (id === 0 && this.#stream.isOpen) this.#create(watch);
+  }
+
+  /**
+   * Up to 3.4.24 and 3.5.7, etcd answers progress requests at once, so the answer may overtake events
+   * (etcd-io/etcd#15220). Only those versions answer on a stream without watches, so the first
+   * request tells them apart.
+   */
+  #startProgress(): void {
+    const ask = (): void => void this.#stream.send(WatchRequest.create({ progressRequest: {} }));
+    this.#hasAskedAgain = false;
+    this.#progress = this.#clock.every(progressMs, () => {
+      this.#hasAskedAgain = true;
+      ask();
+    });
+    ask();
+  }
+
+  #progressed(revision: number): void {
+    if (!this.#hasAskedAgain) this.#stopProgress();
+    if (this.#progress === undefined) return;
+    this.#stream.healthy();
+    for (const watch of this.#byId.values()) watch.streamProgress(revision);
+  }
+
+  #stopProgress(): void {
+    this.#progress?.cancel();
+    this.#progress = undefined;
+  }
+
+  #create(watch: CarriedWatch): void {
+    const request = watch.request();
+    const watchId = ++this.#lastId;
+    this.#watches.set(watch, watchId);
+    this.#byId.set(watchId, watch);
+    this.#send({ ...request, watchId });
+  }
+
+  #send(createRequest: WatchCreateRequest): void {
+    if (this.#unconfirmed.size === 0) {
+      this.#silentSinceMs = this.#clock.monotonicMs();
+      this.#armTimer(answerMs);
+    }
+    this.#unconfirmed.add(createRequest.watchId);
+    this.#stream.send(WatchRequest.create({ createRequest }));
+  }
+
+  #cancel(watchId: number): void {
+    this.#stream.send(WatchRequest.create({ cancelRequest: { watchId } }));
+  }
+
+  #message(response: WatchResponse): void {
+    const { canceled, created } = response;
+    this.#lastHeardMs = this.#silentSinceMs = this.#clock.monotonicMs();
+    if (response.watchId === noWatchId && !created && !canceled) {
+      this.#progressed(response.header?.revision ?? 0);
+      return;
+    }
+    // Failed create requests are answered with id -1, in the order of the requests.
+    const isRefusal = created && canceled && !this.#unconfirmed.has(response.watchId);
+    const watchId = isRefusal ? (this.#unconfirmed.values().next().value ?? noWatchId) : response.watchId;
+    if (created || canceled) this.#unconfirmed.delete(watchId);
+    const watch = this.#byId.get(watchId);
+    if (canceled) this.#byId.delete(watchId);
+    // A confirmation alone does not prove that the stream works: a member may confirm and fail
+    // repeatedly.
+    else if (!created || watch === undefined) this.#stream.healthy();
+    if (watch !== undefined) watch.message(response);
+    // A probe, or a watch that was removed before its confirmation.
+    else if (created && !canceled) this.#cancel(watchId);
+  }
+
+  #lost(error: Error | undefined): void {
+    this.#forgetStream();
+    for (const watch of [...this.#watches.keys()]) if (this.#watches.has(watch)) watch.lost(error);
+  }
+
+  #forgetStream(): void {
+    this.#timer?.cancel();
+    this.#stopProgress();
+    this.#byId.clear();
+    this.#unconfirmed.clear();
+    this.#lastId = 0;
+    for (const watch of this.#watches.keys()) this.#watches.set(watch, 0);
+  }
+
+  #armTimer(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#clock.after(delayMs, () => this.#silence());
+  }
+
+  #silence(): void {
+    const nowMs = this.#clock.monotonicMs();
+    const isWaiting = this.#unconfirmed.size > 0;
+    const leftMs = this.#silentSinceMs + (isWaiting ? answerMs : this.#silenceMs) - nowMs;
+    if (leftMs > 0) this.#armTimer(leftMs);
+    else if (!isWaiting) this.#probe();
+    else this.drop(new Error(`nothing heard on the watch stream for ${Math.round(nowMs - this.#lastHeardMs)} ms`));
+  }
+
+  /**
+   * Probes with another watch that filters out everything. Every version of etcd answers a create
+   * request at once. A progress request stays unanswered while any watch on the stream waits for a
+   * future revision, as a watch after a list does (etcd server/storage/mvcc: progressIfSync).
+   */
+  #probe(): void {
+    const [watch] = this.#watches.keys();
+    const { key, rangeEnd } = watch!.keys;
+    const filters = [WatchCreateRequestFilterType.NOPUT, WatchCreateRequestFilterType.NODELETE];
+    this.#send(WatchCreateRequest.create({ key, rangeEnd, filters, watchId: ++this.#lastId }));
+  }
+}
