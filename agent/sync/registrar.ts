@@ -7,6 +7,7 @@
 
 import type { Service } from '../../common/api/generated/service.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
+import { Pace } from '../../common/client/pace.ts';
 import type { Logger } from '../../common/log.ts';
 import { atMost, withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
@@ -36,6 +37,8 @@ const wordingDelayMs = 60_000;
  * not cost this one its registrations.
  */
 const journalPatienceMs = 1000;
+/** Fewer puts cost the cluster hardly more than the question whether it has room. */
+const pacedPutsMin = 5;
 const unregisteredPatienceMs = 500;
 const renewTimeoutMs = 2000;
 
@@ -76,8 +79,11 @@ export class Registrar {
   readonly #keeper: LeaseKeeper;
   readonly #retired: RetiredLeases;
   readonly #published: PublishedKeys;
+  readonly #pace: Pace;
   readonly #wantedRecords = new WantedRecords();
   #leaseId: bigint | undefined;
+  /** The records are about to be put for the first time, or again after their lease expired. */
+  #awaitsRoom = false;
   #auditDue = false;
   /** The connection was lost, so the cluster may have been restored from a snapshot. */
   #mayBeRestored = false;
@@ -93,6 +99,7 @@ export class Registrar {
   constructor(options: RegistrarOptions) {
     const { clock, log, random, service } = options;
     this.#options = options;
+    this.#pace = new Pace(options);
     this.#retired = new RetiredLeases(options.journal ?? noLeaseJournal);
     this.#published = new PublishedKeys({
       ...options,
@@ -117,6 +124,7 @@ export class Registrar {
       random,
       log,
       ttlSeconds: options.leaseTtlSeconds,
+      resumes: true,
       onGranted: (leaseId, ttlSeconds) => this.#granted(leaseId, ttlSeconds),
       onLost: () => this.#lost(),
       onTrouble: (error) => {
@@ -207,6 +215,7 @@ export class Registrar {
   #halt(): void {
     this.#stopped = true;
     this.#loop.stop();
+    this.#pace.close();
     this.#auditTimer?.cancel();
     this.#due?.cancel();
   }
@@ -218,13 +227,20 @@ export class Registrar {
 
   #granted(leaseId: bigint, ttlSeconds: number): void {
     const { clock, holder, log } = this.#options;
-    log.info('lease granted', { lease: leaseId.toString(16) });
-    if (holder !== undefined) {
-      this.#wantedRecords.setLeaseRecord(ownLeaseRecord(holder, { leaseId, ttlSeconds, since: clock.wallMs() }));
-    }
-    this.counters.leasesGranted++;
+    const fields = { lease: leaseId.toString(16) };
     this.#leaseId = leaseId;
-    this.#retired.granted(leaseId);
+    if (leaseId === this.#retired.current) {
+      log.info('the lease still exists', fields);
+    } else {
+      log.info('lease granted', fields);
+      if (holder !== undefined) {
+        this.#wantedRecords.setLeaseRecord(ownLeaseRecord(holder, { leaseId, ttlSeconds, since: clock.wallMs() }));
+      }
+      this.counters.leasesGranted++;
+      // The records of the last process must be moved before its leases expire.
+      this.#awaitsRoom = this.#retired.current !== undefined || this.#retired.all().size === 0;
+      this.#retired.granted(leaseId);
+    }
     this.#renewRetired(leaseId);
     // After a lost lease, another process may have claimed a key. The first claim of this process
     // needs no check.
@@ -262,6 +278,15 @@ export class Registrar {
    */
   async #pass(leaseId: bigint, desired: DesiredRecords): Promise<void> {
     const { clock, service } = this.#options;
+    if (this.#awaitsRoom && desired.size >= pacedPutsMin) {
+      await this.#pace.room(Buffer.from(desired.keys().next().value!));
+      if (this.#stopped) return;
+      // The lease or the records may have been replaced meanwhile, so begin again.
+      this.#awaitsRoom = false;
+      if (this.#leaseId !== undefined) await this.#pass(this.#leaseId, this.#wantedRecords.all!);
+      return;
+    }
+    this.#awaitsRoom = false;
     const scope = this.#wantedRecords.takeScope();
     if (this.#looksForFormer) await this.#findFormer();
     const auditFailure = this.#auditDue ? await this.#audit().catch((error: unknown) => error) : undefined;

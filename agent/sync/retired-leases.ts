@@ -33,6 +33,11 @@ export class RetiredLeases {
     return leaseId === this.#current || this.#retired.includes(leaseId);
   }
 
+  /** The lease that was granted last. */
+  get current(): bigint | undefined {
+    return this.#current;
+  }
+
   /** The current lease and all earlier ones. */
   all(): ReadonlySet<bigint> {
     return new Set(this.#current === undefined ? this.#retired : [...this.#retired, this.#current]);

@@ -17,6 +17,7 @@ import type { Random } from '../runtime/random.ts';
 import { type Backoff, createBackoff } from './backoff.ts';
 import { outgoingCall } from './outgoing-call.ts';
 import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
+import { isLasting } from './stream-errors.ts';
 import { requireLeader } from './watcher.ts';
 
 /**
@@ -42,11 +43,16 @@ export interface LeaseKeeperOptions {
   readonly ttlSeconds: number;
   readonly metadata?: ReadonlyMap<string, string>;
   /**
+   * After the deadline, ask whether the lease still exists before requesting another. It does after
+   * an outage of the cluster, because a new leader gives every lease its whole TTL. Default: no.
+   */
+  readonly resumes?: boolean;
+  /**
    * There is a new lease: write all its keys (again). `ttlSeconds` is the TTL that the server
-   * granted.
+   * granted. With `resumes`, it may be the lease that was lost last, with its keys.
    */
   readonly onGranted: (leaseId: bigint, ttlSeconds: number) => void;
-  /** The lease can no longer be relied on; the keeper is already requesting a new one. */
+  /** The lease can no longer be relied on; the keeper is already trying to get one. */
   readonly onLost: (leaseId: bigint, reason: LeaseLostReason) => void;
   /** A problem that is not a loss yet: the stream ended, or a grant failed. The keeper retries. */
   readonly onTrouble?: (error: Error) => void;
@@ -84,8 +90,10 @@ class SingleLeaseKeeper implements LeaseKeeper {
    */
   #wantedId: bigint;
   #granting: Promise<void> | undefined;
-  /** When the first attempt to grant `#wantedId` was sent. */
-  #firstAttemptMs: number | undefined;
+  /** How often `#wantedId` has been requested. */
+  #attempts = 0;
+  /** `#wantedId` has been granted, and only the answer to a keepalive can tell if it still lives. */
+  #isInDoubt = false;
   #ttlMs = 0;
   #deadlineMs = 0;
   /** When the unanswered keepalives on the current stream were sent; at most one TTL's worth. */
@@ -116,7 +124,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
   grant(): void {
     if (this.#closed) return;
     const sentMs = this.#options.clock.monotonicMs();
-    this.#firstAttemptMs ??= sentMs;
+    this.#attempts++;
     const request = LeaseGrantRequest.create({ id: this.#wantedId, ttl: this.#options.ttlSeconds });
     this.#granting = this.#grantOnce(request, sentMs).catch((error: Error) => this.#grantFailed(error));
   }
@@ -127,10 +135,16 @@ class SingleLeaseKeeper implements LeaseKeeper {
       const { ttl } = await this.#service.leaseGrant(request, call);
       this.#granted(request.id, ttl, sentMs);
     } catch (error) {
-      // The response to an earlier attempt was lost: the lease is ours, and as old as that attempt.
-      if (!isApiError(error, 'leaseExists') || this.#firstAttemptMs === sentMs) throw error;
-      this.#granted(request.id, request.ttl, this.#firstAttemptMs ?? sentMs);
+      // The response to an earlier attempt was lost: the lease is ours, but its age is unknown.
+      if (!isApiError(error, 'leaseExists') || this.#attempts === 1) throw error;
+      this.#ttlMs = request.ttl * 1000;
+      this.#doubt();
     }
+  }
+
+  #doubt(): void {
+    this.#isInDoubt = true;
+    this.#stream.open();
   }
 
   #grantFailed(error: Error): void {
@@ -145,6 +159,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
     if (this.#closed) return;
     this.#backoff.reset();
     this.leaseId = id;
+    this.#isInDoubt = false;
     this.#ttlMs = ttlSeconds * 1000;
     this.#renewed(sentMs);
     this.#stream.open();
@@ -153,7 +168,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
 
   #wantFreshId(): void {
     this.#wantedId = freshLeaseId(this.#options.random);
-    this.#firstAttemptMs = undefined;
+    this.#attempts = 0;
   }
 
   /**
@@ -171,13 +186,13 @@ class SingleLeaseKeeper implements LeaseKeeper {
 
   #keepAlive(): void {
     const { clock } = this.#options;
-    if (this.leaseId === undefined) return;
+    if (this.leaseId === undefined && !this.#isInDoubt) return;
     this.#keepAliveTimer?.cancel();
     this.#keepAliveTimer = clock.after(this.#ttlMs / 3, () => this.#keepAlive());
     if (!this.#stream.isOpen) return;
     this.#sentMs.push(clock.monotonicMs());
     this.#armAnswerTimer();
-    this.#stream.send(LeaseKeepAliveRequest.create({ id: this.leaseId }));
+    this.#stream.send(LeaseKeepAliveRequest.create({ id: this.#wantedId }));
   }
 
   #armAnswerTimer(): void {
@@ -192,7 +207,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
   }
 
   #answered({ id, ttl }: LeaseKeepAliveResponse): void {
-    if (id !== this.leaseId) return;
+    if (id !== this.#wantedId) return;
     if (ttl <= 0) {
       this.#lose('expired');
       return;
@@ -202,28 +217,38 @@ class SingleLeaseKeeper implements LeaseKeeper {
     if (sentMs === undefined) return;
     this.#stream.healthy();
     this.#ttlMs = ttl * 1000;
-    this.#renewed(sentMs);
+    if (this.#isInDoubt) this.#granted(id, ttl, sentMs);
+    else this.#renewed(sentMs);
   }
 
   #streamLost(error: Error | undefined): void {
     this.#sentMs = [];
     this.#answerTimer?.cancel();
-    if (isApiError(error, 'leaseNotFound')) this.#lose('expired');
+    if (isApiError(error, 'leaseNotFound') || (this.#isInDoubt && isLasting(error))) this.#lose('expired');
     else this.#options.onTrouble?.(error ?? new Error('the server ended the keepalive stream'));
   }
 
   #lose(reason: LeaseLostReason): void {
+    const { log, onLost, resumes = false } = this.#options;
     const lost = this.leaseId;
-    if (lost === undefined) return;
+    if (lost === undefined && !this.#isInDoubt) return;
     this.#stopKeepingAlive();
+    if (lost !== undefined && resumes && reason === 'deadline') {
+      log.warn('lease lost, asking whether it still exists', { leaseId: lost, reason });
+      onLost(lost, reason);
+      this.#doubt();
+      return;
+    }
     this.#wantFreshId();
-    this.#options.log.warn('lease lost, asking for another', { leaseId: lost, reason });
     this.grant();
-    this.#options.onLost(lost, reason);
+    if (lost === undefined) return;
+    log.warn('lease lost, asking for another', { leaseId: lost, reason });
+    onLost(lost, reason);
   }
 
   #stopKeepingAlive(): void {
     this.leaseId = undefined;
+    this.#isInDoubt = false;
     this.#deadlineMs = 0;
     this.#sentMs = [];
     this.#stream.suspend();
@@ -235,7 +260,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
     const { clock } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const id = this.leaseId ?? this.#wantedId;
-    const everAsked = this.#firstAttemptMs !== undefined;
+    const everAsked = this.#attempts > 0;
     this.close();
     if (!everAsked) return;
     // Wait for a grant in progress: it could otherwise create the lease after the revocation.

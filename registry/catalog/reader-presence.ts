@@ -116,6 +116,7 @@ export class ReaderPresence {
       random,
       log: silentLogger,
       ttlSeconds: leaseTtlSeconds,
+      resumes: true,
       onGranted: () => this.changed(),
       onLost: () => {},
     });

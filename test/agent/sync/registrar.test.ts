@@ -4,6 +4,7 @@ import type { LeaseEntry, LeaseJournal } from '../../../agent/sync/lease-journal
 import type { LeaseHolder } from '../../../agent/sync/own-lease-record.ts';
 import { ownLeaseRecord } from '../../../agent/sync/own-lease-record.ts';
 import { Registrar } from '../../../agent/sync/registrar.ts';
+import { apiError } from '../../../common/api/errors.ts';
 import { PutRequest } from '../../../common/api/generated/messages.ts';
 import type { Service } from '../../../common/api/generated/service.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
@@ -455,6 +456,31 @@ test('a lease journal of another cluster revokes nothing', async (t) => {
   t.deepEqual(cluster.contents(), ['/a=1', '/theirs=1']);
 });
 
+test('many records wait while the cluster is busy, but not if they are under the lease of the last process', async (t) => {
+  const { clock, cluster, start } = world();
+  const { range } = cluster.service;
+  let readMs = 2_000;
+  cluster.service.range = async (request, call) => {
+    await new Promise<void>((resolve) => clock.after(readMs, resolve));
+    return range(request, call);
+  };
+  const many = records({ '/a': '1', '/b': '1', '/c': '1', '/d': '1', '/e': '1' });
+  const journal = memoryJournal();
+  const first = start(journal);
+  first.setDesired(many);
+  await clock.runFor(40_000);
+  t.deepEqual([cluster.contents(), first.counters.leasesLost], [[], 0]);
+  readMs = 1;
+  await clock.runFor(15_000);
+  t.is(cluster.contents().length, 5);
+  readMs = 2_000;
+  await clock.outcome(first.handOver(1_000));
+  const second = start(memoryJournal(journal.saved));
+  second.setDesired(many);
+  await clock.runFor(100);
+  t.is(cluster.leaseOf('/e'), second.leaseId);
+});
+
 test('a hand-over leaves everything in place for a whole TTL, and the next process takes it over', async (t) => {
   const { clock, cluster, start } = world();
   const journal = memoryJournal();
@@ -516,7 +542,7 @@ test('nothing hangs on a lease before the journal knows it, but a hanging disk h
   t.deepEqual(cluster.contents(), ['/a=1']);
 });
 
-test('a lease that was given up for lost but lives on is revoked once everything hangs on the new one', async (t) => {
+test('a lease that was given up for lost but lives on is used again, and only what has changed is written', async (t) => {
   const { clock, cluster, start } = world();
   const registrar = start();
   registrar.setDesired(records({ '/a': '1', '/b': '1' }));
@@ -530,23 +556,25 @@ test('a lease that was given up for lost but lives on is revoked once everything
   cluster.away = false;
   await clock.runFor(5_000);
   t.deepEqual(cluster.contents(), ['/a=1']);
-  t.deepEqual([...cluster.leases.keys()], [registrar.leaseId!]);
+  t.deepEqual([registrar.leaseId, ...cluster.leases.keys()], [lost, lost]);
+  t.is(registrar.counters.puts, 2);
 });
 
 test('a lease that is replaced while its records are still being put is revoked only after they have moved', async (t) => {
   const { clock, cluster } = world();
   const grants = () => cluster.calls.filter((call) => call === 'grant').length;
-  // The first lease lives on, but is given up: its grant is answered late, its keepalives never.
+  // The first lease lives on, but is given up: its keepalives time out, and then are refused.
   cluster.msOf = (call) => (call === 'grant' && grants() === 0 ? 1_900 : call === 'put /a' ? 500 : 1);
   const service: Service = {
     ...cluster.service,
     leaseKeepAlive: (call, out) => {
       const stream = cluster.service.leaseKeepAlive(call, out);
+      if (registrar.counters.leasesLost > 0 && grants() === 1) out.fail(apiError('permissionDenied'));
       return grants() > 1 ? stream : { ...stream, message: () => {} };
     },
   };
   const random = seededRandom(1);
-  const registrar = new Registrar({ service, clock, random, log: silentLogger, leaseTtlSeconds: 2 });
+  const registrar: Registrar = new Registrar({ service, clock, random, log: silentLogger, leaseTtlSeconds: 2 });
   registrar.setDesired(records({ '/a': '1' }));
   await clock.runFor(2_450);
   t.is(registrar.counters.leasesGranted, 2);

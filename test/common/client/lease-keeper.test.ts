@@ -7,7 +7,7 @@ import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
-function kept(ttlSeconds = 15) {
+function kept(ttlSeconds = 15, resumes = false) {
   const clock = new SimulatedClock();
   const etcd = new ModelEtcd(clock);
   const log: string[] = [];
@@ -23,6 +23,7 @@ function kept(ttlSeconds = 15) {
       random: seededRandom(1),
       log: silentLogger,
       ttlSeconds,
+      resumes,
       onGranted: (id, ttl) => log.push(`${at()}: granted ${nameOf(id)} for ${ttl} s`),
       onLost: (id, reason) => log.push(`${at()}: lost ${nameOf(id)} (${reason})`),
     });
@@ -138,6 +139,42 @@ test('a grant whose response was lost is repeated with the same id, so that ther
   t.is(etcd.leases.size, 1);
   t.true(etcd.leases.has(keeper.leaseId!));
 });
+
+test('a lease whose grant was answered only after a TTL is not lost at once', async (t) => {
+  const { clock, etcd, log, start } = kept(15);
+  const grant = etcd.service.leaseGrant;
+  etcd.down = new TransportError('connection refused', true);
+  etcd.service.leaseGrant = async (request, call) => {
+    await grant(request, call);
+    throw new TransportError('connection lost', false);
+  };
+  const keeper = start();
+  await clock.runFor(20_000);
+  etcd.down = undefined;
+  await clock.runFor(60_000);
+  t.regex(log.join(), /^\d+ ms: granted lease 1 for 15 s$/);
+  t.deepEqual([...etcd.leases.keys()], [keeper.leaseId!]);
+});
+
+for (const [survives, name] of [
+  [true, 'lease 1'],
+  [false, 'lease 2'],
+] as const) {
+  test(`after an outage, a keeper that resumes has ${survives ? 'the lease that survived' : 'a new lease'}`, async (t) => {
+    const { clock, etcd, log, start } = kept(15, true);
+    const keeper = start();
+    await clock.runFor(1_000);
+    if (survives) etcd.grant(keeper.leaseId!, 70);
+    etcd.down = new TransportError('connection refused', true);
+    etcd.cut();
+    await clock.runFor(60_000);
+    t.is(keeper.leaseId, undefined);
+    etcd.down = undefined;
+    await clock.runFor(200_000);
+    t.regex(log.slice(1).join(), new RegExp(`^15000 ms: lost lease 1 .deadline.,\\d+ ms: granted ${name} for \\d+ s$`));
+    t.deepEqual([...etcd.leases.keys()], [keeper.leaseId!]);
+  });
+}
 
 test('grants are tried again with pauses of up to two seconds while the cluster is away', async (t) => {
   const { clock, etcd, log, start } = kept(15);
