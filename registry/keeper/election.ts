@@ -22,6 +22,8 @@ const leaseTtlSeconds = 3;
 const lookPeriodMs = 60_000;
 /** How long candidates wait at most, so that a thousand do not write at once. */
 const headStartMaxMs = 400;
+/** The number of candidates for which the waits are made. */
+const crowd = 10_000;
 const retryMs = 2_000;
 const callTimeoutMs = 3_000;
 
@@ -58,6 +60,7 @@ export class Election {
   #timer: Timer | undefined;
   #lease: LeaseKeeper | undefined;
   #term: ElectedTerm | undefined;
+  #isStarted = false;
   #isDenied = false;
   /** The key has been there for longer than its lease lasts without its holder. */
   #hasSeenKeeper = false;
@@ -76,12 +79,13 @@ export class Election {
   }
 
   start(): void {
+    this.#isStarted = true;
     this.#lookAfter(this.#headStartMs());
   }
 
   /** What a watch of the registry shows: whether the key exists. */
   see(exists: boolean): void {
-    if (this.#closed || this.#lease !== undefined || this.#isDenied) return;
+    if (!this.#isStarted || this.#closed || this.#lease !== undefined || this.#isDenied) return;
     this.#lookAfter(exists ? this.#periodMs() : this.#headStartMs());
   }
 
@@ -95,8 +99,12 @@ export class Election {
     await lease?.revoke(callTimeoutMs).catch(() => {}); // otherwise, it expires
   }
 
+  /**
+   * The number of candidates whose wait has ended grows exponentially. So in a fleet of any size,
+   * few have begun when the first one has won, and the others see that in their watch.
+   */
   #headStartMs(): number {
-    return this.#options.random.below(headStartMaxMs);
+    return (headStartMaxMs * Math.log1p(this.#options.random.next() * crowd)) / Math.log1p(crowd);
   }
 
   #periodMs(): number {

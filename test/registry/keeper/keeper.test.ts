@@ -47,6 +47,16 @@ test('one of many candidates is elected, and the others cost next to nothing', a
   t.is(clock.pendingTimers, 0);
 });
 
+test('if a thousand candidates see a vacancy, few have begun when the winner is seen 50 ms later', async (t) => {
+  const { clock, etcd, candidate } = cluster();
+  const keepers = Array.from({ length: 1_000 }, () => candidate());
+  while (!keepers.some((keeper) => keeper.isKeeper)) await clock.runFor(10);
+  await clock.runFor(50);
+  for (const keeper of keepers) keeper.see(true);
+  await clock.runFor(2_000);
+  t.true(etcd.calls.filter((call) => call === 'range').length < 50);
+});
+
 test('the next keeper continues where the last one stopped, and misses nothing in between', async (t) => {
   const { clock, etcd, seen, candidate } = cluster();
   const first = candidate();
