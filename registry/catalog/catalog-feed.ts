@@ -6,6 +6,7 @@
 
 import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
+import { Pace } from '../../common/client/pace.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
@@ -18,6 +19,7 @@ import type { HostAddresses } from './host-addresses.ts';
 import type { ReaderPresence } from './reader-presence.ts';
 import type { RegistryCopy } from './registry-copy.ts';
 import { decisionMaxMs } from './silent-instances.ts';
+import { SlicedLoads } from './sliced-loads.ts';
 
 /**
  * How current the catalog is. `loading`: not complete yet. `live`: in sync with the cluster.
@@ -54,6 +56,7 @@ const noSilentInstances = { hasKeeper: true, undecidedCount: 0 };
 
 export class CatalogFeed {
   readonly #options: CatalogFeedOptions;
+  readonly #loads: SlicedLoads;
   readonly #mirrors: Pick<Mirror, 'close'>[] = [];
   /** Undefined if the catalog always has everything. */
   follower: Follower | undefined;
@@ -75,10 +78,16 @@ export class CatalogFeed {
 
   constructor(options: CatalogFeedOptions) {
     this.#options = options;
+    this.#loads = new SlicedLoads(options.clock);
   }
 
   get catalog(): Catalog {
     return this.#options.catalog;
+  }
+
+  /** The catalog is taking in a large snapshot. */
+  get isLoading(): boolean {
+    return this.#loads.isLoading;
   }
 
   get freshness(): Freshness {
@@ -109,6 +118,8 @@ export class CatalogFeed {
   /** Starts reading and returns at once. */
   start(): void {
     const { service, catalog, copy, follow = 'all', onChange, presence, clock, random, log } = this.#options;
+    const loads = this.#loads;
+    const pace = new Pace({ service, clock, random });
     for (const layout of catalog.layouts) this.#states.set(layout, 'loading');
     for (const layout of catalog.layouts) {
       const marker = Buffer.from(formatKey(layout.prefix));
@@ -116,22 +127,25 @@ export class CatalogFeed {
         clock,
         random,
         log,
+        pace,
         prefix: layout.prefix,
         range: layout.range,
         refusalOf: (kv) => (kv.key.equals(marker) ? formatRefusal(kv) : undefined),
         onPage: (kvs) => catalog.prepare(layout, kvs),
         onSnapshot: (kvs, revision) => {
-          catalog.load(layout, kvs, revision);
-          this.#changed();
+          loads.load(catalog.loadInSteps(layout, kvs, revision));
+          loads.after(() => this.#changed());
         },
-        onChange: (events, revision) => {
-          catalog.apply(layout, events, revision);
-          this.#changed();
-        },
-        onConnection: (state, error) => {
-          this.#onConnection(layout, state, error);
-          onChange?.();
-        },
+        onChange: (events, revision) =>
+          loads.after(() => {
+            catalog.apply(layout, events, revision);
+            this.#changed();
+          }),
+        onConnection: (state, error) =>
+          loads.after(() => {
+            this.#onConnection(layout, state, error);
+            onChange?.();
+          }),
       } satisfies MirrorOptions;
       const { holdsExpired } = layout;
       if (follow === 'all' || holdsExpired === undefined) {
@@ -140,14 +154,25 @@ export class CatalogFeed {
       }
       const earlier = copy?.usedLabels() ?? Promise.resolve([]);
       const onFollowed = (): void => presence?.changed();
-      this.follower = new Follower({ ...options, service, catalog, holdsExpired, mode: follow, earlier, onFollowed });
+      this.follower = new Follower({
+        ...options,
+        service,
+        catalog,
+        holdsExpired,
+        mode: follow,
+        earlier,
+        loads,
+        onFollowed,
+      });
       this.#mirrors.push(this.follower);
     }
+    this.#mirrors.push(pace);
     if (copy !== undefined) this.#patience = clock.after(loadMsMax, () => void this.#useCopy());
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#loads.close();
     this.#patience?.cancel();
     for (const mirror of this.#mirrors) mirror.close();
     this.#expiry?.cancel();
@@ -164,7 +189,7 @@ export class CatalogFeed {
       this.#decision?.cancel();
       this.#decision = undefined;
     } else {
-      this.#decision ??= clock.after(decisionMaxMs, () => this.#stopWaiting());
+      this.#decision ??= clock.after(decisionMaxMs, () => this.#loads.after(() => this.#stopWaiting()));
     }
     onChange?.();
     const drains = catalog.drains?.version ?? 0;
@@ -234,6 +259,7 @@ export class CatalogFeed {
       catalog.layouts.map(({ prefix }) => prefix),
       follower !== undefined,
     );
+    while (this.#loads.isLoading) await new Promise<void>((resolve) => this.#loads.after(resolve));
     this.#isReadingCopy = false;
     if (this.#isClosed) return;
     if (saved !== undefined && !catalog.complete) {

@@ -175,22 +175,43 @@ export class Catalog implements Versioned {
     return this.#unreadable.size;
   }
 
-  /** Parses values ahead of `load`, which cannot be interrupted. */
+  /** Parses values ahead of `load`, to shorten it. */
   prepare(layout: KeyLayout, keyValues: readonly KeyValue[]): void {
     for (const kv of keyValues) this.#prepared.set(kv, layout.read(kv.key.toString(), kv.value));
   }
 
   /** Replaces all entries of `layout` with the contents of the store at `revision`. */
   load(layout: KeyLayout, stored: readonly KeyValue[], revision: number): void {
-    const keyValues = layout === this.#holding ? this.silent!.contents(stored) : stored;
-    const present = new Set(keyValues.map(({ key }) => key.toString('latin1')));
-    const hasRestarted = revision < (this.#loaded.get(layout) ?? 0);
+    for (const _ of this.loadInSteps(layout, stored, revision));
+  }
+
+  /**
+   * The same, with a step for each key. Between steps, each entry is the old or the new one, and
+   * none that stays is missing. Nothing else may change the catalog meanwhile.
+   */
+  *loadInSteps(layout: KeyLayout, stored: readonly KeyValue[], revision: number): Generator<void> {
+    const silent = layout === this.#holding ? this.silent : undefined;
+    const [keyValues, own, present] = [[] as KeyValue[], [] as KeyValue[], new Set<string>()];
+    for (const keyValue of stored) {
+      (silent?.isOurs(keyValue.key) || this.drains?.isMark(keyValue.key) ? own : keyValues).push(keyValue);
+      present.add(keyValue.key.toString('latin1'));
+      yield;
+    }
     if (layout.holdsExpired !== undefined) this.drains?.clear();
+    const last = silent?.contents(own, present) ?? own;
+    // Marks come first as well, or a drained instance would be returned between two steps.
+    for (const mark of last)
+      if (this.drains?.isMark(mark.key)) this.drains.change(mark.key, mark.value, () => undefined);
+    for (const keyValue of keyValues.concat(last)) {
+      this.#put(layout, keyValue);
+      yield;
+    }
+    for (const { key } of last) present.add(key.toString('latin1'));
     for (const [key, held] of this.#held) {
       if (held.layout === layout && !present.has(key)) this.#remove(key, held, revision);
+      yield;
     }
-    for (const keyValue of keyValues) this.#put(layout, keyValue);
-    this.#filled(layout, revision, hasRestarted);
+    this.#filled(layout, revision, revision < (this.#loaded.get(layout) ?? 0));
   }
 
   /** Instances and nodes as they are at this moment; later changes do not affect the result. */

@@ -76,7 +76,8 @@ export interface RestoredRegistry {
   readonly ageMs: number;
 }
 
-type FollowedRegistry = Pick<CatalogFeed, 'catalog' | 'lostForMs'> & Partial<Pick<CatalogFeed, 'follower'>>;
+type FollowedRegistry = Pick<CatalogFeed, 'catalog' | 'lostForMs'> &
+  Partial<Pick<CatalogFeed, 'follower' | 'isLoading'>>;
 
 /** Never rejects: without a usable directory there is no copy, and the log says so. */
 export async function openRegistryCopy(
@@ -238,6 +239,8 @@ export class RegistryCopy {
 
   /** A failure is logged once, until saving succeeds again. The last copy then stays as it is. */
   async #save(registry: FollowedRegistry): Promise<void> {
+    // It may have only some instances of a service.
+    if (registry.isLoading === true) return;
     const { clock, log, medium } = this.#options;
     const { version } = registry.catalog;
     const savedAtMs = clock.monotonicMs();

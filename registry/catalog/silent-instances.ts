@@ -60,12 +60,12 @@ export class SilentInstances {
   /** The events that the catalog shall see instead of these. */
   changes(events: readonly Event[]): readonly Event[] {
     const isQuiet = this.#undecided.size === 0 && this.#holds.size === 0;
-    if (isQuiet && !events.some(({ kv }) => kv !== undefined && this.#isOurs(kv.key))) return events;
+    if (isQuiet && !events.some(({ kv }) => kv !== undefined && this.isOurs(kv.key))) return events;
     const expired = expiries(events, this.#prefix);
     return events.flatMap((event) => {
       const { type, kv } = event;
       if (kv === undefined) return [];
-      if (this.#isOurs(kv.key)) return this.#ownChange(type === EventEventType.PUT, kv) ?? [event];
+      if (this.isOurs(kv.key)) return this.#ownChange(type === EventEventType.PUT, kv) ?? [event];
       const key = kv.key.toString('latin1');
       const isSilent =
         type === EventEventType.DELETE && expired.has(kv.modRevision) && key.startsWith(servicesPrefix(this.#prefix));
@@ -78,23 +78,25 @@ export class SilentInstances {
     });
   }
 
-  /** The contents that the catalog shall see instead of these. */
-  contents(keyValues: readonly KeyValue[]): readonly KeyValue[] {
+  /**
+   * Begins again with a snapshot. `own`: its keys that are ours; `present`: all its keys. Returns
+   * what the catalog shall see instead of `own`.
+   */
+  contents(own: readonly KeyValue[], present: ReadonlySet<Key>): readonly KeyValue[] {
     this.#undecided.clear();
     this.#holds.clear();
     this.hasKeeper = false;
-    const own = keyValues.filter(({ key }) => this.#isOurs(key));
-    if (own.length === 0) return keyValues;
-    const others = keyValues.filter(({ key }) => !this.#isOurs(key));
-    const present = new Set(others.map(({ key }) => key.toString('latin1')));
-    for (const kv of own) {
-      const events = this.#ownChange(true, kv) ?? [{ kv }];
-      for (const seen of events) {
-        if (seen.kv !== undefined && !present.has(seen.kv.key.toString('latin1'))) others.push(seen.kv);
-      }
-    }
-    for (const key of present) this.#holds.delete(key);
-    return others;
+    return own.flatMap((kv) => {
+      const events = this.#ownChange(true, kv);
+      if (events === undefined) return kv;
+      return events.flatMap((event) => {
+        const key = event.kv!.key.toString('latin1');
+        if (!present.has(key)) return event.kv!;
+        // It is registered again.
+        this.#holds.delete(key);
+        return [];
+      });
+    });
   }
 
   /** Nobody decides: the deletions of all that are undecided. */
@@ -102,7 +104,8 @@ export class SilentInstances {
     return this.#deletions(Number.POSITIVE_INFINITY);
   }
 
-  #isOurs(key: Buffer): boolean {
+  /** Whether the key is one of those that the keeper and operators write. */
+  isOurs(key: Buffer): boolean {
     return key.length > this.#registry.length && this.#registry.compare(key, 0, this.#registry.length) === 0;
   }
 

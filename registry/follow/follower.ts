@@ -1,11 +1,13 @@
 // `--follow used` and `auto`: decides which part of the registry the catalog has, from what answers
 // need. It takes the place of the one mirror of `--follow all`. DESIGN.md has the reasons.
 
+import type { KeyValue } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { createMirror, type Mirror, type MirrorOptions } from '../../common/client/mirror.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { Catalog, Need } from '../catalog/catalog.ts';
+import { SlicedLoads } from '../catalog/sliced-loads.ts';
 import { MirrorSwitch, type Receiver } from './mirror-switch.ts';
 import { labelOfService } from './name-directory.ts';
 import { NameProbes } from './name-probes.ts';
@@ -30,6 +32,8 @@ export interface FollowerOptions extends Omit<MirrorOptions, keyof Receiver>, Re
   readonly mode: 'used' | 'auto';
   /** Resolves with the labels that the last process used. */
   readonly earlier: Promise<readonly string[]>;
+  /** Given if `onSnapshot` leaves its work to these. */
+  readonly loads?: SlicedLoads;
   /** The set of followed services has changed. */
   readonly onFollowed: () => void;
 }
@@ -40,11 +44,19 @@ interface Wait {
   end(isMet: boolean): void;
 }
 
+/** What the catalog had when a load began that has not ended. */
+interface Before {
+  readonly labels: ReadonlySet<string>;
+  readonly hasNodes: boolean;
+  readonly drainedRevisions: Record<string, number> | undefined;
+}
+
 export class Follower {
   /** Whether the catalog has the whole registry, as it was last read or restored. */
   isWhole = false;
   readonly #options: FollowerOptions;
   readonly #mirrors: MirrorSwitch<Mirror>;
+  readonly #loads: SlicedLoads;
   readonly #probes: NameProbes;
   readonly #backoff: Backoff;
   /** When each label was last used. */
@@ -58,6 +70,8 @@ export class Follower {
   #wholeUntilMs = 0;
   #wholeHolders = 0;
   #needsNodes = false;
+  #hasNodes = false;
+  #before: Before | undefined;
   #isStarted = false;
   #isLost = false;
   #timer: Timer | undefined;
@@ -65,15 +79,11 @@ export class Follower {
 
   constructor(options: FollowerOptions) {
     this.#options = options;
+    this.#loads = options.loads ?? new SlicedLoads(options.clock);
     this.#backoff = createBackoff({ minMs: 100, maxMs: 5_000, random: options.random });
     this.#probes = new NameProbes({ ...options, onAnswer: (name, exists) => this.#probed(name, exists) });
     const receiver: Receiver = {
-      onSnapshot: (kvs, revision) => {
-        this.isWhole = this.#partial === undefined;
-        options.onSnapshot(kvs, revision);
-        options.onFollowed();
-        this.#wake();
-      },
+      onSnapshot: (kvs, revision) => this.#load(kvs, revision),
       onChange: options.onChange,
       onConnection: (state, error) => {
         if (state !== 'loading') this.#isLost = state === 'lost';
@@ -95,11 +105,12 @@ export class Follower {
 
   /** By name; undefined if every service is followed. */
   get drainedRevisions(): Record<string, number> | undefined {
-    return this.#partial?.drainedRevisions();
+    return this.#before === undefined ? this.#partial?.drainedRevisions() : this.#before.drainedRevisions;
   }
 
   /** The catalog has the registrations of this service up to here; undefined: ask the catalog. */
   revisionOf(name: string): number | undefined {
+    if (this.#before !== undefined) return undefined;
     const followed = this.#partial?.followed(labelOfService(name));
     return followed && Math.min(...followed.map(({ revision }) => revision));
   }
@@ -149,6 +160,29 @@ export class Follower {
     return next instanceof PartialMirror ? next : this.#partial;
   }
 
+  /** Until the catalog has the snapshot, only what it had before is answered. */
+  #load(kvs: readonly KeyValue[], revision: number): void {
+    const { catalog, onFollowed, onSnapshot } = this.#options;
+    const isWhole = this.#partial === undefined;
+    const labels =
+      this.#before?.labels ?? new Set(this.usedLabels.filter((label) => catalog.service(label) !== undefined));
+    // No revision of a mark is confirmed meanwhile.
+    const drainedRevisions = this.isWhole
+      ? undefined
+      : Object.fromEntries([...labels].map((label) => [catalog.service(label)?.name ?? label, 0]));
+    const before = { labels, hasNodes: this.isWhole ? isWhole || this.#needsNodes : this.#hasNodes, drainedRevisions };
+    this.#before = before;
+    this.isWhole &&= isWhole;
+    onSnapshot(kvs, revision);
+    this.#loads.after(() => {
+      if (this.#before !== before) return;
+      this.#before = undefined;
+      this.isWhole = isWhole;
+      onFollowed();
+      this.#wake();
+    });
+  }
+
   async #start(): Promise<void> {
     const { clock, mode, onConnection } = this.#options;
     const error = mode === 'auto' && !this.#isClosed ? await this.#count() : undefined;
@@ -165,8 +199,8 @@ export class Follower {
   }
 
   async #count(): Promise<Error | undefined> {
-    const { clock, prefix, service } = this.#options;
-    const count = await countInstances(service, prefix).catch((error: Error) => error);
+    const { clock } = this.#options;
+    const count = await countInstances(this.#options).catch((error: Error) => error);
     if (count instanceof Error) return count;
     this.#isSmall = isSmall(count, this.#isSmall);
     this.#countedAtMs = clock.monotonicMs();
@@ -185,8 +219,9 @@ export class Follower {
     }
     if (need === 'nodes') {
       this.#needsNodes = true;
-      const hasNodes = this.#anyPartial?.followNodes() === true && partial?.isLoaded === true;
-      return this.isWhole || hasNodes || later;
+      const isRead = this.#anyPartial?.followNodes() === true && partial?.isLoaded === true;
+      this.#hasNodes = this.isWhole || (this.#before?.hasNodes ?? isRead);
+      return this.#hasNodes || later;
     }
     const name = need.service;
     const label = labelOfService(name);
@@ -195,6 +230,7 @@ export class Follower {
     if (this.#used.has(label) || isListed || need.exists === true || (isKnown && partial?.isLoaded !== true))
       this.#use(name);
     if (this.isWhole) return true;
+    if (this.#before !== undefined) return this.#before.labels.has(label) || (catalog.complete ? undefined : false);
     if (partial?.isLoaded !== true) return isKnown || (catalog.complete ? later : false);
     const followed = partial.followed(label);
     if (followed.length > 0 && followed.every(({ isLoaded }) => isLoaded)) return true;
@@ -312,12 +348,13 @@ export class Follower {
         if (this.#used.has(label)) this.#follow(name);
         else if (catalog.changes.isAwaited(label)) this.#use(name);
       },
-      onRead: (label, revision) => {
-        if (partial !== this.#partial) return;
-        if (label !== undefined) catalog.wasRead(label, revision);
-        onFollowed();
-        this.#wake();
-      },
+      onRead: (label, revision) =>
+        this.#loads.after(() => {
+          if (partial !== this.#partial) return;
+          if (label !== undefined) catalog.wasRead(label, revision);
+          onFollowed();
+          this.#wake();
+        }),
       onRestart: () => {
         if (partial === this.#partial) {
           this.#mirrors.close();

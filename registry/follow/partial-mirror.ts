@@ -5,6 +5,7 @@
 import { Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
+import { WatchStream } from '../../common/client/watch-stream.ts';
 import { silentLogger } from '../../common/log.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import { keeperKey } from '../model/keeper-keys.ts';
@@ -13,9 +14,6 @@ import { nodesPrefix } from '../model/key-layout.ts';
 import { namesPrefix } from '../model/service-names.ts';
 import { FollowedService, type OpenMirror } from './followed-service.ts';
 import { labelOfService, NameDirectory } from './name-directory.ts';
-
-/** A host has many watches. Only that of the directory logs, and is probed as often as usual. */
-const quiet = { log: silentLogger, silenceMs: 120_000 } as const;
 
 export interface PartialMirrorOptions extends MirrorOptions {
   readonly service: Service;
@@ -44,6 +42,7 @@ export class PartialMirror implements Mirror {
   isLoaded = false;
   directory: NameDirectory | undefined;
   readonly #options: PartialMirrorOptions;
+  readonly #stream: WatchStream;
   readonly #mirrors = new Set<Mirror>();
   /** By label, then by name. */
   readonly #services = new Map<string, Map<string, FollowedService>>();
@@ -55,6 +54,7 @@ export class PartialMirror implements Mirror {
   constructor(options: PartialMirrorOptions) {
     const { prefix } = options;
     this.#options = options;
+    this.#stream = new WatchStream(options.service, { ...options, asksProgress: true });
     const only = (key: string) => ({
       prefix: key,
       range: { key: Buffer.from(key), rangeEnd: Buffer.from(`${key}\0`) },
@@ -140,7 +140,7 @@ export class PartialMirror implements Mirror {
           }
         },
       },
-      { log: this.#options.log },
+      this.#options.log,
     );
   }
 
@@ -166,12 +166,17 @@ export class PartialMirror implements Mirror {
     return { mirror, kvs };
   }
 
-  #open(options: Parameters<OpenMirror>[0], manner: Pick<MirrorOptions, 'log' | 'silenceMs'> = quiet): Mirror {
-    const { clock, random, refusalOf, service } = this.#options;
+  /** A host has many mirrors, so only that of the directory logs. */
+  #open(options: Parameters<OpenMirror>[0], log = silentLogger): Mirror {
+    const { clock, pace, random, refusalOf, service } = this.#options;
     let reached = 0;
     const mirror = createMirror(service, {
       ...options,
-      ...manner,
+      log,
+      pace,
+      // The directory has waited for room already, and later a client waits.
+      isAwaited: this.directory !== undefined,
+      stream: this.#stream,
       ...(refusalOf && { refusalOf }),
       clock,
       random,

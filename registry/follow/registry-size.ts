@@ -4,6 +4,7 @@
 import { RangeRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { Pace } from '../../common/client/pace.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { servicesPrefix } from '../model/key-layout.ts';
 
@@ -14,7 +15,13 @@ export function isSmall(instances: number, wasSmall: boolean | undefined): boole
   return instances <= instancesMax[wasSmall === undefined ? 'atStart' : wasSmall ? 'whileSmall' : 'whileLarge'];
 }
 
-export async function countInstances(service: Service, prefix: string): Promise<number> {
+export async function countInstances(options: {
+  readonly service: Service;
+  readonly prefix: string;
+  readonly pace?: Pace | undefined;
+}): Promise<number> {
+  const { pace, prefix, service } = options;
   const request = RangeRequest.create({ ...prefixRange(servicesPrefix(prefix)), countOnly: true });
+  await pace?.room(request.key);
   return (await service.range(request, outgoingCall({ timeoutMs }))).count;
 }

@@ -2,6 +2,7 @@ import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import { drainProgress } from '../../../registry/catalog/drain-progress.ts';
+import { stepsPerTurn } from '../../../registry/catalog/sliced-loads.ts';
 import { isSmall } from '../../../registry/follow/registry-size.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { minuteMs, World } from './world.ts';
@@ -149,6 +150,60 @@ test('everything is followed while somebody asks for it, without a gap for used 
   world.put('db', 9);
   await clock.runFor(100);
   t.deepEqual(reader.serving('db'), [2, 9]);
+});
+
+test('while a large registry is taken in, used services are answered, and others wait for all their instances', async (t) => {
+  const { world, reader, clock, etcd } = await started();
+  const many = Array.from(
+    { length: 1.5 * stepsPerTurn },
+    (_, i) => [`/rollcall/services/big/i${i}`, `10.0.0.1:${i + 1}`] as const,
+  );
+  for (let first = 0; first < many.length; first += 100) etcd.putAll(many.slice(first, first + 100));
+  world.put('web', 4);
+  etcd.put(drainedKey('web', 'i4'), formatDrainedMark(1));
+  await reader.ask('web');
+  const seen = new Set<string>();
+  let big: Promise<number | undefined> | undefined;
+  const atTurnEnd = clock.atTurnEnd.bind(clock);
+  clock.atTurnEnd = (task) =>
+    atTurnEnd(() => {
+      if (reader.feed.isLoading) {
+        seen.add(`${reader.feed.need({ service: 'web' })} ${reader.serving('web')}`);
+        if (reader.catalog.service('big') !== undefined && big === undefined) {
+          big = Promise.resolve(reader.feed.need({ service: 'big' })).then(() => reader.catalog.service('big')?.size);
+          world.put('db', 5);
+        }
+      }
+      task();
+    });
+  t.true(await clock.outcome(Promise.resolve(reader.feed.need('everything'))));
+  await clock.runFor(100);
+  t.deepEqual([...seen], ['true 1']);
+  t.is(await big, many.length);
+  t.deepEqual(reader.serving('db'), [2, 5]);
+});
+
+test('all watches of a host are on one stream, and a busy cluster delays its start but no first use', async (t) => {
+  const { world, clock, etcd, keeper, reader: first } = await started();
+  await clock.outcome(Promise.all([keeper!.close(), first.registry.close()]));
+  const { range } = etcd.service;
+  let readMs = 1_000;
+  etcd.service.range = async (request, call) => {
+    await new Promise<void>((resolve) => clock.after(readMs, resolve));
+    return range(request, call);
+  };
+  const reader = world.reader('used', { followServices: ['web'] });
+  await clock.runFor(20_000);
+  t.deepEqual([reader.feed.freshness, etcd.watches], ['loading', 0]);
+  readMs = 1;
+  await clock.runFor(15_000);
+  readMs = 1_000;
+  t.deepEqual(await reader.ask('db'), [2]);
+  await clock.runFor(100);
+  t.deepEqual(
+    [...etcd.watchStreams].filter(({ watches }) => watches.size > 1).map(({ watches }) => watches.size),
+    [9],
+  );
 });
 
 test('auto follows all of a small registry, and does not flap at the border', async (t) => {

@@ -43,10 +43,12 @@ export class World {
       range: (request, call) => counted(etcd.service.range(request, call)),
       txn: (request, call) => counted(etcd.service.txn(request, call)),
       watch(call, out) {
-        const delayMs = random.below(delayMsMax + 1);
+        const delaysMs = new Map<number, number>();
         const send: typeof out.send = (response) => {
-          calls.events += response.events.length;
-          clock.after(delayMs, () => out.send(response));
+          const { created, events, watchId } = response;
+          calls.events += events.length;
+          if (!delaysMs.has(watchId)) delaysMs.set(watchId, created ? random.below(delayMsMax + 1) : delayMsMax);
+          clock.after(delaysMs.get(watchId)!, () => out.send(response));
           return true;
         };
         return etcd.service.watch(
