@@ -242,6 +242,7 @@ function serveClients(
     listenMetrics: config.listenMetrics.map((url) => metricsAddress(url, tls)),
     maxRequestBytes: config.node.requestBytesMax,
     ...(config.concurrentStreamsMax === undefined ? {} : { concurrentStreamsMax: config.concurrentStreamsMax }),
+    connectionsMax: config.connectionsMax,
     ...config.browsers,
     guards: dashboard.guards,
     routes: (router, stats) => {

@@ -2,6 +2,7 @@
 // etcd's "Member" flags, from 3.3 to 3.6.
 
 import { defineOptions } from '../../common/config/option.ts';
+import { connectionsMaxDefault } from '../../common/serve/client-port.ts';
 
 const section = 'Member';
 const millis = { kind: 'duration', bare: 'ms', section } as const;
@@ -79,6 +80,13 @@ export const memberOptions = defineOptions({
     min: 0,
     section,
     help: 'limit of calls in progress on one connection, at most 32768',
+  },
+  'max-client-connections': {
+    kind: 'integer',
+    default: connectionsMaxDefault,
+    min: 2,
+    section,
+    help: 'limit of connections to each client port, within three quarters of the limit of open files; one address may have half',
   },
   'listen-metrics-urls': {
     kind: 'url-list',

@@ -54,6 +54,8 @@ export interface ServerConfig {
   readonly forceNewCluster: boolean;
   /** Per client connection; undefined for the limit of the HTTP/2 engine. */
   readonly concurrentStreamsMax: number | undefined;
+  /** For each client port. */
+  readonly connectionsMax: number;
   readonly browsers: Required<BrowserRules>;
   readonly authToken: AuthTokenSettings;
   readonly bcryptCost: number;
@@ -133,6 +135,7 @@ export function serverConfig(values: ServerValues): ServerConfig {
     discoveryClient: discoveryClientConfig(values),
     forceNewCluster: values.forceNewCluster,
     concurrentStreamsMax: values.maxConcurrentStreams || undefined,
+    connectionsMax: values.maxClientConnections,
     authToken: parseAuthToken(values.authToken),
     bcryptCost: values.bcryptCost,
     foreignLayouts: foreignLayoutsOf(values),
