@@ -97,6 +97,10 @@ export class FleetHost {
     return this.#registrar.counters.leasesLost;
   }
 
+  get isConnected(): boolean {
+    return this.#registrar.leaseId !== undefined && this.#registry.feed.freshness === 'live';
+  }
+
   change(change: Change): void {
     const { key, record } = this.#record(change);
     this.#registrar.change(new Map([[key, record]]));

@@ -19,6 +19,8 @@ export interface WorkerReport {
   /** The times of the hosts that have reached each. */
   readonly milestones: Readonly<Record<Milestone, readonly number[]>>;
   readonly leasesLost: number;
+  /** How many hosts lack a lease or a current catalog. */
+  readonly away: number;
   /** Since the last report. */
   readonly arrivals: readonly Arrival[];
   /** The hosts' warnings and errors since the last report, each with its count. */
@@ -53,6 +55,7 @@ function report(expected?: Readonly<Record<string, string>>): void {
       completeAtMs: times('completeAtMs'),
     },
     leasesLost: all.reduce((total, { leasesLost }) => total + leasesLost, 0),
+    away: all.filter(({ isConnected }) => !isConnected).length,
     arrivals: arrivals.splice(0),
     warnings: [...warnings],
     stallMs: stalls.max / 1e6,

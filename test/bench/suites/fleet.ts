@@ -1,7 +1,8 @@
 // Three members serve a fleet of hosts with `--follow used` (fleet-host.ts, fleet-layout.ts). All
 // hosts start at once on an empty cluster; then instances change their health; then the leader is
-// killed while the changes go on. Every change must reach every host that uses its service, and at
-// the end, every answer of every host must agree with the store.
+// killed while the changes go on; then all members are away for longer than a lease lasts. Every
+// change must reach every host that uses its service, and at the end, every answer of every
+// host must agree with the store.
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -27,8 +28,13 @@ const changesPerSecond = 100;
  * A new leader gives every lease its full TTL, so an instance is lost only after that time. The two
  * durations differ, or the second phase would undo the first and leave no critical instance.
  */
-const seconds = { changes: 30, afterKill: leaseTtlSeconds + 5 };
-const quickSeconds: typeof seconds = { changes: 3, afterKill: 2 };
+const seconds = {
+  changes: 30,
+  afterKill: leaseTtlSeconds + 5,
+  outage: leaseTtlSeconds + 5,
+  afterRestart: leaseTtlSeconds + 5,
+};
+const quickSeconds: typeof seconds = { changes: 3, afterKill: 2, outage: 0, afterRestart: 0 };
 const startsWithinMs = 600_000;
 const settlesWithinMs = 60_000;
 const pollMs = 250;
@@ -59,8 +65,14 @@ export const fleet: Suite = {
     const before = await readInstances(target);
     await (await target.leader()).end('SIGKILL');
     await phase(scene, 'leader killed', (title) => change(scene, title, durations.afterKill));
-    const kept = new Set((await readInstances(target)).map(identity));
-    run.record('leader killed: instances lost', units.count, before.filter((kv) => !kept.has(identity(kv))).length);
+    await countLost(scene, 'leader killed', before);
+    await until(settlesWithinMs, () => disagreement(scene));
+
+    await Promise.all(target.members.map((member) => member.end('SIGKILL')));
+    await pause(durations.outage * 1000);
+    await Promise.all(target.members.map((member) => member.start()));
+    await phase(scene, 'core restarted', (title) => comeBack(scene, title, durations.afterRestart));
+    await countLost(scene, 'core restarted', before);
     await until(settlesWithinMs, () => disagreement(scene));
   },
 };
@@ -123,6 +135,22 @@ async function start({ run, target, hosts }: Scene, title: string, port: number)
     });
     run.record(`${title}: until all hosts ${what}`, units.seconds, (percentile(times, 100) - begunMs) / 1000);
   }
+}
+
+/** Lasts at least `forSeconds`, so that a lease that nobody renews expires. */
+async function comeBack({ run, hosts }: Scene, title: string, forSeconds: number): Promise<void> {
+  const begunMs = machineMs();
+  await until(startsWithinMs, async () => {
+    const away = sum((await hosts.reports()).map((report) => report.away));
+    return away === 0 ? undefined : `${away} hosts are not back`;
+  });
+  run.record(`${title}: until all hosts are back`, units.seconds, (machineMs() - begunMs) / 1000);
+  await pause(Math.max(0, begunMs + forSeconds * 1000 - machineMs()));
+}
+
+async function countLost({ run, target }: Scene, title: string, before: readonly KeyValue[]): Promise<void> {
+  const kept = new Set((await readInstances(target)).map(identity));
+  run.record(`${title}: instances lost`, units.count, before.filter((kv) => !kept.has(identity(kv))).length);
 }
 
 /**
