@@ -209,9 +209,19 @@ export class EndpointPool {
     if (this.#closed) return;
     this.#options.onChange?.(endpoint);
     if (this.#waiters.size === 0) return;
+    // The inspection of the chosen endpoint may have waited for this one, and then ends in this turn.
+    // If calls took this one, a fleet would gather at the first member of its list.
+    if (endpoint.state === 'ready' && endpoint !== this.inUse && this.inUse?.inspected !== undefined) {
+      this.#clock.atTurnEnd(() => this.#serveAfter(endpoint));
+    } else {
+      this.#serveAfter(endpoint);
+    }
+  }
+
+  #serveAfter(changed: Endpoint): void {
     this.#serveWaiters();
     if (this.#waiters.size === 0) this.#stopTrying();
-    else if (endpoint.state === 'failed') this.#tryNext();
+    else if (changed.state === 'failed') this.#tryNext();
   }
 
   #serveWaiters(): void {

@@ -79,6 +79,18 @@ test('the first endpoint decides also when it comes up a little after the others
   t.true(log.includes(bothNamed));
 });
 
+test('a client stays with its random endpoint if the first one, which decides, is slow to accept', async (t) => {
+  const used = new Set<string>();
+  for (let seed = 1; seed <= 10; seed++) {
+    const { clock, network, whoAnswers } = connected({ 'a:1': {}, 'b:1': {} }, { random: seededRandom(seed) });
+    network.fates.set('a:1', 'ignore');
+    const answer = whoAnswers();
+    clock.after(500, () => network.connections.find(({ endpoint }) => endpoint === 'a:1')?.accept());
+    used.add(await answer);
+  }
+  t.true(used.has('b:1'));
+});
+
 test('a member that was wiped and started as a cluster of its own does not draw clients away from the others', async (t) => {
   for (let seed = 1; seed <= 10; seed++) {
     const all = { 'a:1': other, 'b:1': {}, 'c:1': {} };
