@@ -32,7 +32,8 @@ const grantRetryMaxMs = 2_000;
 const revokeTimeoutDefaultMs = 5_000;
 /**
  * If a keepalive is unanswered after a sixth of the TTL, its stream is dropped, which leaves a
- * third of the TTL for another one.
+ * third of the TTL for another one. The next stream gets twice as long, up to a TTL: a busy cluster
+ * answers late on every stream.
  */
 const answerMaxMs = 5_000;
 
@@ -98,6 +99,8 @@ class SingleLeaseKeeper implements LeaseKeeper {
   #deadlineMs = 0;
   /** When the unanswered keepalives on the current stream were sent; at most one TTL's worth. */
   #sentMs: number[] = [];
+  /** Streams that were dropped since the last prompt response. */
+  #drops = 0;
   #keepAliveTimer: Timer | undefined;
   #answerTimer: Timer | undefined;
   #deadlineTimer: Timer | undefined;
@@ -195,15 +198,20 @@ class SingleLeaseKeeper implements LeaseKeeper {
     this.#stream.send(LeaseKeepAliveRequest.create({ id: this.#wantedId }));
   }
 
+  get #promptMs(): number {
+    return Math.min(answerMaxMs, this.#ttlMs / 6);
+  }
+
   #armAnswerTimer(): void {
     const { clock } = this.#options;
     this.#answerTimer?.cancel();
     const oldestMs = this.#sentMs[0];
     if (oldestMs === undefined) return;
-    const dueMs = oldestMs + Math.min(answerMaxMs, this.#ttlMs / 6);
-    this.#answerTimer = clock.after(Math.max(0, dueMs - clock.monotonicMs()), () =>
-      this.#stream.drop(new Error('a lease keepalive went unanswered')),
-    );
+    const dueMs = oldestMs + Math.min(this.#ttlMs, this.#promptMs * 2 ** this.#drops);
+    this.#answerTimer = clock.after(Math.max(0, dueMs - clock.monotonicMs()), () => {
+      this.#drops++;
+      this.#stream.drop(new Error('a lease keepalive went unanswered'));
+    });
   }
 
   #answered({ id, ttl }: LeaseKeepAliveResponse): void {
@@ -213,6 +221,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
       return;
     }
     const sentMs = this.#sentMs.shift();
+    if (this.#options.clock.monotonicMs() - (sentMs ?? 0) < this.#promptMs) this.#drops = 0;
     this.#armAnswerTimer();
     if (sentMs === undefined) return;
     this.#stream.healthy();

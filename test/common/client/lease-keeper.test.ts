@@ -112,6 +112,17 @@ test('the deadline counts from when a keepalive was sent, not from when its answ
   t.is(log[1], '12000 ms: lost lease 1 (deadline)');
 });
 
+test('a cluster that answers every keepalive after 3 s costs no lease', async (t) => {
+  const { clock, etcd, log, start } = kept(15);
+  const open = etcd.service.leaseKeepAlive;
+  etcd.service.leaseKeepAlive = (call, out) =>
+    open(call, { ...out, send: (answer) => Boolean(clock.after(3_000, () => out.send(answer))) });
+  start();
+  await clock.runFor(120_000);
+  t.deepEqual(log, ['0 ms: granted lease 1 for 15 s']);
+  t.deepEqual(etcd.calls, ['leaseGrant', 'leaseKeepAlive', 'leaseKeepAlive']);
+});
+
 test('a half-open stream is abandoned after a sixth of the TTL and the lease saved over another', async (t) => {
   const { clock, etcd, log, start } = kept(15);
   start();
