@@ -49,7 +49,7 @@ export interface MirrorOptions {
   readonly silenceMs?: number;
   /** A stream that is shared with other mirrors; default: one of its own. */
   readonly stream?: WatchStream | undefined;
-  /** Each load waits until the cluster has room. */
+  /** Each load, and the return after an outage, waits until the cluster has room. */
   readonly pace?: Pace | undefined;
   /** Somebody waits for the first snapshot, so the first load ignores `pace`. */
   readonly isAwaited?: boolean;
@@ -180,10 +180,11 @@ class PrefixMirror implements Mirror {
     this.revision = header.revision;
     this.#options.onSnapshot(kvs, header.revision);
     if (generation !== this.#generation) return;
-    const { clock, random, silenceMs, stream } = this.#options;
+    const { clock, pace, random, silenceMs, stream } = this.#options;
     this.#watcher = createWatcher(this.#service, {
       clock,
       random,
+      pace,
       stream,
       key: this.#key,
       rangeEnd: this.#rangeEnd,

@@ -20,6 +20,8 @@ const silenceDefaultMs = 10_000;
 const answerMs = 5_000;
 /** Less than `silenceDefaultMs`, so that the answers make probes unnecessary. */
 const progressMs = 9_000;
+/** A shorter loss is a change to another member, which must be quick. */
+const outageMs = 5_000;
 const noWatchId = -1;
 /**
  * etcd's WithRequireLeader: the server ends the stream with `no leader` instead of going silent.
@@ -36,6 +38,8 @@ export interface WatchStreamOptions {
   readonly metadata?: ReadonlyMap<string, string>;
   /** How long the stream may be silent before the server is probed; default 10 s. */
   readonly silenceMs?: number;
+  /** After an outage, the watches resume when the cluster has room. */
+  readonly pace?: { room(key: Buffer): Promise<void> } | undefined;
 }
 
 export interface SharedStreamOptions extends WatchStreamOptions {
@@ -62,6 +66,7 @@ export class WatchStream {
   readonly #clock: Clock;
   readonly #silenceMs: number;
   readonly #asksProgress: boolean;
+  readonly #pace: WatchStreamOptions['pace'];
   readonly #stream: ReopeningStream<WatchRequest>;
   /** With their ids on the current stream. */
   readonly #watches = new Map<CarriedWatch, number>();
@@ -72,6 +77,10 @@ export class WatchStream {
   /** The last response, or the request that began the wait for one. */
   #silentSinceMs = 0;
   #lastHeardMs = 0;
+  /** Undefined while the server answers. */
+  #lostAtMs: number | undefined;
+  /** Counts the streams that have ended. */
+  #generation = 0;
   #timer: Timer | undefined;
   /** Runs while the current stream is trusted to order progress with events. */
   #progress: Timer | undefined;
@@ -83,6 +92,7 @@ export class WatchStream {
     this.#clock = options.clock;
     this.#silenceMs = options.silenceMs ?? silenceDefaultMs;
     this.#asksProgress = options.asksProgress ?? false;
+    this.#pace = options.pace;
     this.#stream = createReopeningStream<WatchRequest, WatchResponse>({
       open: (call, out) => service.watch(call, out),
       clock: options.clock,
@@ -122,6 +132,20 @@ export class WatchStream {
   #opened(): void {
     this.#lastHeardMs = this.#clock.monotonicMs();
     if (this.#asksProgress) this.#startProgress();
+    const [first] = this.#watches.keys();
+    const isOutage = this.#lastHeardMs - (this.#lostAtMs ?? this.#lastHeardMs) >= outageMs;
+    if (this.#pace === undefined || first === undefined || !isOutage) {
+      this.#createAll();
+      return;
+    }
+    const generation = this.#generation;
+    this.#pace.room(first.keys.key).then(
+      () => generation === this.#generation && this.#createAll(),
+      (error: Error) => generation === this.#generation && this.drop(error),
+    );
+  }
+
+  #createAll(): void {
     // A service in this process answers at once, so watches and stream may end during the loop.
     for (const [watch, id] of this.#watches) if (id === 0 && this.#stream.isOpen) this.#create(watch);
   }
@@ -177,6 +201,7 @@ export class WatchStream {
   #message(response: WatchResponse): void {
     const { canceled, created } = response;
     this.#lastHeardMs = this.#silentSinceMs = this.#clock.monotonicMs();
+    this.#lostAtMs = undefined;
     if (response.watchId === noWatchId && !created && !canceled) {
       this.#progressed(response.header?.revision ?? 0);
       return;
@@ -196,11 +221,13 @@ export class WatchStream {
   }
 
   #lost(error: Error | undefined): void {
+    this.#lostAtMs ??= this.#clock.monotonicMs();
     this.#forgetStream();
     for (const watch of [...this.#watches.keys()]) if (this.#watches.has(watch)) watch.lost(error);
   }
 
   #forgetStream(): void {
+    this.#generation++;
     this.#timer?.cancel();
     this.#stopProgress();
     this.#byId.clear();
@@ -218,6 +245,8 @@ export class WatchStream {
     const nowMs = this.#clock.monotonicMs();
     const isWaiting = this.#unconfirmed.size > 0;
     const leftMs = this.#silentSinceMs + (isWaiting ? answerMs : this.#silenceMs) - nowMs;
+    // The silence may be that of a busy cluster, so it counts as an outage.
+    if (leftMs <= 0 && isWaiting) this.#lostAtMs ??= this.#silentSinceMs;
     if (leftMs > 0) this.#armTimer(leftMs);
     else if (!isWaiting) this.#probe();
     else this.drop(new Error(`nothing heard on the watch stream for ${Math.round(nowMs - this.#lastHeardMs)} ms`));

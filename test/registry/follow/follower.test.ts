@@ -206,6 +206,31 @@ test('all watches of a host are on one stream, and a busy cluster delays its sta
   );
 });
 
+for (const follow of ['all', 'used'] as const) {
+  test(`--follow ${follow} changes to another member at once, and returns from an outage when the cluster has room`, async (t) => {
+    const { world, clock, etcd } = await started({ hasKeeper: false });
+    const { feed } = world.reader(follow);
+    await clock.runFor(1_000);
+    const { range } = etcd.service;
+    let readMs = 2_000;
+    etcd.service.range = async (request, call) => {
+      await new Promise<void>((resolve) => clock.after(readMs, resolve));
+      return range(request, call);
+    };
+    etcd.cut();
+    await clock.runFor(100);
+    t.is(feed.freshness, 'live');
+    cut(world);
+    await clock.runFor(10_000);
+    etcd.down = undefined;
+    await clock.runFor(20_000);
+    t.is(feed.freshness, 'stale');
+    readMs = 1;
+    await clock.runFor(20_000);
+    t.is(feed.freshness, 'live');
+  });
+}
+
 test('auto follows all of a small registry, and does not flap at the border', async (t) => {
   const { world, clock } = await started();
   const reader = world.reader('auto');
