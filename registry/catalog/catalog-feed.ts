@@ -265,7 +265,7 @@ export class CatalogFeed {
     if (saved !== undefined && !catalog.complete) {
       const { entries, revision, ageMs } = saved;
       catalog.restore(entries, revision);
-      if (follower !== undefined) follower.isWhole = saved.isWhole;
+      follower?.restored(saved);
       hosts?.follow(catalog.hostNames);
       this.#freshness = 'stale';
       this.#lostAtMs = clock.monotonicMs() - ageMs;

@@ -23,6 +23,8 @@ export interface CopyHeader {
   readonly prefixes: readonly string[];
   /** The labels of the services in use; absent with `--follow all`. */
   readonly used?: readonly string[] | undefined;
+  /** Those of them that had been read, and had no instances. */
+  readonly empty?: readonly string[] | undefined;
   readonly revision: number;
   readonly savedAt: SavedTime;
   /** How long before `savedAt` the registry was last in sync with the cluster. */

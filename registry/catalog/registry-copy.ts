@@ -72,6 +72,8 @@ export interface RestoredRegistry {
   readonly entries: readonly CatalogEntry[];
   readonly revision: number;
   readonly isWhole: boolean;
+  /** Labels of services that are known to have no instances. */
+  readonly empty: readonly string[];
   /** How long ago it was last in sync with the cluster. */
   readonly ageMs: number;
 }
@@ -171,7 +173,7 @@ export class RegistryCopy {
         if (entry !== undefined) entries.push(entry);
         if (++count % entriesPerTurn === 0) await this.#nextTurn();
       }
-      return { entries, revision: header.revision, ageMs, isWhole };
+      return { entries, revision: header.revision, ageMs, isWhole, empty: header.empty?.map(String) ?? [] };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       log.warn('ignoring the saved copy of the registry', { path: this.#path, reason: messageOf(error) });
@@ -265,6 +267,7 @@ export class RegistryCopy {
       endpoints: [...new Set([...this.#names(), ...learned])],
       prefixes: catalog.layouts.map(({ prefix }) => prefix),
       used: follower?.usedLabels,
+      empty: follower?.emptyLabels,
       revision: catalog.revision,
       savedAt: timeToSave(this.#home, clock),
       ageMs: lostForMs,

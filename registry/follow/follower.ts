@@ -71,6 +71,7 @@ export class Follower {
   #wholeHolders = 0;
   #needsNodes = false;
   #hasNodes = false;
+  #restoredEmpty: ReadonlySet<string> = new Set();
   #before: Before | undefined;
   #isStarted = false;
   #isLost = false;
@@ -101,6 +102,20 @@ export class Follower {
   /** For the next process. */
   get usedLabels(): readonly string[] {
     return [...this.#used.keys()];
+  }
+
+  /** Also for the next process: the used services that are known to have no instances. */
+  get emptyLabels(): readonly string[] {
+    const partial = this.#partial;
+    if (partial?.isLoaded !== true) return [...this.#restoredEmpty];
+    const isRead = (label: string): boolean => partial.followed(label).some(({ isLoaded }) => isLoaded);
+    return this.usedLabels.filter((label) => isRead(label) && this.#options.catalog.service(label) === undefined);
+  }
+
+  /** The catalog has been filled from the saved copy. */
+  restored({ isWhole, empty }: { readonly isWhole: boolean; readonly empty: readonly string[] }): void {
+    this.isWhole = isWhole;
+    this.#restoredEmpty = new Set(empty);
   }
 
   /** By name; undefined if every service is followed. */
@@ -178,6 +193,7 @@ export class Follower {
       if (this.#before !== before) return;
       this.#before = undefined;
       this.isWhole = isWhole;
+      this.#restoredEmpty = new Set();
       onFollowed();
       this.#wake();
     });
@@ -231,7 +247,8 @@ export class Follower {
       this.#use(name);
     if (this.isWhole) return true;
     if (this.#before !== undefined) return this.#before.labels.has(label) || (catalog.complete ? undefined : false);
-    if (partial?.isLoaded !== true) return isKnown || (catalog.complete ? later : false);
+    if (partial?.isLoaded !== true)
+      return isKnown || this.#restoredEmpty.has(label) || (catalog.complete ? later : false);
     const followed = partial.followed(label);
     if (followed.length > 0 && followed.every(({ isLoaded }) => isLoaded)) return true;
     if (this.#isLost) return isKnown;

@@ -27,6 +27,7 @@ async function started(t: ExecutionContext) {
   const startHost = (follow: string) =>
     startRollcall(t, [
       ...['host', `--endpoints=127.0.0.1:${client}`, `--follow=${follow}`, `--data-dir=${dataDir}`, '--node=h'],
+      '--follow-services=idle',
       ...[`--http-addr=${api}`, `--dns-listen=${dns}`, '--proxy-listen-addr=0', `--proxy-http-listen=${http}`],
     ]);
   const resolver = new Resolver({ tries: 1, timeout: 30_000 });
@@ -59,6 +60,7 @@ test('first uses are answered; after a restart in an outage, used services are, 
   await eventually('the copy is used', async () => (await overDns('d')) === 1);
   t.deepEqual([await overApi('a'), await overProxy('b'), await overDns('c')], [1, '200 hello', 1]);
   t.deepEqual([await overDns('unused'), await overApi('unused')], ['ESERVFAIL', 500]);
+  t.deepEqual([await overDns('idle'), await overApi('idle')], ['ENOTFOUND', 0]);
   t.regex(await overProxy('unused'), /^503 /);
   await second.end('SIGKILL');
   const whole = await startHost('all');
