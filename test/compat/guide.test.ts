@@ -1,13 +1,14 @@
 // The setup of the three-member guides of etcd 3.3: each machine has its own address and an
 // environment file with every setting; the fourth runs in proxy mode, and its programs use
-// localhost. The client is the real etcdctl.
+// localhost. The client is the real etcdctl. Then the five hosts of our own guides
+// (docs/operations.md, docs/security.md).
 
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { eventually } from '../harness/eventually.ts';
 import { Lan, lanIsMissing, type Machine } from '../harness/lan.ts';
-import { memoryDirectory, type Output, type Running, rollcallBin } from '../harness/rollcall.ts';
+import { memoryDirectory, type Output, type Running, rollcallBin, spawnRollcall } from '../harness/rollcall.ts';
 import { missingTools, testUnless } from '../harness/tools.ts';
 
 const test = testUnless(lanIsMissing ?? missingTools('etcdctl')).serial;
@@ -207,4 +208,123 @@ test("a read-only proxy in the guides' setup answers reads and refuses writes", 
     t.regex(stderr, /this proxy is read-only/, write.join(' '));
   }
   t.is((await etcdctl('get', 'a')).stdout, 'a\nb\n');
+});
+
+/** Asks the DNS responder of its machine for `web`, and prints each answer that differs from the last. */
+const askingClient = `
+  const resolver = new (require('node:dns/promises').Resolver)({ tries: 1, timeout: 30_000 });
+  resolver.setServers(['127.0.0.1:8600']);
+  (async () => {
+    for (let last, count = 0; count < 10_000; count++) {
+      const answer = await resolver.resolve4('web.service.rollcall.internal').then((all) => all.length, (error) => error.code);
+      if (answer !== last) console.log(last = answer);
+      await new Promise((resolve) => setTimeout(resolve, 20));
+    }
+  })();`;
+
+test('five hosts with TLS and least privilege, two of which change from three processes to one', async (t) => {
+  t.timeout(240_000);
+  const guide = new Guide(t);
+  const path = (...parts: readonly string[]): string => join(guide.directory, ...parts);
+  const hosts = [1, 2, 3, 4, 5].map((n) => ({ name: `host-${n}`, machine: guide.machine(`10.0.0.${n}`) }));
+  type Host = (typeof hosts)[number];
+  const [cores, upgraded] = [hosts.slice(0, 3), [hosts[0]!, hosts[4]!]];
+  const urlOf = ({ machine }: Host, port: number): string => `https://${machine.address}:${port}`;
+  const rollcall = [process.execPath, rollcallBin];
+  const files = ({ name }: Host) => ['ca', 'cert', 'key'].map((file) => path('certs', name, `${file}.pem`));
+  const cluster = (host: Host): string[] => [
+    `--endpoints=${cores.map((core) => urlOf(core, 2379))}`,
+    ...['cacert', 'cert', 'key'].map((flag, i) => `--${flag}=${files(host)[i]}`),
+  ];
+  const user = (name: string): string[] => [`--user=${name}`, `--password-file=${path('credentials', name)}`];
+  const admin = async (...args: readonly string[]): Promise<string> => {
+    const { code, stdout, stderr } = await hosts[3]!.machine.run([...rollcall, ...cluster(hosts[3]!), ...args]);
+    t.is(code, 0, stderr);
+    return stdout + stderr;
+  };
+  const started = async (host: Host, ...args: readonly string[]): Promise<Running> => {
+    const running = host.machine.start([...rollcall, ...args]);
+    await running.waitFor('ready');
+    return running;
+  };
+  const startAgentOr = (role: string, host: Host, ...more: readonly string[]): Promise<Running> =>
+    started(
+      host,
+      role,
+      ...cluster(host),
+      ...user(`rollcall-agent-${host.name}`),
+      `--node=${host.name}`,
+      `--data-dir=${path(host.name)}`,
+      `--config-dir=${path('services', host.name)}`,
+      '--lease-ttl=2m',
+      ...more,
+    );
+
+  const certificates = [...cores.map(({ name, machine }) => `${name}=${machine.address}`), '--client=host-4,host-5'];
+  t.is((await spawnRollcall(t, ['cert', 'create', `--dir=${path('certs')}`, ...certificates]).ended).code, 0);
+  await Promise.all(
+    cores.map((core) =>
+      started(
+        core,
+        ...['server', `--name=${core.name}`, `--data-dir=${path(`${core.name}-core`)}`, '--bcrypt-cost=4'],
+        ...['listen-client', 'advertise-client'].map((flag) => `--${flag}-urls=${urlOf(core, 2379)}`),
+        ...['listen-peer', 'initial-advertise-peer'].map((flag) => `--${flag}-urls=${urlOf(core, 2380)}`),
+        `--initial-cluster=${cores.map((each) => `${each.name}=${urlOf(each, 2380)}`)}`,
+        ...['', 'peer-'].flatMap((peer) =>
+          ['trusted-ca', 'cert', 'key'].map((flag, i) => `--${peer}${flag}-file=${files(core)[i]}`),
+        ),
+      ),
+    ),
+  );
+  const setup = ['auth', 'setup', `--dir=${path('credentials')}`];
+  await admin(...setup, `--agent=${hosts.map(({ name }) => name)}`, '--services=web');
+  await admin(...setup, `--keeper=${cores.map(({ name }) => name)}`);
+  await admin('auth', 'enable');
+  for (const { name } of hosts) {
+    mkdirSync(path('services', name), { recursive: true });
+    writeFileSync(
+      path('services', name, 'web.json'),
+      JSON.stringify({ service: { name: 'web', id: name, port: 8080 } }),
+    );
+  }
+  const processes = await Promise.all(
+    hosts.map((host) =>
+      Promise.all(
+        upgraded.includes(host)
+          ? [
+              startAgentOr('agent', host),
+              ...['dns', 'proxy'].map((role) => started(host, role, ...cluster(host), ...user(`rollcall-${role}`))),
+            ]
+          : [startAgentOr('host', host, '--follow=used')],
+      ),
+    ),
+  );
+  const [steady, changing] = [hosts[3]!, hosts[4]!].map(({ machine }) =>
+    machine.start([process.execPath, '-e', askingClient]),
+  ) as [Running, Running];
+  const answers = (count: number) =>
+    eventually(
+      () => `both clients get ${count} instances:\n${steady.output()}\n${changing.output()}`,
+      () => [steady, changing].every(({ stdout }) => `\n${stdout}`.endsWith(`\n${count}\n`)),
+    );
+  await answers(5);
+  const [steadyBefore, changingBefore] = [steady.stdout, changing.stdout];
+
+  for (const host of upgraded) {
+    await Promise.all(processes[hosts.indexOf(host)]!.map((running) => running.end('SIGTERM')));
+    const running = await startAgentOr('host', host);
+    await eventually(
+      () => running.output(),
+      () => running.output().includes('key=/rollcall/services/web/'),
+    );
+  }
+
+  await answers(5);
+  t.is(steady.stdout, steadyBefore, 'another host never misses an instance');
+  t.notRegex(changing.stdout.slice(changingBefore.length), /^([0-4]|ENOTFOUND|ENODATA)$/m);
+  await eventually('a host is the keeper', async () =>
+    /host on host-[123]/.test(await admin(...user('root'), 'get', '/rollcall/registry/keeper')),
+  );
+  t.regex(await admin(...user('root'), 'service', 'drain', 'web', 'host-2'), /: [2-5] .* confirmed it/);
+  await answers(4);
 });
