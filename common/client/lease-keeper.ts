@@ -17,6 +17,7 @@ import type { Random } from '../runtime/random.ts';
 import { type Backoff, createBackoff } from './backoff.ts';
 import { outgoingCall } from './outgoing-call.ts';
 import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
+import { isLasting } from './stream-errors.ts';
 import { requireLeader } from './watcher.ts';
 
 /**
@@ -31,7 +32,8 @@ const grantRetryMaxMs = 2_000;
 const revokeTimeoutDefaultMs = 5_000;
 /**
  * If a keepalive is unanswered after a sixth of the TTL, its stream is dropped, which leaves a
- * third of the TTL for another one.
+ * third of the TTL for another one. The next stream gets twice as long, up to a TTL: a busy cluster
+ * answers late on every stream.
  */
 const answerMaxMs = 5_000;
 
@@ -42,11 +44,16 @@ export interface LeaseKeeperOptions {
   readonly ttlSeconds: number;
   readonly metadata?: ReadonlyMap<string, string>;
   /**
+   * After the deadline, ask whether the lease still exists before requesting another. It does after
+   * an outage of the cluster, because a new leader gives every lease its whole TTL. Default: no.
+   */
+  readonly resumes?: boolean;
+  /**
    * There is a new lease: write all its keys (again). `ttlSeconds` is the TTL that the server
-   * granted.
+   * granted. With `resumes`, it may be the lease that was lost last, with its keys.
    */
   readonly onGranted: (leaseId: bigint, ttlSeconds: number) => void;
-  /** The lease can no longer be relied on; the keeper is already requesting a new one. */
+  /** The lease can no longer be relied on; the keeper is already trying to get one. */
   readonly onLost: (leaseId: bigint, reason: LeaseLostReason) => void;
   /** A problem that is not a loss yet: the stream ended, or a grant failed. The keeper retries. */
   readonly onTrouble?: (error: Error) => void;
@@ -84,12 +91,16 @@ class SingleLeaseKeeper implements LeaseKeeper {
    */
   #wantedId: bigint;
   #granting: Promise<void> | undefined;
-  /** When the first attempt to grant `#wantedId` was sent. */
-  #firstAttemptMs: number | undefined;
+  /** How often `#wantedId` has been requested. */
+  #attempts = 0;
+  /** `#wantedId` has been granted, and only the answer to a keepalive can tell if it still lives. */
+  #isInDoubt = false;
   #ttlMs = 0;
   #deadlineMs = 0;
   /** When the unanswered keepalives on the current stream were sent; at most one TTL's worth. */
   #sentMs: number[] = [];
+  /** Streams that were dropped since the last prompt response. */
+  #drops = 0;
   #keepAliveTimer: Timer | undefined;
   #answerTimer: Timer | undefined;
   #deadlineTimer: Timer | undefined;
@@ -116,7 +127,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
   grant(): void {
     if (this.#closed) return;
     const sentMs = this.#options.clock.monotonicMs();
-    this.#firstAttemptMs ??= sentMs;
+    this.#attempts++;
     const request = LeaseGrantRequest.create({ id: this.#wantedId, ttl: this.#options.ttlSeconds });
     this.#granting = this.#grantOnce(request, sentMs).catch((error: Error) => this.#grantFailed(error));
   }
@@ -127,10 +138,16 @@ class SingleLeaseKeeper implements LeaseKeeper {
       const { ttl } = await this.#service.leaseGrant(request, call);
       this.#granted(request.id, ttl, sentMs);
     } catch (error) {
-      // The response to an earlier attempt was lost: the lease is ours, and as old as that attempt.
-      if (!isApiError(error, 'leaseExists') || this.#firstAttemptMs === sentMs) throw error;
-      this.#granted(request.id, request.ttl, this.#firstAttemptMs ?? sentMs);
+      // The response to an earlier attempt was lost: the lease is ours, but its age is unknown.
+      if (!isApiError(error, 'leaseExists') || this.#attempts === 1) throw error;
+      this.#ttlMs = request.ttl * 1000;
+      this.#doubt();
     }
+  }
+
+  #doubt(): void {
+    this.#isInDoubt = true;
+    this.#stream.open();
   }
 
   #grantFailed(error: Error): void {
@@ -145,6 +162,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
     if (this.#closed) return;
     this.#backoff.reset();
     this.leaseId = id;
+    this.#isInDoubt = false;
     this.#ttlMs = ttlSeconds * 1000;
     this.#renewed(sentMs);
     this.#stream.open();
@@ -153,7 +171,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
 
   #wantFreshId(): void {
     this.#wantedId = freshLeaseId(this.#options.random);
-    this.#firstAttemptMs = undefined;
+    this.#attempts = 0;
   }
 
   /**
@@ -171,13 +189,17 @@ class SingleLeaseKeeper implements LeaseKeeper {
 
   #keepAlive(): void {
     const { clock } = this.#options;
-    if (this.leaseId === undefined) return;
+    if (this.leaseId === undefined && !this.#isInDoubt) return;
     this.#keepAliveTimer?.cancel();
     this.#keepAliveTimer = clock.after(this.#ttlMs / 3, () => this.#keepAlive());
     if (!this.#stream.isOpen) return;
     this.#sentMs.push(clock.monotonicMs());
     this.#armAnswerTimer();
-    this.#stream.send(LeaseKeepAliveRequest.create({ id: this.leaseId }));
+    this.#stream.send(LeaseKeepAliveRequest.create({ id: this.#wantedId }));
+  }
+
+  get #promptMs(): number {
+    return Math.min(answerMaxMs, this.#ttlMs / 6);
   }
 
   #armAnswerTimer(): void {
@@ -185,45 +207,57 @@ class SingleLeaseKeeper implements LeaseKeeper {
     this.#answerTimer?.cancel();
     const oldestMs = this.#sentMs[0];
     if (oldestMs === undefined) return;
-    const dueMs = oldestMs + Math.min(answerMaxMs, this.#ttlMs / 6);
-    this.#answerTimer = clock.after(Math.max(0, dueMs - clock.monotonicMs()), () =>
-      this.#stream.drop(new Error('a lease keepalive went unanswered')),
-    );
+    const dueMs = oldestMs + Math.min(this.#ttlMs, this.#promptMs * 2 ** this.#drops);
+    this.#answerTimer = clock.after(Math.max(0, dueMs - clock.monotonicMs()), () => {
+      this.#drops++;
+      this.#stream.drop(new Error('a lease keepalive went unanswered'));
+    });
   }
 
   #answered({ id, ttl }: LeaseKeepAliveResponse): void {
-    if (id !== this.leaseId) return;
+    if (id !== this.#wantedId) return;
     if (ttl <= 0) {
       this.#lose('expired');
       return;
     }
     const sentMs = this.#sentMs.shift();
+    if (this.#options.clock.monotonicMs() - (sentMs ?? 0) < this.#promptMs) this.#drops = 0;
     this.#armAnswerTimer();
     if (sentMs === undefined) return;
     this.#stream.healthy();
     this.#ttlMs = ttl * 1000;
-    this.#renewed(sentMs);
+    if (this.#isInDoubt) this.#granted(id, ttl, sentMs);
+    else this.#renewed(sentMs);
   }
 
   #streamLost(error: Error | undefined): void {
     this.#sentMs = [];
     this.#answerTimer?.cancel();
-    if (isApiError(error, 'leaseNotFound')) this.#lose('expired');
+    if (isApiError(error, 'leaseNotFound') || (this.#isInDoubt && isLasting(error))) this.#lose('expired');
     else this.#options.onTrouble?.(error ?? new Error('the server ended the keepalive stream'));
   }
 
   #lose(reason: LeaseLostReason): void {
+    const { log, onLost, resumes = false } = this.#options;
     const lost = this.leaseId;
-    if (lost === undefined) return;
+    if (lost === undefined && !this.#isInDoubt) return;
     this.#stopKeepingAlive();
+    if (lost !== undefined && resumes && reason === 'deadline') {
+      log.warn('lease lost, asking whether it still exists', { leaseId: lost, reason });
+      onLost(lost, reason);
+      this.#doubt();
+      return;
+    }
     this.#wantFreshId();
-    this.#options.log.warn('lease lost, asking for another', { leaseId: lost, reason });
     this.grant();
-    this.#options.onLost(lost, reason);
+    if (lost === undefined) return;
+    log.warn('lease lost, asking for another', { leaseId: lost, reason });
+    onLost(lost, reason);
   }
 
   #stopKeepingAlive(): void {
     this.leaseId = undefined;
+    this.#isInDoubt = false;
     this.#deadlineMs = 0;
     this.#sentMs = [];
     this.#stream.suspend();
@@ -235,7 +269,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
     const { clock } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const id = this.leaseId ?? this.#wantedId;
-    const everAsked = this.#firstAttemptMs !== undefined;
+    const everAsked = this.#attempts > 0;
     this.close();
     if (!everAsked) return;
     // Wait for a grant in progress: it could otherwise create the lease after the revocation.

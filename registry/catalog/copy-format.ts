@@ -26,6 +26,8 @@ export interface CopyHeader {
   readonly used?: readonly string[] | undefined;
   /** Datacenters and policies. */
   readonly routing?: readonly RoutingRow[];
+  /** Those of them that had been read, and had no instances. */
+  readonly empty?: readonly string[] | undefined;
   readonly revision: number;
   readonly savedAt: SavedTime;
   /** How long before `savedAt` the registry was last in sync with the cluster. */

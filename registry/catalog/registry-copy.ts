@@ -74,11 +74,14 @@ export interface RestoredRegistry {
   readonly routing: readonly RoutingRow[];
   readonly revision: number;
   readonly isWhole: boolean;
+  /** Labels of services that are known to have no instances. */
+  readonly empty: readonly string[];
   /** How long ago it was last in sync with the cluster. */
   readonly ageMs: number;
 }
 
-type FollowedRegistry = Pick<CatalogFeed, 'catalog' | 'lostForMs'> & Partial<Pick<CatalogFeed, 'follower'>>;
+type FollowedRegistry = Pick<CatalogFeed, 'catalog' | 'lostForMs'> &
+  Partial<Pick<CatalogFeed, 'follower' | 'isLoading'>>;
 
 /** Never rejects: without a usable directory there is no copy, and the log says so. */
 export async function openRegistryCopy(
@@ -172,7 +175,14 @@ export class RegistryCopy {
         if (entry !== undefined) entries.push(entry);
         if (++count % entriesPerTurn === 0) await this.#nextTurn();
       }
-      return { entries, routing: header.routing ?? [], revision: header.revision, ageMs, isWhole };
+      return {
+        entries,
+        routing: header.routing ?? [],
+        revision: header.revision,
+        ageMs,
+        isWhole,
+        empty: header.empty?.map(String) ?? [],
+      };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       log.warn('ignoring the saved copy of the registry', { path: this.#path, reason: messageOf(error) });
@@ -240,6 +250,8 @@ export class RegistryCopy {
 
   /** A failure is logged once, until saving succeeds again. The last copy then stays as it is. */
   async #save(registry: FollowedRegistry): Promise<void> {
+    // It may have only some instances of a service.
+    if (registry.isLoading === true) return;
     const { clock, log, medium } = this.#options;
     const { version } = registry.catalog;
     const savedAtMs = clock.monotonicMs();
@@ -265,6 +277,7 @@ export class RegistryCopy {
       prefixes: catalog.layouts.map(({ prefix }) => prefix),
       used: follower?.usedLabels,
       routing: catalog.routing.rows(),
+      empty: follower?.emptyLabels,
       revision: catalog.revision,
       savedAt: timeToSave(this.#home, clock),
       ageMs: lostForMs,
