@@ -1,17 +1,31 @@
-// `npm run bench -- [--only SUITE,…] [--rounds N] [--minutes N] [--hosts N] [--quick] [--profile]`:
-// compares Rollcall with the etcd on PATH in one run, taking turns, with the same work from the
-// same load generator. Or measures Rollcall alone and shows where its time goes. Prints one table
-// per suite, then exits and cleans up.
+// `npm run bench -- [--only SUITE,…] [--rounds N] [--minutes N] [--hosts N] [--quick] [--profile]
+// [--publish]`: compares Rollcall with the peers on PATH in one run, taking turns, with the same
+// work from the same load generator. Or measures Rollcall alone and shows where its time goes.
+// Prints one table per suite, then exits and cleans up.
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { availableParallelism, loadavg, tmpdir } from 'node:os';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { availableParallelism, cpus, loadavg, release, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
+import { sourceCommit } from '../../bin/source-commit.ts';
 import { Cleanup } from './cleanup.ts';
 import { goals } from './goals.ts';
+import { headlines } from './headlines.ts';
 import { type Plan, planOf, usage } from './plan.ts';
 import { OtherWork } from './processor-time.ts';
-import { canned, etcd, etcdVersion, h2loadVersion, type Product, rollcall, rollcallVersion } from './products.ts';
+import {
+  canned,
+  etcd,
+  missingOf,
+  type Product,
+  packagedNode,
+  rollcall,
+  rollcallVersion,
+  root,
+  tools,
+  versionOf,
+} from './products.ts';
 import { describeProfiles, profiledRollcall } from './profile.ts';
+import { plotFile, publication } from './publication.ts';
 import { Report } from './report.ts';
 import type { Run, Suite } from './suite.ts';
 import { suites } from './suites.ts';
@@ -24,16 +38,45 @@ const quietLoadMax = 0.5;
  */
 const otherWorkPercentMax = 20;
 
-/** Prints what the figures depend on, with a warning if they are unreliable. */
-function describeMachine(etcdFound: string | undefined, h2load: string): void {
+/** What the figures depend on. */
+function conditions(): string[] {
+  const versions = tools.flatMap((tool) => {
+    const version = versionOf(tool);
+    return version === undefined ? [] : `${tool} ${version}`;
+  });
+  const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`;
+  return [
+    `Rollcall ${rollcallVersion()} (${sourceCommit(root)}) on Node.js ${process.versions.node}, ${new Date().toISOString().slice(0, 10)}.`,
+    `${versions.join(', ')}.`,
+    `${availableParallelism()} cores (${cpus()[0]?.model}), ${memory}, Linux ${parseFloat(release())}.`,
+  ];
+}
+
+/** Warns if the figures will be unreliable. */
+function describeMachine(): void {
   const load = loadavg()[0]!;
-  console.log(
-    `rollcall ${rollcallVersion()} on node ${process.version}; etcd ${etcdFound ?? 'not found'}; h2load ${h2load}; ` +
-      `${availableParallelism()} cores; load average ${load.toFixed(2)}; ${new Date().toISOString()}`,
-  );
+  console.log(`${conditions().join('\n')}\nLoad average ${load.toFixed(2)}.`);
   if (load > quietLoadMax)
     console.log(`WARNING: the machine is busy (above ${quietLoadMax}): do not trust these figures`);
-  if (etcdFound === undefined) console.log('etcd is not on PATH (Debian: etcd-server): no comparison');
+  if (process.version !== packagedNode()) console.log(`WARNING: the packages have Node.js ${packagedNode()}`);
+  if (versionOf('etcd') === undefined) console.log('etcd is not on PATH (Debian: etcd-server): no comparison');
+}
+
+/** Of the suites that have run, by name. */
+const reports = new Map<string, Report>();
+/** The most that other processes took during a run, in percent of one core. */
+let busiestPercent = 0;
+
+function publish({ rounds, quick }: Plan): void {
+  const file = join(root, 'docs', 'performance.md');
+  const measured = headlines.map((headline) => ({ headline, report: reports.get(headline.suite)! }));
+  const method =
+    `${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`}${quick ? ' of `--quick`, too short for figures' : ''}. ` +
+    `Other processes took at most ${busiestPercent.toFixed(0)} % of a core.`;
+  const { page, plot } = publication(readFileSync(file, 'utf8'), [...conditions(), method], measured);
+  writeFileSync(file, page);
+  writeFileSync(join(root, 'docs', plotFile), plot);
+  console.log(`\nwrote ${file} and ${plotFile}`);
 }
 
 let current = new Cleanup();
@@ -42,6 +85,7 @@ let interrupted = false;
 
 async function runSuite(suite: Suite, products: readonly Product[], plan: Plan): Promise<void> {
   const report = new Report(goals[suite.name], suite.peer?.name);
+  reports.set(suite.name, report);
   const rounds = Math.min(plan.rounds, suite.roundsMax ?? plan.rounds);
   let rule = 'cut short: what there was until then';
   let otherWorkPercent = 0;
@@ -56,6 +100,7 @@ async function runSuite(suite: Suite, products: readonly Product[], plan: Plan):
         const others = new OtherWork();
         await runOnce(suite, product, plan, report);
         otherWorkPercent = Math.max(otherWorkPercent, others.percent());
+        busiestPercent = Math.max(busiestPercent, otherWorkPercent);
       }
     rule = rounds === 1 ? 'one round' : `median of ${rounds} rounds ± half the range`;
   } finally {
@@ -76,9 +121,8 @@ async function runSuite(suite: Suite, products: readonly Product[], plan: Plan):
 }
 
 /** `compared`: Rollcall, and etcd if there is one. */
-function productsOf({ peer, ceiling }: Suite, compared: readonly Product[]): readonly Product[] {
-  if (peer !== undefined) return [rollcall, peer];
-  return ceiling ? [...compared, canned] : compared;
+function productsOf({ peer, ceiling, limit }: Suite, compared: readonly Product[]): readonly Product[] {
+  return [...(peer ? [rollcall, peer] : compared), ...(ceiling ? [canned] : []), ...(limit ? [limit] : [])];
 }
 
 async function runOnce(suite: Suite, product: Product, { quick, minutes, hosts }: Plan, report: Report): Promise<void> {
@@ -123,15 +167,14 @@ async function main(): Promise<void> {
     process.exitCode = 1;
     return;
   }
-  const h2load = h2loadVersion();
-  if (h2load === undefined) {
-    console.error('h2load is not on PATH (Debian: nghttp2-client)');
+  const lacking = plan.publish ? missingOf(...tools) : missingOf('h2load');
+  if (lacking !== undefined) {
+    console.error(`${lacking} (docs/performance.md says where to get each tool)`);
     process.exitCode = 1;
     return;
   }
-  const etcdFound = etcdVersion();
-  describeMachine(etcdFound, h2load);
-  const compared = etcdFound === undefined ? [rollcall] : [rollcall, etcd];
+  describeMachine();
+  const compared = versionOf('etcd') === undefined ? [rollcall] : [rollcall, etcd];
   for (const suite of plan.chosen) {
     const missing = suite.missing?.();
     if (missing !== undefined) {
@@ -150,6 +193,7 @@ async function main(): Promise<void> {
       await currentSuite.run();
     }
   }
+  if (plan.publish && process.exitCode === undefined) publish(plan);
 }
 
 /** Ends the run early, after stopping and removing everything that it started. */

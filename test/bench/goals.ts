@@ -1,6 +1,8 @@
 // The goals: how much better Rollcall should be than its peer (etcd, or dnsmasq), and in which
 // rows. The row names are those that the suites record; a full run reports goals without a row.
 
+import { headlines } from './headlines.ts';
+
 export type Goal =
   /** Refers to the ratio to the peer. */
   | { readonly kind: 'at least' | 'at most'; readonly times: number }
@@ -15,6 +17,9 @@ const atMost = (times: number): Goal => ({ kind: 'at most', times });
 
 const onLeaderAndFollower = (title: (where: string) => string, goal: Goal): Goals =>
   Object.fromEntries(['leader', 'follower'].map((where) => [title(where), goal]));
+
+const published = (name: string): Goals =>
+  Object.fromEntries(headlines.filter(({ suite }) => suite === name).map(({ line, goal }) => [line, goal]));
 
 /** By the name of the suite. */
 export const goals: Readonly<Record<string, Goals>> = {
@@ -54,11 +59,14 @@ export const goals: Readonly<Record<string, Goals>> = {
     'added to a linearizable range, one at a time, median': { kind: 'within', figure: 0.24 },
   },
   'tcp-route': {
-    'answers of 1 MB, 10 connections': atLeast(0.5),
+    ...published('tcp-route'),
     'added to a request, one at a time, p99': { kind: 'within', figure: 0.3 },
   },
-  'http-route': { 'requests, 50 connections': atLeast(0.3) },
-  dns: { 'queries for 5000 names': atLeast(1) },
+  'http-route': published('http-route'),
+  dns: published('dns'),
+  health: published('health'),
+  'store-1': published('store-1'),
+  'store-3': published('store-3'),
   agent: {
     'registrations, one at a time': atLeast(3),
     'registrations, 20 clients': atLeast(3),
@@ -88,7 +96,7 @@ export function judged(goal: Goal, unitName: string, ours: number | undefined, t
   return met === undefined ? words : `${words}: ${met ? 'met' : 'MISSED'}`;
 }
 
-function isMet(goal: Goal, ours: number | undefined, theirs: number | undefined): boolean | undefined {
+export function isMet(goal: Goal, ours: number | undefined, theirs: number | undefined): boolean | undefined {
   if (ours === undefined) return undefined;
   if (goal.kind === 'within') return ours <= goal.figure;
   if (theirs === undefined || theirs === 0) return undefined;

@@ -1,6 +1,7 @@
 // Parses the benchmark's command line.
 
 import { parseArgs } from 'node:util';
+import { headlines } from './headlines.ts';
 import type { Suite } from './suite.ts';
 
 const defaults = { rounds: 3, minutes: 10, hosts: 1_000 };
@@ -14,12 +15,13 @@ export interface Plan {
   readonly hosts: number;
   readonly quick: boolean;
   readonly profile: boolean;
+  readonly publish: boolean;
 }
 
 export function usage(suites: readonly Suite[]): string {
   const names = (chosen: readonly Suite[]): string => chosen.map(({ name }) => name).join(', ');
   const fewer = suites.filter(({ roundsMax }) => roundsMax).map(({ name, roundsMax }) => `${name} ${roundsMax}`);
-  return `npm run bench -- [--only SUITE,…] [--rounds N] [--minutes N] [--hosts N] [--quick] [--profile]
+  return `npm run bench -- [--only SUITE,…] [--rounds N] [--minutes N] [--hosts N] [--quick] [--profile] [--publish]
 
   --only SUITE,…  some of: ${names(suites)};
                   default all but ${names(suites.filter(({ onlyWhenNamed }) => onlyWhenNamed))}
@@ -28,7 +30,8 @@ export function usage(suites: readonly Suite[]): string {
   --minutes N     how long ${names(suites.filter(({ lastsMinutes }) => lastsMinutes))} lasts for each product (default ${defaults.minutes})
   --hosts N       how many hosts fleet has (default ${defaults.hosts}, with --quick ${quickHosts})
   --quick         small counts: shows that everything works, in a few minutes; not for figures
-  --profile       Rollcall alone, one round: where its processor time goes`;
+  --profile       Rollcall alone, one round: where its processor time goes
+  --publish       the suites of docs/performance.md; writes its figures and its plot`;
 }
 
 /** Returns `help`, or what is wrong with the command line. */
@@ -36,14 +39,16 @@ export function planOf(args: string[], suites: readonly Suite[]): Plan | 'help' 
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;
   try {
-    const options = { only: text, rounds: text, minutes: text, hosts: text, quick: flag, profile: flag, help: flag };
-    const { values } = parseArgs({ args, options });
+    const options = { only: text, rounds: text, minutes: text, hosts: text, quick: flag, profile: flag };
+    const { values } = parseArgs({ args, options: { ...options, publish: flag, help: flag } });
     if (values.help) return 'help';
     const rounds = wholeNumber('rounds', values.rounds, values.quick || values.profile ? 1 : defaults.rounds);
     const minutes = wholeNumber('minutes', values.minutes, defaults.minutes);
     const hosts = wholeNumber('hosts', values.hosts, values.quick ? quickHosts : defaults.hosts);
-    const { quick, profile } = values;
-    return { chosen: choose(values.only, suites), rounds, minutes, hosts, quick, profile };
+    const { quick, profile, publish } = values;
+    if (publish && (profile || values.only !== undefined)) throw new Error('--publish excludes --only and --profile');
+    const only = publish ? headlines.map(({ suite }) => suite).join() : values.only;
+    return { chosen: choose(only, suites), rounds, minutes, hosts, quick, profile, publish };
   } catch (error) {
     return { wrong: (error as Error).message };
   }

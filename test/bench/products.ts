@@ -6,10 +6,10 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-const root = join(import.meta.dirname, '..', '..', '..');
+export const root = join(import.meta.dirname, '..', '..', '..');
 
 export interface Product {
-  readonly name: 'rollcall' | 'etcd' | 'dnsmasq' | 'haproxy' | 'nginx' | 'consul' | 'ceiling';
+  readonly name: 'rollcall' | 'etcd' | 'dnsmasq' | 'haproxy' | 'nginx' | 'consul' | 'ceiling' | 'limit';
   readonly command: string;
   readonly prefix: readonly string[];
   /** SIGKILL, unless it has something to write at its end. */
@@ -39,26 +39,46 @@ export const canned: Product = {
   prefix: [join(import.meta.dirname, 'canned-server.js')],
 };
 
+/** The least that a Node.js program can do in Rollcall's place. */
+export const limit: Product = {
+  name: 'limit',
+  command: process.execPath,
+  prefix: [join(import.meta.dirname, 'limit-server.js')],
+};
+
 export function rollcallVersion(): string {
   return JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version;
 }
 
+/** How each tool prints its version. */
+const versionQueries = {
+  etcd: ['--version', /etcd Version: (\S+)/],
+  consul: ['version', /Consul v(\S+)/],
+  nginx: ['-v', /nginx\/(\S+)/],
+  haproxy: ['-v', /version ([\d.]+)/],
+  dnsmasq: ['--version', /version (\S+)/],
+  h2load: ['--version', /h2load (\S+)/],
+  wrk: ['-v', /(\d+\.\d+\.\d+)/],
+  dnsperf: ['-h', /Version (\S+)/],
+} as const;
+
+export type Tool = keyof typeof versionQueries;
+export const tools = Object.keys(versionQueries) as readonly Tool[];
+
 /** Undefined if there is none on PATH. */
-export function etcdVersion(): string | undefined {
-  return versionOf('etcd', /etcd Version: (\S+)/);
+export function versionOf(tool: Tool): string | undefined {
+  const [flag, pattern] = versionQueries[tool];
+  const { error, stdout, stderr } = spawnSync(tool, [flag], { encoding: 'utf8' });
+  return error === undefined ? (pattern.exec(stdout + stderr)?.[1] ?? 'of unknown version') : undefined;
 }
 
-export function h2loadVersion(): string | undefined {
-  return versionOf('h2load', /h2load (\S+)/);
+/** The reason why not all of them can run. */
+export function missingOf(...needed: readonly Tool[]): string | undefined {
+  const missing = needed.filter((tool) => versionOf(tool) === undefined);
+  return missing.length === 0 ? undefined : `not on PATH: ${missing.join(', ')}`;
 }
 
-/** The reason why not all of them can run; they are haproxy or nginx. */
-export function missingOf(...products: readonly Product[]): string | undefined {
-  const missing = products.filter(({ command }) => spawnSync(command, ['-v']).error !== undefined);
-  return missing.length === 0 ? undefined : `not on PATH: ${missing.map(({ command }) => command).join(', ')}`;
-}
-
-function versionOf(tool: string, pattern: RegExp): string | undefined {
-  const { error, stdout } = spawnSync(tool, ['--version'], { encoding: 'utf8' });
-  return error === undefined ? (pattern.exec(stdout)?.[1] ?? 'of unknown version') : undefined;
+/** The version of Node.js in the packages: `v24.21.0`. */
+export function packagedNode(): string {
+  return `v${JSON.parse(readFileSync(join(root, 'deploy', 'package', 'parts.json'), 'utf8')).node.version}`;
 }

@@ -5,7 +5,7 @@ import { type Goals, judged } from './goals.ts';
 import { halfRange, median } from './statistics.ts';
 import type { Unit } from './suite.ts';
 
-interface Line {
+export interface Line {
   readonly title: string;
   readonly unit: Unit;
   /** By product. */
@@ -15,12 +15,12 @@ interface Line {
 export class Report {
   readonly #lines: Line[] = [];
   readonly #goals: Goals;
-  readonly #peer: string;
+  readonly peer: string;
 
   /** `peer`: the product with which Rollcall is compared. */
   constructor(goals: Goals = {}, peer = 'etcd') {
     this.#goals = goals;
-    this.#peer = peer;
+    this.peer = peer;
   }
 
   /** Titles that have a goal, but no line. */
@@ -28,9 +28,13 @@ export class Report {
     return Object.keys(this.#goals).filter((title) => !this.#lines.some((line) => line.title === title));
   }
 
+  line(title: string): Line | undefined {
+    return this.#lines.find((candidate) => candidate.title === title);
+  }
+
   add(product: string, title: string, unit: Unit, value: number): void {
     if (!Number.isFinite(value)) throw new Error(`${title}: ${value} is no figure`);
-    let line = this.#lines.find((candidate) => candidate.title === title);
+    let line = this.line(title);
     if (line === undefined) {
       line = { title, unit, samples: new Map() };
       this.#lines.push(line);
@@ -42,17 +46,17 @@ export class Report {
   /** One row per line; columns of products without any sample are omitted. */
   table(heading: string, products: readonly string[]): string {
     const present = products.filter((name) => this.#lines.some(({ samples }) => samples.has(name)));
-    const compared = present.includes('rollcall') && present.includes(this.#peer);
+    const compared = present.includes('rollcall') && present.includes(this.peer);
     const rows = this.#lines.map((line) => {
       const cells = [line.title, ...present.map((name) => cell(line, name))];
-      return [...cells, ...(compared ? [ratio(line, this.#peer)] : []), this.#goal(line)];
+      return [...cells, ...(compared ? [ratio(line, this.peer)] : []), this.#goal(line)];
     });
-    return columns([[heading, ...present, ...(compared ? [`rollcall/${this.#peer}`] : []), 'goal'], ...rows]);
+    return columns([[heading, ...present, ...(compared ? [`rollcall/${this.peer}`] : []), 'goal'], ...rows]);
   }
 
   #goal({ title, unit, samples }: Line): string {
     const goal = this.#goals[title];
-    const [ours, theirs] = ['rollcall', this.#peer].map((name) => samples.get(name)).map((own) => own && median(own));
+    const [ours, theirs] = ['rollcall', this.peer].map((name) => samples.get(name)).map((own) => own && median(own));
     return goal === undefined ? '' : judged(goal, unit.name, ours, theirs);
   }
 }

@@ -48,6 +48,16 @@ export interface Run {
   record(title: string, unit: Unit, value: number): void;
 }
 
+/** The title of the line with the processor time that belongs to a rate. */
+export function costOf(title: string): string {
+  return `${title}: processor time of each`;
+}
+
+export function recordRate(run: Run, title: string, result: { perSecond: number; microseconds: number }): void {
+  run.record(title, units.perSecond, result.perSecond);
+  run.record(costOf(title), units.microseconds, result.microseconds);
+}
+
 export interface Suite {
   readonly name: string;
   readonly title: string;
@@ -58,6 +68,8 @@ export interface Suite {
   readonly ceiling: boolean;
   /** Rollcall is compared with it instead of etcd. */
   readonly peer?: Product;
+  /** Takes its turn after the two, to show what Node.js allows at best. */
+  readonly limit?: Product;
   /** The reason if the suite cannot be run here. */
   readonly missing?: () => string | undefined;
   /** The suite takes so long that it only runs if `--only` names it. */

@@ -8,6 +8,7 @@ import { cluster } from './suites/cluster.ts';
 import { dns } from './suites/dns.ts';
 import { failover } from './suites/failover.ts';
 import { fleet } from './suites/fleet.ts';
+import { health } from './suites/health.ts';
 import { keys } from './suites/keys.ts';
 import { lease } from './suites/lease.ts';
 import { memory } from './suites/memory.ts';
@@ -18,12 +19,15 @@ import { secured } from './suites/secured.ts';
 import { single } from './suites/single.ts';
 import { sizes } from './suites/sizes.ts';
 import { steady } from './suites/steady.ts';
+import { storeOfOne, storeOfThree } from './suites/store.ts';
 import { watch } from './suites/watch.ts';
 
 export const suites: readonly Suite[] = [
   single,
   secured,
   cluster,
+  storeOfOne,
+  storeOfThree,
   keys,
   sizes,
   clients,
@@ -35,6 +39,7 @@ export const suites: readonly Suite[] = [
   tcpRoute,
   httpRoute,
   dns,
+  health,
   agent,
   memory,
   mixed,

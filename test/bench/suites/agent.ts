@@ -1,7 +1,6 @@
 // The agent's HTTP API beside a real Consul server, which is an agent as well. Both keep their data
 // on disk. Without Consul on PATH, Rollcall is compared with the figures of an earlier run.
 
-import { spawnSync } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { Agent, request } from 'node:http';
 import { eventually } from '../../harness/eventually.ts';
@@ -10,7 +9,7 @@ import { spawnProgram, startRollcall, temporaryDirectory } from '../../harness/r
 import { each } from '../filling.ts';
 import { type LoadTime, runForRate, runLoad } from '../load.ts';
 import { processSeconds, residentBytes } from '../processor-time.ts';
-import { consul } from '../products.ts';
+import { consul, versionOf } from '../products.ts';
 import { PutClient } from '../put-client.ts';
 import { median } from '../statistics.ts';
 import { type Run, type Suite, type Unit, units } from '../suite.ts';
@@ -65,7 +64,7 @@ export const agent: Suite = {
   peer: consul,
   limitMs: 600_000,
   async run(run: Run): Promise<void> {
-    if (run.product === consul && spawnSync('consul', ['version']).error !== undefined) {
+    if (run.product === consul && versionOf('consul') === undefined) {
       console.error('consul is not on PATH: its figures are those of earlier runs');
       for (const [row, figure] of Object.entries(recorded)) {
         const [title, unit] = rows[row as keyof typeof rows];
@@ -114,7 +113,7 @@ const recorded: Partial<Readonly<Record<keyof typeof rows, number>>> = {
   readCost: 400,
 };
 
-async function startConsul({ cleanup }: Run): Promise<Parts> {
+export async function startConsul({ cleanup }: Run): Promise<Parts> {
   const [http, dns, server, lan, wan] = (await freePorts(5)) as [number, number, number, number, number];
   const ports = { http, dns, server, serf_lan: lan, serf_wan: wan, grpc: -1, grpc_tls: -1 };
   const { pid } = spawnProgram(cleanup, [
@@ -125,6 +124,7 @@ async function startConsul({ cleanup }: Run): Promise<Parts> {
     `-data-dir=${temporaryDirectory(cleanup)}`,
     '-bind=127.0.0.1',
     '-log-level=error',
+    '-hcl=disable_update_check=true',
     '-hcl=limits{http_max_conns_per_client=10000}',
     ...Object.entries(ports).map(([name, port]) => `-hcl=ports{${name}=${port}}`),
   ]);

@@ -1,97 +1,93 @@
-// The DNS responder beside dnsmasq, with the same names. dnsmasq has them in a hosts file, which it
-// looks up by hash; from its other options it would search a list for each query.
+// The DNS responder beside dnsmasq, with the same names. dnsmasq has their addresses in a hosts
+// file, which it looks up by hash; SRV records can only be options, which it searches as a list.
+// Rollcall's registry changes meanwhile.
 
-import { spawnSync } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PutRequest } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
-import { spawnProgram, startRollcall, temporaryDirectory } from '../../harness/rollcall.ts';
-import { callTimeoutMs, each, openClient } from '../filling.ts';
+import { spawnProgram, temporaryDirectory } from '../../harness/rollcall.ts';
+import { changeInBackground } from '../background-changes.ts';
+import { each } from '../filling.ts';
+import { scattered } from '../numbered.ts';
 import { processSeconds } from '../processor-time.ts';
-import { dnsmasq } from '../products.ts';
-import { type Run, type Suite, units } from '../suite.ts';
-import { Target } from '../targets.ts';
+import { dnsmasq, limit, missingOf } from '../products.ts';
+import { startCore, startRole } from '../roles.ts';
+import { type Run, recordRate, type Suite } from '../suite.ts';
 import { runTool } from '../tool.ts';
 
 const names = 5_000;
-const fewNames = 200;
+/** Few, because each one slows down all of dnsmasq's answers in the mix. */
+const srvNames = 100;
+/** More than any cache holds. */
+const unknownNames = 100_000;
 const registeringAtOnce = 100;
-const seconds = 5;
-const quickSeconds = 1;
+const seconds = 4;
 /** Both have warm caches then, and Node has compiled what runs often. */
 const unmeasuredSeconds = 2;
 /** Sockets of dnsperf. Clients in the field have as many ports as queries. */
 const clients = 32;
 
-const nameOf = (index: number): string => `s${index}.service.rollcall.internal`;
+const domain = 'rollcall.internal';
+const nameOf = (index: number): string => `s${index}.service.${domain}`;
 const addressOf = (index: number): string => `10.0.${index >> 8}.${index & 255}`;
-const indexes = Array.from({ length: names }, (_, index) => index);
+const upTo = (length: number): number[] => Array.from({ length }, (_, index) => index);
 
 interface Server {
   readonly port: number;
   readonly pid: number;
+  readonly checkChanges?: () => void;
+}
+
+interface Queries {
+  readonly title: string;
+  readonly lines: readonly string[];
+  readonly unknownShare: number;
 }
 
 export const dns: Suite = {
   name: 'dns',
-  title: `${names} names, A queries over UDP`,
+  title: `${names} names over UDP`,
   ceiling: false,
   peer: dnsmasq,
+  limit,
   limitMs: 300_000,
-  missing: () => {
-    const absent = ['dnsmasq', 'dnsperf'].find((tool) => spawnSync(tool, ['--version']).error !== undefined);
-    return absent === undefined ? undefined : `${absent} is not on PATH`;
-  },
+  missing: () => missingOf('dnsmasq', 'dnsperf'),
   async run(run: Run): Promise<void> {
-    const { product, quick, cleanup } = run;
-    const directory = temporaryDirectory(cleanup);
-    const server = await (product === dnsmasq ? startDnsmasq(run, directory) : startResponder(run));
-    const resolver = new Resolver({ timeout: 1_000, tries: 1 });
-    resolver.setServers([`127.0.0.1:${server.port}`]);
-    for (const index of [0, names - 1])
-      await eventually(`${product.name} knows ${nameOf(index)}`, async () => {
-        const [address] = await resolver.resolve4(nameOf(index)).catch(() => []);
-        return address === addressOf(index);
-      });
-    for (const count of [fewNames, names]) {
-      const file = join(directory, `${count}-queries`);
-      writeFileSync(
-        file,
-        indexes
-          .slice(0, count)
-          .map((index) => `${nameOf(index)} A\n`)
-          .join(''),
-      );
-      await ask(run, server, file, quick ? quickSeconds : unmeasuredSeconds);
-      const before = processSeconds(server.pid);
-      const { queries, perSecond } = await ask(run, server, file, quick ? quickSeconds : seconds);
-      const microseconds = ((processSeconds(server.pid) - before) / queries) * 1e6;
-      run.record(`queries for ${count} names`, units.perSecond, perSecond);
-      run.record(`queries for ${count} names: processor time of each`, units.microseconds, microseconds);
-    }
+    const { product } = run;
+    const first = await (product === dnsmasq ? startDnsmasq(run, 0) : startResponder(run));
+    const addresses = upTo(names).map((index) => `${nameOf(scattered(index, names))} A`);
+    await measure(run, first, { title: `queries for ${names} names`, lines: addresses, unknownShare: 0 });
+    const mixed = upTo(unknownNames).flatMap((index) => [
+      `${nameOf(scattered(index, names))} A`,
+      `${nameOf(scattered(index + 1_000, names))} AAAA`,
+      `${nameOf(index % srvNames)} SRV`,
+      `${nameOf(names + index)} A`,
+    ]);
+    const second = product === dnsmasq ? await startDnsmasq(run, srvNames) : first;
+    await measure(run, second, { title: 'A, AAAA, SRV and unknown names', lines: mixed, unknownShare: 0.25 });
+    first.checkChanges?.();
   },
 };
 
-async function startResponder({ product, cleanup }: Run): Promise<Server> {
-  const { first } = await Target.start(product, 1, cleanup);
-  const client = openClient(first.address, cleanup);
-  await each(0, names, registeringAtOnce, async (index) => {
-    const key = Buffer.from(`/rollcall/services/s${index}/s${index}-1`);
-    const value = Buffer.from(`${addressOf(index)}:8080`);
-    await client.unary(methods.put, PutRequest.create({ key, value }), { timeoutMs: callTimeoutMs });
-  });
+async function startResponder(run: Run): Promise<Server> {
   const port = await freePort();
-  const { pid } = await startRollcall(cleanup, ['dns', `--endpoints=${first.endpoint}`, `--listen=127.0.0.1:${port}`]);
-  return { port, pid };
+  if (run.product === limit) return { port, pid: await startRole(run, ['dns', String(port)]) };
+  const core = await startCore(run);
+  const register = (index: number, port = 8080): Promise<unknown> =>
+    core.register(`s${index}`, `s${index}-1`, { address: addressOf(index), port });
+  await each(0, names, registeringAtOnce, async (index) => void (await register(index)));
+  const pid = await startRole(run, ['dns', core.endpoints, `--listen=127.0.0.1:${port}`]);
+  await knowsNames(port);
+  const checkChanges = changeInBackground(run.cleanup, (count) => register(scattered(count, names), 9_000 + count));
+  return { port, pid, checkChanges };
 }
 
-async function startDnsmasq({ product, cleanup }: Run, directory: string): Promise<Server> {
-  const hosts = join(directory, 'hosts');
-  writeFileSync(hosts, indexes.map((index) => `${addressOf(index)} ${nameOf(index)}\n`).join(''));
+async function startDnsmasq({ product, cleanup }: Run, srvCount: number): Promise<Server> {
+  const hosts = join(temporaryDirectory(cleanup), 'hosts');
+  const lines = upTo(names).map((index) => `${addressOf(index)} ${nameOf(index)}\n`);
+  writeFileSync(hosts, lines.join(''));
   const port = await freePort();
   const { pid } = spawnProgram(cleanup, [
     product.command,
@@ -102,24 +98,43 @@ async function startDnsmasq({ product, cleanup }: Run, directory: string): Promi
     '--no-resolv',
     '--no-hosts',
     `--addn-hosts=${hosts}`,
+    `--local=/${domain}/`,
+    ...upTo(srvCount).map((index) => `--srv-host=${nameOf(index)},${nameOf(index)},8080`),
     `--port=${port}`,
     '--listen-address=127.0.0.1',
     '--bind-interfaces',
   ]);
+  await knowsNames(port);
   return { port, pid };
 }
 
-/** Throws unless each name was found. */
-async function ask(
-  { cleanup }: Run,
-  { port }: Server,
-  file: string,
-  limitSeconds: number,
-): Promise<{ queries: number; perSecond: number }> {
-  const args = ['-s', '127.0.0.1', '-p', String(port), '-d', file, '-l', String(limitSeconds), '-c', String(clients)];
-  const output = await runTool('dnsperf', args, { timeoutMs: (limitSeconds + 30) * 1_000, cleanup });
-  const figure = (pattern: RegExp): number => Number(pattern.exec(output)?.[1] ?? Number.NaN);
-  const [queries, found] = [figure(/Queries completed:\s+(\d+)/), figure(/NOERROR (\d+)/)];
-  if (queries !== found) throw new Error(`${found} of ${queries} queries found their name:\n${output}`);
-  return { queries, perSecond: figure(/Queries per second:\s+([\d.]+)/) };
+async function knowsNames(port: number): Promise<void> {
+  const resolver = new Resolver({ timeout: 1_000, tries: 1 });
+  resolver.setServers([`127.0.0.1:${port}`]);
+  for (const index of [0, names - 1])
+    await eventually(`the server knows ${nameOf(index)}`, async () => {
+      const [address] = await resolver.resolve4(nameOf(index)).catch(() => []);
+      return address === addressOf(index);
+    });
+}
+
+/** Throws unless exactly the known names were found. */
+async function measure(run: Run, { port, pid }: Server, { title, lines, unknownShare }: Queries): Promise<void> {
+  const { product, quick, cleanup } = run;
+  const file = join(temporaryDirectory(cleanup), 'queries');
+  writeFileSync(file, `${lines.join('\n')}\n`);
+  const ask = (limitSeconds: number): Promise<string> => {
+    const args = ['-s', '127.0.0.1', '-p', port, '-d', file, '-l', limitSeconds, '-c', clients].map(String);
+    return runTool('dnsperf', args, { timeoutMs: (limitSeconds + 30) * 1_000, cleanup });
+  };
+  if (!quick) await ask(unmeasuredSeconds);
+  const before = processSeconds(pid);
+  const output = await ask(quick ? 1 : seconds);
+  const figure = (pattern: RegExp): number => Number(pattern.exec(output)?.[1] ?? 0);
+  const queries = figure(/Queries completed:\s+(\d+)/);
+  const [found, unknown] = [figure(/NOERROR (\d+)/), figure(/NXDOMAIN (\d+)/)];
+  const isRight = found + unknown === queries && Math.abs(unknown / queries - unknownShare) < 0.001;
+  if (!isRight && product !== limit) throw new Error(`${found} of ${queries} queries found their name:\n${output}`);
+  const microseconds = ((processSeconds(pid) - before) / queries) * 1e6;
+  recordRate(run, title, { perSecond: figure(/Queries per second:\s+([\d.]+)/), microseconds });
 }

@@ -6,7 +6,7 @@ import { freePort } from '../../harness/free-ports.ts';
 import { rollcallBin } from '../../harness/rollcall.ts';
 import { benchKey, measureRanges } from '../checked-load.ts';
 import { Member } from '../member.ts';
-import { etcd, etcdVersion, rollcall } from '../products.ts';
+import { etcd, missingOf, rollcall } from '../products.ts';
 import { type Run, type Suite, units } from '../suite.ts';
 import { Target } from '../targets.ts';
 
@@ -18,7 +18,7 @@ export const proxy: Suite = {
   title: 'a proxy (for etcd: grpc-proxy) in front of one etcd',
   ceiling: false,
   limitMs: 300_000,
-  missing: () => (etcdVersion() === undefined ? 'etcd is not on PATH' : undefined),
+  missing: () => missingOf('etcd'),
   async run(run: Run): Promise<void> {
     const { quick, cleanup } = run;
     const upstream = (await Target.start(etcd, 1, cleanup)).first.endpoint;

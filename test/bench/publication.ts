@@ -1,0 +1,89 @@
+// Turns the samples of one run into the figures of docs/performance.md: the text between two marks
+// of the page, and its plot. The rest of the page is prose, which stays. Pure.
+
+import { isMet } from './goals.ts';
+import type { Headline } from './headlines.ts';
+import { type Bar, ratioPlot } from './ratio-plot.ts';
+import type { Line, Report } from './report.ts';
+import { median } from './statistics.ts';
+import { costOf } from './suite.ts';
+
+export const plotFile = 'performance.svg';
+const marks = ['<!-- figures: written by npm run bench:publish -->', '<!-- end of figures -->'] as const;
+
+export interface Measured {
+  readonly headline: Headline;
+  readonly report: Report;
+}
+
+/** `conditions`: sentences about machine and versions. Throws if the page has no marks. */
+export function publication(
+  page: string,
+  conditions: readonly string[],
+  measured: readonly Measured[],
+): { readonly page: string; readonly plot: string } {
+  const [start, end] = marks.map((mark) => page.indexOf(mark)) as [number, number];
+  if (start < 0 || end < start) throw new Error(`the page needs the lines ${marks.join(' and ')}`);
+  const figures = [
+    marks[0],
+    `![Rollcall's ratio to its peer in each row of the table below](${plotFile})`,
+    table(['work', 'Rollcall', 'peer', 'ratio', 'goal', 'limit'], measured.map(resultRow)),
+    'Processor time of the server for each request, all threads and members together:',
+    table(['work', 'Rollcall', 'peer', 'limit'], measured.flatMap(costRow)),
+    conditions.map((condition) => `- ${condition}`).join('\n'),
+  ];
+  return {
+    page: `${page.slice(0, start)}${figures.join('\n\n')}\n\n${page.slice(end)}`,
+    plot: ratioPlot(measured.map(barOf)),
+  };
+}
+
+/** Rollcall's figure divided by the peer's, for each round: the two ran one after the other. */
+function ratiosOf({ headline, report }: Measured): number[] {
+  const { samples } = report.line(headline.line)!;
+  return samples.get(report.peer)!.map((theirs, round) => samples.get('rollcall')![round]! / theirs);
+}
+
+function resultRow(measured: Measured): string[] {
+  const { headline, report } = measured;
+  const { work, goal } = headline;
+  const line = report.line(headline.line)!;
+  const ratio = median(ratiosOf(measured));
+  const isWorse = goal.kind === 'at least' ? ratio < 1 : ratio > 1;
+  const times = `${ratio.toFixed(2)} ×`;
+  return [
+    work,
+    figure(line, 'rollcall'),
+    `${report.peer} ${figure(line, report.peer)}`,
+    isWorse ? `**${times}**` : times,
+    `${goal.kind === 'at least' ? '≥' : '≤'} ${goal.times}: ${isMet(goal, ratio, 1) ? 'met' : 'missed'}`,
+    figure(line, 'limit'),
+  ];
+}
+
+function costRow({ headline, report }: Measured): string[][] {
+  const line = report.line(costOf(headline.line));
+  return line ? [[headline.work, ...['rollcall', report.peer, 'limit'].map((name) => figure(line, name))]] : [];
+}
+
+function barOf(measured: Measured): Bar {
+  const { work, goal } = measured.headline;
+  const advantageOf = (ratio: number): number => (goal.kind === 'at least' ? ratio : 1 / ratio);
+  const ratios = ratiosOf(measured);
+  return {
+    label: `${work} (${measured.report.peer})`,
+    advantage: advantageOf(median(ratios)),
+    rounds: ratios.map(advantageOf),
+    goal: advantageOf(goal.times),
+  };
+}
+
+function figure({ samples, unit }: Line, product: string): string {
+  const own = samples.get(product);
+  return own ? `${median(own).toLocaleString('en-US', { maximumSignificantDigits: 3 })} ${unit.name}` : '';
+}
+
+function table(heading: readonly string[], rows: readonly (readonly string[])[]): string {
+  const lineOf = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
+  return [lineOf(heading), `|${'---|'.repeat(heading.length)}`, ...rows.map(lineOf)].join('\n');
+}

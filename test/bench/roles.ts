@@ -1,0 +1,39 @@
+// Starts the process that a suite measures at the edge: a role of Rollcall, or the program that
+// shows its limit. Also the core node behind a role, which is never profiled.
+
+import { PutRequest } from '../../common/api/generated/messages.ts';
+import { methods } from '../../common/api/generated/service.ts';
+import { spawnProgram } from '../harness/rollcall.ts';
+import { callTimeoutMs, openClient } from './filling.ts';
+import { limit, rollcall } from './products.ts';
+import type { Run } from './suite.ts';
+import { Target } from './targets.ts';
+
+/** `args` begin with the role, or with the mode of limit-server.ts. Resolves with the process id. */
+export async function startRole({ product, cleanup }: Run, args: readonly string[]): Promise<number> {
+  const prefix = product === limit ? product.prefix : product.prefix.slice(0, -1);
+  const running = spawnProgram(cleanup, [product.command, ...prefix, ...args]);
+  cleanup.teardown(() => running.end(product.closedBy ?? 'SIGKILL'));
+  await running.waitFor('ready');
+  return running.pid;
+}
+
+export interface Core {
+  /** The flag that leads a role to it. */
+  readonly endpoints: string;
+  /** Writes the key of an instance. */
+  register(service: string, id: string, instance: object): Promise<unknown>;
+}
+
+export async function startCore({ cleanup }: Run): Promise<Core> {
+  const { first } = await Target.start(rollcall, 1, cleanup);
+  const client = openClient(first.address, cleanup);
+  return {
+    endpoints: `--endpoints=${first.endpoint}`,
+    async register(service, id, instance) {
+      const key = Buffer.from(`/rollcall/services/${service}/${id}`);
+      const request = PutRequest.create({ key, value: Buffer.from(JSON.stringify(instance)) });
+      return client.unary(methods.put, request, { timeoutMs: callTimeoutMs });
+    },
+  };
+}
