@@ -1,8 +1,8 @@
 // Adapter: node:http parses the requests of one HTTP/1 connection. It gets a stream of its own
-// instead of the socket, and its responses are dropped: on a socket it would close when the client
+// instead of the socket, and writes no responses: on a socket it would close when the client
 // ends its side, and it changes some bytes of headers and cannot forward every 1xx response.
 
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, IncomingMessage, type ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import { fieldsWhere, forwardedTrailers, linesOf, MessageError, type RawHeaders } from './header-fields.ts';
 import { type RequestHead, readRequestHead } from './request-fields.ts';
@@ -15,12 +15,38 @@ export interface ParsedRequest {
   trailers: RawHeaders | undefined;
 }
 
+const noBytes = Buffer.alloc(0);
+const noHeaders = Object.freeze({});
+
+/**
+ * A request with only its raw headers, and its body in a list: running it as a stream would cost
+ * more than parsing it. Without `headers`, node:http also leaves `Expect` to us.
+ */
+class Message extends IncomingMessage {
+  override headers = noHeaders;
+  readonly chunks: Buffer[] = [];
+
+  override push(chunk: Buffer | null): boolean {
+    if (chunk !== null) this.chunks.push(chunk);
+    return true;
+  }
+
+  override resume(): this {
+    return this;
+  }
+}
+
 /** What node:http reports while it parses a chunk. `rest` follows an upgrade or CONNECT. */
-let reports: { message?: IncomingMessage; response?: ServerResponse; rest?: Buffer; error?: Error }[] = [];
-const server = createServer({ maxHeaderSize: 64 * 1024, requireHostHeader: false, insecureHTTPParser: false });
+let reports: { message?: Message; response?: ServerResponse; rest?: Buffer; error?: Error }[] = [];
+const server = createServer({
+  IncomingMessage: Message,
+  maxHeaderSize: 64 * 1024,
+  requireHostHeader: false,
+  insecureHTTPParser: false,
+  keepAliveTimeout: 0,
+});
 server.maxHeadersCount = 0;
-for (const event of ['request', 'checkContinue', 'checkExpectation'])
-  server.on(event, (message, response) => reports.push({ message, response }));
+server.on('request', (message, response) => reports.push({ message, response }));
 for (const event of ['upgrade', 'connect']) server.on(event, (message, _, rest) => reports.push({ message, rest }));
 server.on('clientError', (error) => reports.push({ error }));
 
@@ -30,8 +56,7 @@ export class RequestParser {
   /** It is in the last request if that is incomplete, otherwise after it. */
   error: MessageError | undefined;
   #stream: Duplex | undefined;
-  #open: { request: ParsedRequest; message: IncomingMessage; response: ServerResponse } | undefined;
-  #dropped: Promise<unknown> = Promise.resolve();
+  #open: { request: ParsedRequest; message: Message; response: ServerResponse } | undefined;
   /** Bytes that the body of an upgrade still has. node:http stops before it. */
   #left = 0;
 
@@ -50,7 +75,6 @@ export class RequestParser {
 
   close(): void {
     this.#stream?.destroy();
-    this.#dropped = Promise.resolve();
   }
 
   /** Returns the bytes after an upgrade or CONNECT. */
@@ -70,7 +94,8 @@ export class RequestParser {
       const { method = '', url = '', httpVersion: version, rawHeaders } = message;
       if (version !== '1.0' && version !== '1.1') throw new MessageError(`HTTP/${version} is not supported`, 505);
       const head = readRequestHead({ method, url, version }, rawHeaders);
-      const request: ParsedRequest = { head: rest ? head : { ...head, upgrade: '' }, chunks: [], trailers: undefined };
+      const accepted = rest || head.upgrade === '' ? head : { ...head, upgrade: '' };
+      const request: ParsedRequest = { head: accepted, chunks: message.chunks, trailers: undefined };
       if (rest === undefined) this.#open = { request, message, response: response! };
       else this.close();
       if (rest && method !== 'CONNECT' && (head.upgrade === '' || head.framing === 'chunked')) {
@@ -85,7 +110,7 @@ export class RequestParser {
       return this.#count(rest);
     }
     this.#collect();
-    return chunk.subarray(chunk.length);
+    return noBytes;
   }
 
   #count(chunk: Buffer): Buffer {
@@ -99,13 +124,11 @@ export class RequestParser {
   #collect(): void {
     if (this.#open === undefined) return;
     const { request, message, response } = this.#open;
-    for (let chunk = message.read(); chunk !== null; chunk = message.read()) request.chunks.push(chunk);
     if (!message.complete) return;
     request.trailers = forwardedTrailers(message.rawTrailers);
     this.#open = undefined;
-    // node:http keeps a request until it is answered, and stops reading if answers pile up.
-    response.writeHead(200, ['Content-Length', '0']);
-    this.#dropped = this.#dropped.then(() => new Promise<void>((done) => response.end(done)));
+    // node:http keeps a request until its response has finished.
+    response.emit('finish');
   }
 }
 
