@@ -15,6 +15,7 @@ import { HttpProxy } from './http-proxy.ts';
 import { Http1Side } from './http1-side.ts';
 import { Http2Pool } from './http2-pool.ts';
 import { createHttp2Side } from './http2-side.ts';
+import { TurnWrites } from './turn-writes.ts';
 import { UpstreamPool } from './upstream-pool.ts';
 
 export interface HttpPort {
@@ -61,7 +62,7 @@ export async function openHttpPort(
     preambleFor,
   };
   const proxy = new HttpProxy(context, new AccessRules({ domains: values.domain, allowedHosts: values.httpAllowHost }));
-  const http = new Http1Side({ handler: proxy, clock, idleMs });
+  const http = new Http1Side({ handler: proxy, clock, idleMs, writes: new TurnWrites(clock) });
   const http2 = createHttp2Side(context, proxy);
   const closeSides = async (graceMs: number): Promise<void> => {
     await Promise.all([http.close(graceMs), http2.close(graceMs)]);

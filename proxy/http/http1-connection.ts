@@ -10,6 +10,7 @@ import type { HttpProxy } from './http-proxy.ts';
 import { Http1Request } from './http1-request.ts';
 import { refusalOfMessage, refusalText } from './refusal.ts';
 import { RequestParser } from './request-parser.ts';
+import type { TurnWrites } from './turn-writes.ts';
 
 export const sweepMs = 10_000;
 /** Between requests. Not an interval at which programs usually ask, because one would then fail. */
@@ -23,12 +24,14 @@ const halfOpenMs = 5_000;
 export interface ConnectionContext {
   readonly handler: HttpProxy;
   readonly clock: Clock;
+  readonly writes: TurnWrites;
   /** How long a client may leave the end of a response unread. 0: without a limit. */
   readonly idleMs: number;
 }
 
 export class Http1Connection implements Occupant {
   readonly peer: Peer;
+  readonly writes: TurnWrites;
   isDismissed = false;
   readonly #context: ConnectionContext;
   readonly #socket: Socket;
@@ -43,6 +46,7 @@ export class Http1Connection implements Occupant {
   constructor(context: ConnectionContext, socket: Socket) {
     this.#context = context;
     this.#socket = socket;
+    this.writes = context.writes;
     this.peer = { socket, address: socket.remoteAddress };
     socket.on('data', this.#read).on('end', this.#ended).on('drain', this.#drained);
     socket.on('close', () => {

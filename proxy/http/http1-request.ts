@@ -81,7 +81,11 @@ export class Http1Request implements ClientRequest {
     if (this.isReleased) return;
     this.isReleased = true;
     this.listener = undefined;
-    this.flush();
+    // A broken response may end with a reset, which would drop what is held.
+    if (this.isAnswered) {
+      this.#owner.writes.hold(this.peer.socket);
+      this.#write();
+    } else this.flush();
     this.body.forget();
     this.#owner.released();
   }

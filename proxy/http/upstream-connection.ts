@@ -9,6 +9,7 @@ import { linesOf, MessageError, type RawHeaders } from './header-fields.ts';
 import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';
 import { type ResponseHead, readResponseHead } from './response-head.ts';
+import type { TurnWrites } from './turn-writes.ts';
 
 export interface ConnectionUser {
   readonly body: ClientBytes;
@@ -43,6 +44,7 @@ export interface ConnectionOptions {
   readonly becomesStream: boolean;
   /** The instance has closed the connection while it was idle, or just when it was used again. */
   readonly onStale: () => void;
+  readonly writes: TurnWrites;
 }
 
 const interimMax = 1_000;
@@ -202,10 +204,9 @@ export class UpstreamConnection implements MessageReceiver, Sink {
       return;
     }
     leg.sent(0);
-    this.#socket.cork();
+    this.options.writes.hold(this.#socket);
     this.#socket.write(text, 'latin1');
     user.body.attach(this);
-    this.#socket.uncork();
   }
 
   readonly #read = (chunk: Buffer): void => {

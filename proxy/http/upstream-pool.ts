@@ -11,6 +11,7 @@
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Place } from '../routes/open-instance.ts';
 import type { Peer } from './client-request.ts';
+import { TurnWrites } from './turn-writes.ts';
 import { keyOf, UpstreamConnection } from './upstream-connection.ts';
 
 /** How many connections may wait: for one instance, for all, and for one client alone. */
@@ -42,6 +43,7 @@ export class UpstreamPool {
   readonly #shelves = new Map<string, Shelf>();
   readonly #clock: Clock;
   readonly #preambleFor: (peer: Peer) => Buffer | undefined;
+  readonly #writes: TurnWrites;
   readonly #sweeper: Timer;
   #size = 0;
   #isClosed = false;
@@ -49,6 +51,7 @@ export class UpstreamPool {
   constructor(clock: Clock, preambleFor: (peer: Peer) => Buffer | undefined) {
     this.#clock = clock;
     this.#preambleFor = preambleFor;
+    this.#writes = new TurnWrites(clock);
     this.#sweeper = clock.every(sweepMs, () => this.#sweep(idleMsMax));
   }
 
@@ -75,7 +78,7 @@ export class UpstreamPool {
   open(place: Place, { peer, becomesStream }: Need): UpstreamConnection {
     const preamble = this.#preambleFor(peer);
     const onStale = (): void => this.#stale(connection);
-    const connection = new UpstreamConnection(place, { preamble, becomesStream, onStale });
+    const connection = new UpstreamConnection(place, { preamble, becomesStream, onStale, writes: this.#writes });
     return connection;
   }
 

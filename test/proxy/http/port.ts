@@ -34,6 +34,17 @@ export interface Port {
   serve(...instances: readonly (number | Registered)[]): void;
 }
 
+/** The sockets are real, so turns must end even while a simulated time stands still. */
+function withRealTurns(clock: Clock): Clock {
+  return {
+    monotonicMs: () => clock.monotonicMs(),
+    wallMs: () => clock.wallMs(),
+    after: (delayMs, task) => clock.after(delayMs, task),
+    every: (periodMs, task) => clock.every(periodMs, task),
+    atTurnEnd: realClock.atTurnEnd,
+  };
+}
+
 export async function startPort(
   t: Scope,
   values: Partial<HttpPortValues> = {},
@@ -69,7 +80,7 @@ export async function startPort(
   const lines: AccessRecord[] = [];
   const accessLog = { write: (line: AccessRecord) => void lines.push(line) };
   const parts = { values: { ...defaults, ...values }, balancer, accessLog, metrics: new MetricsRegistry() };
-  const opened = await openHttpPort(parts, { clock, random, log });
+  const opened = await openHttpPort(parts, { clock: withRealTurns(clock), random, log });
   t.teardown(() => opened.close(0));
   return {
     port: Number(new URL(opened.url).port),
