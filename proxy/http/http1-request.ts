@@ -2,6 +2,7 @@
 // client understands. Small pieces are collected until `flush`, so most responses are one write.
 
 import type { Socket } from 'node:net';
+import { writeBorrowed } from '../routes/borrowed-bytes.ts';
 import { ClientBytes } from '../routes/client-bytes.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
 import { linesOf, type RawHeaders } from './header-fields.ts';
@@ -60,7 +61,7 @@ export class Http1Request implements ClientRequest {
       const { socket } = this.peer;
       if (socket.writableCorked === 0) socket.cork();
       this.#write();
-      socket.write(Buffer.from(chunk));
+      writeBorrowed(socket, chunk);
     }
     if (this.framing === 'chunked') this.#unwritten += '\r\n';
   }

@@ -52,12 +52,6 @@ const interimMax = 1_000;
 const closeMs = 1_000;
 const unwrittenMs = 30_000;
 
-/**
- * All connections read into the same buffer: a read and its callback are one step of the event
- * loop. A buffer for each read would cost as much as parsing the response.
- */
-const readBuffer = Buffer.allocUnsafeSlow(64 * 1024);
-
 export class UpstreamConnection implements MessageReceiver, Sink {
   /** Equal for connections that can replace each other. */
   readonly key: string;
@@ -80,11 +74,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     const { preamble, becomesStream } = options;
     this.key = keyOf(place);
     this.options = options;
-    const callback = (bytes: number): boolean => {
-      this.#read(readBuffer.subarray(0, bytes));
-      return true;
-    };
-    const socket = openInstance(place, becomesStream ? undefined : { buffer: readBuffer, callback });
+    const socket = openInstance(place, becomesStream ? undefined : this.#read);
     if (preamble !== undefined) socket.write(preamble);
     if (becomesStream) socket.on('data', this.#read);
     socket.on('connect', () => this.#begin());

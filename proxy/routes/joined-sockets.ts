@@ -2,10 +2,12 @@
 // as fast as its reader takes them; one side may end and still receive; a reset is passed on.
 
 import type { Socket } from 'node:net';
+import { writeBorrowed } from './borrowed-bytes.ts';
 import type { Leg } from './leg.ts';
 
 export interface JoinedSockets {
   readonly client: Socket;
+  /** Its chunks need only be valid during their `data` event. */
   readonly instance: Socket;
   readonly leg: Leg;
 }
@@ -19,7 +21,7 @@ export function joinSockets({ client, instance, leg }: JoinedSockets): Promise<s
     const follow = (side: string, from: Socket, to: Socket, count: (bytes: number) => void): void => {
       from.on('data', (chunk: Buffer) => {
         count(chunk.length);
-        if (!to.write(chunk)) from.pause();
+        if (!(from === instance ? writeBorrowed(to, chunk) : to.write(chunk))) from.pause();
       });
       to.on('drain', () => from.resume());
       from.on('error', (error) => {

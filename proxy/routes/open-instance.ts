@@ -1,6 +1,7 @@
 // Adapter: opens the connection to an instance.
 
-import { type OnReadOpts, Socket } from 'node:net';
+import { Socket } from 'node:net';
+import { readBuffer } from './borrowed-bytes.ts';
 
 /** After this silence, the system checks that the other side of a connection still exists. */
 export const keepAliveMs = 30_000;
@@ -31,8 +32,16 @@ class InstanceSocket extends Socket {
   }
 }
 
-/** The socket is half-open. With `onread`, it emits no `data`. */
-export function openInstance({ host, port }: Place, onread?: OnReadOpts): Socket {
+/**
+ * The socket is half-open. With `read`, it emits no `data`, and each chunk is valid only during
+ * that call.
+ */
+export function openInstance({ host, port }: Place, read?: (chunk: Buffer) => void): Socket {
+  const callback = (bytes: number): boolean => {
+    read!(readBuffer.subarray(0, bytes));
+    return true;
+  };
+  const onread = read && { buffer: readBuffer, callback };
   const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs, onread };
   return new InstanceSocket(options).connect({ host, port });
 }

@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts, type AttemptsContext, type Failure, type Plan, type Repeat, type Work } from './attempts.ts';
+import { writeBorrowed } from './borrowed-bytes.ts';
 import { ClientBytes, type Sink } from './client-bytes.ts';
 import { joinSockets, resetSocket } from './joined-sockets.ts';
 import type { Leg } from './leg.ts';
@@ -56,7 +57,7 @@ export class Tunnel implements Work {
 
   open(leg: Leg): void {
     const { client, preamble } = this.#parts;
-    const instance = openInstance(leg);
+    const instance: Socket = openInstance(leg, (chunk) => instance.emit('data', chunk));
     leg.cancel = () => instance.destroy();
     instance.on('error', ({ message }) => {
       if (!this.#isJoined || !leg.isHeard) leg.lost('broken', message);
@@ -72,7 +73,7 @@ export class Tunnel implements Work {
       if (this.#isJoined) return;
       this.#join(leg, instance);
       leg.received(chunk.length);
-      client.write(chunk);
+      if (!writeBorrowed(client, chunk)) instance.pause();
     });
     instance.once('end', () => {
       if (leg.isHeard) return;

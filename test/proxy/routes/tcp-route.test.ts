@@ -1,5 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import test from 'ava';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
@@ -128,6 +129,15 @@ test('a slow reader slows the sender down, and the proxy keeps little in between
   await once(accepted!, 'end');
   t.is(received, 128 * mebibyte.length);
   t.is(service!.bytesSent, received);
+});
+
+test('long answers to several clients stay apart while some of them do not read', async (t) => {
+  const answers = [0, 1, 2, 3].map(() => randomBytes(8 * 1024 * 1024));
+  const instance = await startServer(t, (socket) => socket.once('data', ([index]) => socket.end(answers[index!]!)));
+  const routed = await Routed.start(t, [instance]);
+  const clients = answers.map((_, index) => connect(routed.port, '127.0.0.1').end(Buffer.of(index)));
+  for (const [index, client] of clients.entries())
+    t.true(Buffer.concat(await client.toArray()).equals(answers[index]!));
 });
 
 test('a reset is passed on in both directions', async (t) => {
