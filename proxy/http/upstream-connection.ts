@@ -9,6 +9,7 @@ import { linesOf, MessageError, type RawHeaders } from './header-fields.ts';
 import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';
 import { type ResponseHead, readResponseHead } from './response-head.ts';
+import type { TurnWrites } from './turn-writes.ts';
 
 export interface ConnectionUser {
   readonly body: ClientBytes;
@@ -43,18 +44,13 @@ export interface ConnectionOptions {
   readonly becomesStream: boolean;
   /** The instance has closed the connection while it was idle, or just when it was used again. */
   readonly onStale: () => void;
+  readonly writes: TurnWrites;
 }
 
 const interimMax = 1_000;
 /** How long a retired connection waits for the instance to close it, or to read the rest. */
 const closeMs = 1_000;
 const unwrittenMs = 30_000;
-
-/**
- * All connections read into the same buffer: a read and its callback are one step of the event
- * loop. A buffer for each read would cost as much as parsing the response.
- */
-const readBuffer = Buffer.allocUnsafeSlow(64 * 1024);
 
 export class UpstreamConnection implements MessageReceiver, Sink {
   /** Equal for connections that can replace each other. */
@@ -78,11 +74,7 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     const { preamble, becomesStream } = options;
     this.key = keyOf(place);
     this.options = options;
-    const callback = (bytes: number): boolean => {
-      this.#read(readBuffer.subarray(0, bytes));
-      return true;
-    };
-    const socket = openInstance(place, becomesStream ? undefined : { buffer: readBuffer, callback });
+    const socket = openInstance(place, becomesStream ? undefined : this.#read);
     if (preamble !== undefined) socket.write(preamble);
     if (becomesStream) socket.on('data', this.#read);
     socket.on('connect', () => this.#begin());
@@ -202,10 +194,9 @@ export class UpstreamConnection implements MessageReceiver, Sink {
       return;
     }
     leg.sent(0);
-    this.#socket.cork();
+    this.options.writes.hold(this.#socket);
     this.#socket.write(text, 'latin1');
     user.body.attach(this);
-    this.#socket.uncork();
   }
 
   readonly #read = (chunk: Buffer): void => {
