@@ -1,5 +1,5 @@
-// Zones and other datacenters as one process has them: a link to each datacenter and a placement
-// for each service with a policy, both from their first use on. DESIGN.md has the reasons.
+// Zones and other datacenters as one process has them: a link to each datacenter that a policy or a
+// client names, and a placement for each used service with a policy. DESIGN.md has the reasons.
 
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { Catalog, Need } from '../catalog/catalog.ts';
@@ -120,6 +120,8 @@ export class Sites implements Versioned {
     this.#routingVersion = routing.version;
     this.version++;
     this.#followRecords();
+    // Connecting takes several round trips, which no client should wait for.
+    for (const policy of routing.policies.values()) if (policy !== undefined) this.#linksOf(policy);
     for (const [label, placement] of [...this.#placements]) {
       const policy = routing.policyOf(label);
       if (policy !== undefined && this.#isCurrent(placement, policy)) continue;

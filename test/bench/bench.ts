@@ -121,7 +121,8 @@ async function runSuite(suite: Suite, products: readonly Product[], plan: Plan):
 }
 
 /** `compared`: Rollcall, and etcd if there is one. */
-function productsOf({ peer, ceiling, limit }: Suite, compared: readonly Product[]): readonly Product[] {
+function productsOf({ peer, ceiling, isAlone, limit }: Suite, compared: readonly Product[]): readonly Product[] {
+  if (isAlone) return [rollcall];
   return [...(peer ? [rollcall, peer] : compared), ...(ceiling ? [canned] : []), ...(limit ? [limit] : [])];
 }
 

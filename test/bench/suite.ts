@@ -66,6 +66,8 @@ export interface Suite {
    * alone can do.
    */
   readonly ceiling: boolean;
+  /** No peer does the same work. */
+  readonly isAlone?: true;
   /** Rollcall is compared with it instead of etcd. */
   readonly peer?: Product;
   /** Takes its turn after the two, to show what Node.js allows at best. */

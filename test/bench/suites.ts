@@ -17,6 +17,7 @@ import { proxy } from './suites/proxy.ts';
 import { httpRoute, tcpRoute } from './suites/routes.ts';
 import { secured } from './suites/secured.ts';
 import { single } from './suites/single.ts';
+import { sites } from './suites/sites.ts';
 import { sizes } from './suites/sizes.ts';
 import { steady } from './suites/steady.ts';
 import { storeOfOne, storeOfThree } from './suites/store.ts';
@@ -39,6 +40,7 @@ export const suites: readonly Suite[] = [
   tcpRoute,
   httpRoute,
   dns,
+  sites,
   health,
   agent,
   memory,
