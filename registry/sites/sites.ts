@@ -17,6 +17,8 @@ import { Placement } from './placement.ts';
 const tickMs = 10_000;
 /** A placement ends when nobody has asked for a whole period. */
 const idleMs = 12 * 3_600_000;
+/** Beyond this, the oldest is made again at its next use. */
+const placementsMax = 50_000;
 
 export interface SitesOptions extends Omit<LinkOptions, 'layout'> {
   readonly home: Home;
@@ -183,6 +185,7 @@ export class Sites implements Versioned {
   }
 
   #open(label: string, policy: ServicePolicy): Placement {
+    if (this.#placements.size >= placementsMax) this.#drop(...this.#placements.entries().next().value!);
     const onReview = (isTimed: boolean): void => {
       this.#subscribers.touch(label);
       this.#subscribers.callTouched();
