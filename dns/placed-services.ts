@@ -49,6 +49,11 @@ export class PlacedServices implements ServiceLookup {
     };
   }
 
+  /** Whether what was not found may be in a datacenter that cannot be read. */
+  get isUncertain(): boolean {
+    return this.#missed !== undefined && !this.#sites.knowsFallbacks(this.#missed);
+  }
+
   /** Undefined unless the answer is empty, and another datacenter may soon have a better one. */
   awaitFallbacks(): Promise<boolean> | undefined {
     return this.#missed === undefined ? undefined : this.#sites.awaitFallbacks(this.#missed);

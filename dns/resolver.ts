@@ -58,6 +58,7 @@ export function resolve(view: ZoneView, question: Question): Answer | Refusal {
   if (!('answers' in result)) return result;
   const until = isEmpty(result.answers) ? services.awaitFallbacks() : undefined;
   if (until !== undefined) return { ...refusal(Rcode.SERVFAIL, ExtendedError.NOT_READY), until };
+  if (result.rcode === Rcode.NXDOMAIN && services.isUncertain) return refusal(Rcode.SERVFAIL, troubles.expired);
   return services.isStale ? { ...result, isStale: true } : result;
 }
 

@@ -77,7 +77,7 @@ export function grouped(tests, files) {
     }
     return true;
   };
-  const shared = files.filter(onlyComputes);
+  const shared = files.filter((file) => !file.includes('.integration.') && onlyComputes(file));
   const groups = [];
   for (const file of shared) {
     // Ava refuses a title that a process has already.

@@ -124,6 +124,7 @@ function selectorOf(query: ReadQuery): Selector {
   if (more.length === 0 && /^[a-z0-9]+$/.test(tag)) return byTag(tag);
   return {
     key: JSON.stringify(query.tags),
+    tag: query.tags.join(),
     select: (entry) =>
       partOf(
         entry,

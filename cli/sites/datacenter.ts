@@ -25,6 +25,8 @@ import { inRemote, linkProblem, readClusterId } from './remote-session.ts';
 import { anyAgent, ownDatacenter, readRouting } from './routing-read.ts';
 
 const markTtlSeconds = 10;
+/** That of every single member with the default peer URL and token. */
+const defaultClusterId = 'cdf818194e3a8c32';
 
 export const datacenterAdd = defineVerb({
   name: 'datacenter add',
@@ -60,6 +62,13 @@ export const datacenterAdd = defineVerb({
     const clusterId = (await identify(session, unknown)) ?? before?.clusterId ?? '';
     const value = Buffer.from(formatDatacenter({ ...unknown, clusterId }));
     await orExit(session.client.put(PutRequest.create({ key: keyOf(name), value }), session.call()));
+    const taken = [...datacenters.values()].flatMap((other) => (other.name === name ? [] : other.clusterId));
+    if (clusterId !== '' && [defaultClusterId, session.client.clusterId?.toString(16), ...taken].includes(clusterId)) {
+      session.out.complain(
+        `Warning: other clusters have the id ${clusterId} too, so hosts cannot tell ${name} from them; ` +
+          'found each cluster with its own --initial-cluster-token',
+      );
+    }
     const cluster = clusterId === '' ? '' : `, cluster ${clusterId}`;
     session.out.write(`${before === undefined ? 'added' : 'changed'} ${name} at ${urls.value.join(',')}${cluster}\n`);
     return 0;
@@ -103,8 +112,10 @@ export const datacenterRemove = defineVerb({
   summary: 'makes all hosts of this cluster forget another datacenter',
   options: noOptions,
   async run({ args, session }) {
-    const name = nameOf(args, 'remove');
-    const { policies } = (await readRouting(session)).table;
+    const lower = nameOf(args, 'remove');
+    const { table, unreadable } = await readRouting(session);
+    const { policies } = table;
+    const name = unreadable.some(({ key }) => key === datacentersPrefix() + args[0]) ? args[0]! : lower;
     const request = DeleteRangeRequest.create({ key: keyOf(name) });
     const { deleted } = await orExit(session.client.deleteRange(request, session.call()));
     if (deleted === 0) throw refusal(`there is no datacenter "${name}"; see "rollcall datacenter list"`);

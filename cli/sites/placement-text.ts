@@ -3,11 +3,14 @@
 import { formatDuration } from '../../common/config/units.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import type { Explanation } from '../../registry/journal/explanation.ts';
+import { isServing } from '../../registry/model/instance.ts';
 import { isLost } from '../../registry/model/journal-entry.ts';
-import { tierName } from '../../registry/model/nearest-tier.ts';
+import { rankTiers, tierName } from '../../registry/model/nearest-tier.ts';
 import { policyText } from '../../registry/model/service-policy.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { PlacedInstances, ReadTier } from './placed-instances.ts';
+
+const tagsMax = 100;
 
 /** `answered from dc2: dc1 has 0 of 3 passing since …` */
 function placementSummary({ chosen, tiers }: PlacedInstances, explanation: Explanation): string {
@@ -29,9 +32,24 @@ export function placementText(placed: PlacedInstances, explanation: Explanation)
     placementSummary(placed, explanation),
     `  policy: ${policyText(policy)}; hosts go back after ${formatDuration(policy.failbackMs)}`,
     ...tiers.map((tier) => `  ${tier === chosen ? '>' : ' '} ${tierText(tier)}`),
+    ...tagLines(placed),
     ...(hasNoZone ? ['  clients in a zone may get less; --zone NAME shows what'] : []),
   ];
   return lines.map((line) => `${printableLine(line)}\n`).join('');
+}
+
+/** The tags that clients get from another place than the whole service. */
+function tagLines({ chosen, policy, tiers }: PlacedInstances): string[] {
+  const serving = tiers.map((tier) => ({ tier, instances: tier.instances.filter(isServing) }));
+  const tags = [...new Set(serving.flatMap(({ instances }) => instances.flatMap((each) => each.tags)))];
+  return tags.slice(0, tagsMax).flatMap((tag) => {
+    const counted = serving.map(({ tier, instances }) => ({
+      ...tier,
+      passing: instances.filter((each) => each.tags.includes(tag)).length,
+    }));
+    const name = tierName(rankTiers(counted, policy)[0]!);
+    return name === tierName(chosen!) ? [] : [`  the tag ${tag} is answered from ${name}`];
+  });
 }
 
 export function placementJson(placed: PlacedInstances, explanation: Explanation): object {

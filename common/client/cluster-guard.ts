@@ -86,7 +86,11 @@ export class ClusterGuard {
     if (clusterId === 0n) return undefined;
     const { onlyCluster = clusterId } = this.#options;
     if (clusterId !== onlyCluster) {
-      return new EndpointRefusal(`it belongs to cluster ${hex(clusterId)}, not to cluster ${hex(onlyCluster)}`);
+      const message = `it belongs to cluster ${hex(clusterId)}, not to cluster ${hex(onlyCluster)}`;
+      const { url } = endpoint.address;
+      if (endpoint.otherClusterId !== clusterId) this.#log(endpoint, `endpoint refused: ${url}: ${message}`, {});
+      endpoint.otherClusterId = clusterId;
+      return new EndpointRefusal(message);
     }
     if (status.isLearner && endpoints().length > 1) {
       return new EndpointRefusal('it is a learner, which serves no clients until it is promoted');

@@ -252,9 +252,9 @@ export class Follower {
       return isKnown || this.#restoredEmpty.has(label) || (catalog.complete ? later : false);
     const followed = partial.followed(label);
     if (followed.length > 0 && followed.every(({ isLoaded }) => isLoaded)) return true;
+    if (need.isGuess === true && partial.hasAllNames && !this.#used.has(label)) return true;
     if (this.#isLost) return isKnown;
     if (followed.length > 0 || this.#used.has(label)) return undefined;
-    if (need.isGuess === true && partial.hasAllNames) return true;
     const probe = this.#probes.ask(name);
     return probe === 'asked' ? undefined : probe === 'absent' || isKnown || partial.hasAllNames;
   }

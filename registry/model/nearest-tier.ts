@@ -19,6 +19,8 @@ export interface Tier {
   readonly passing: number;
   /** Another datacenter that is out of reach: `passing` is from its last known state. */
   readonly isStale: boolean;
+  /** How old that state is. */
+  readonly ageMs?: number;
 }
 
 /** Where the client is. The zone is in lower case, and empty if it has none. */
@@ -42,7 +44,7 @@ export function tierPlaces({ preferZone, failover }: ServicePolicy, home: Home):
  */
 export function gradeOf({ passing, isStale }: Tier, { minInstances }: ServicePolicy): number {
   if (passing === 0) return Number.POSITIVE_INFINITY;
-  return (isStale ? 2 : 0) + (passing >= minInstances ? 0 : 1);
+  return isStale ? 2 : passing >= minInstances ? 0 : 1;
 }
 
 /** What a client that has been running for a while knows. */
@@ -55,13 +57,15 @@ export interface TierHistory<T> {
 /**
  * `tiers` are in the order of `tierPlaces`. Returns those that have a passing instance, the best
  * first; clients get the first. They leave a tier at once, but go back only to a settled one.
+ * Among stale tiers they stay where they are, or else get the one that was lost last.
  */
 export function rankTiers<T extends Tier>(tiers: readonly T[], policy: ServicePolicy, history?: TierHistory<T>): T[] {
   const grade = (tier: T): number => gradeOf(tier, policy);
-  const ranked = tiers.filter(({ passing }) => passing > 0).sort((a, b) => grade(a) - grade(b));
+  const age = ({ isStale, ageMs = 0 }: T): number => (isStale ? ageMs : 0);
+  const ranked = tiers.filter(({ passing }) => passing > 0).sort((a, b) => grade(a) - grade(b) || age(a) - age(b));
   const [best] = ranked;
   if (best === undefined || history?.current === undefined || grade(history.current) > grade(best)) return ranked;
-  const chosen = ranked.find((tier) => tier === history.current || history.isSettled(tier))!;
+  const chosen = ranked.find((tier) => tier === history.current || (!tier.isStale && history.isSettled(tier)))!;
   return [chosen, ...ranked.filter((tier) => tier !== chosen)];
 }
 

@@ -12,6 +12,8 @@ import type { ServicePolicy } from '../model/service-policy.ts';
 export interface Selector {
   /** Equal for selectors that select the same. */
   readonly key: string;
+  /** For operators, if it selects by tags. */
+  readonly tag?: string;
   select(entry: ServiceEntry): Selection;
 }
 
@@ -19,7 +21,7 @@ export const wholeService: Selector = { key: '', select: (entry) => entry.whole(
 
 /** `name`: as for `ServiceEntry.byTag`. */
 export function byTag(name: string): Selector {
-  return { key: `tag ${name}`, select: (entry) => entry.byTag(name) };
+  return { key: `tag ${name}`, tag: name, select: (entry) => entry.byTag(name) };
 }
 
 /** What a datacenter has of the service at the moment. */
@@ -28,6 +30,7 @@ export interface TierSource extends TierPlace {
   /** False until the service has been read there. */
   readonly isKnown: boolean;
   readonly isStale: boolean;
+  readonly ageMs: number;
   readonly entry: ServiceEntry | undefined;
 }
 
@@ -35,6 +38,7 @@ export class SelectedTier implements Tier {
   readonly datacenter: string;
   readonly zone: string | undefined;
   readonly isStale: boolean;
+  readonly ageMs: number;
   readonly passing: number;
   readonly catalog: Catalog;
   /** Every instance of the service in the datacenter. */
@@ -42,10 +46,11 @@ export class SelectedTier implements Tier {
   readonly #inDatacenter: Selection;
   #inZone: Selection | undefined;
 
-  constructor({ catalog, datacenter, entry, isStale, zone }: TierSource, selector: Selector) {
+  constructor({ ageMs, catalog, datacenter, entry, isStale, zone }: TierSource, selector: Selector) {
     this.datacenter = datacenter;
     this.zone = zone;
     this.isStale = isStale;
+    this.ageMs = ageMs;
     this.catalog = catalog;
     this.whole = entry?.whole() ?? emptySelection;
     this.#inDatacenter = entry === undefined ? emptySelection : selector.select(entry);
@@ -76,13 +81,13 @@ export class Choice {
   ranked: readonly SelectedTier[] = [];
   /** When the choice may change although the service does not; infinite if it will not. */
   dueMs = Number.POSITIVE_INFINITY;
-  readonly #selector: Selector;
+  readonly selector: Selector;
   readonly #policy: ServicePolicy;
   /** For each tier that has been read: its grade, and from when on that counts as settled. */
   readonly #grades: { readonly grade: number; readonly settledAtMs: number }[] = [];
 
   constructor(selector: Selector, policy: ServicePolicy) {
-    this.#selector = selector;
+    this.selector = selector;
     this.#policy = policy;
   }
 
@@ -97,7 +102,7 @@ export class Choice {
   review(sources: readonly TierSource[], nowMs: number): void {
     const policy = this.#policy;
     const at = this.ranked.length === 0 ? -1 : this.tiers.indexOf(this.tier);
-    const tiers = sources.map((source) => new SelectedTier(source, this.#selector));
+    const tiers = sources.map((source) => new SelectedTier(source, this.selector));
     for (const [index, tier] of tiers.entries()) {
       const [known, grade] = [this.#grades[index], gradeOf(tier, policy)];
       if (!sources[index]!.isKnown || known?.grade === grade) continue;

@@ -2,6 +2,7 @@
 // read. It follows the services that are used here, and keeps their last known state.
 
 import type { Service } from '../../common/api/generated/service.ts';
+import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
@@ -18,7 +19,7 @@ const firstReadMsMax = 3_000;
 const fallbackMsMax = 1_000;
 const slowForMs = 10_000;
 
-export type RemoteClient = Service & { close(): unknown };
+export type RemoteClient = Service & Partial<Pick<ClusterClient, 'endpointStatus'>> & { close(): unknown };
 
 export interface LinkOptions extends RoleEnvironment {
   /** Our own, as in this cluster. */
@@ -78,7 +79,11 @@ export class Link {
 
   /** Why the datacenter cannot be read; undefined while it can, or may. */
   get problem(): string | undefined {
-    return this.freshness === 'live' ? undefined : (this.#refusal ?? this.#connection?.feed.problem);
+    if (this.freshness === 'live') return undefined;
+    const { client, feed } = this.#connection ?? {};
+    // The feed knows only why the link ended, not why it does not come back.
+    const errors = client?.endpointStatus?.().map(({ error }) => error) ?? [];
+    return this.#refusal ?? (errors.includes(undefined) ? undefined : errors[0]) ?? feed?.problem;
   }
 
   /** For how long the catalog has not been in sync with that cluster; 0 while it is. */

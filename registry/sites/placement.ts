@@ -66,6 +66,15 @@ export class Placement implements Versioned {
     return { service: entry?.name ?? label, exists, isGuess: !exists };
   }
 
+  /** The choices for all instances and for each tag that are answered from another datacenter. */
+  get failedOver(): readonly Choice[] {
+    // Names above a tag with dots have a selector too, which begins with a dot.
+    const tagged = [...this.#choices.values()].filter(({ selector }) => /^[^.]/.test(selector.tag ?? ''));
+    const { datacenter } = this.options.home;
+    const isAway = ({ ranked, tier }: Choice): boolean => ranked.length > 0 && tier.datacenter !== datacenter;
+    return isAway(this.whole) ? [this.whole] : tagged.filter(isAway);
+  }
+
   choose(selector: Selector): Choice {
     this.isUsed = true;
     if (!this.#isReadHere && this.#readHere()) this.#decide();
@@ -121,10 +130,17 @@ export class Placement implements Versioned {
       const link = links.find(({ name }) => name === place.datacenter);
       // While our own cluster is away, our instances still run.
       if (link === undefined)
-        return { ...place, catalog, isKnown: isRead, isStale: false, entry: catalog.service(label) };
+        return { ...place, catalog, isKnown: isRead, isStale: false, ageMs: 0, entry: catalog.service(label) };
       const isKnown = link.need(need) === true && isRead;
       const entry = link.hasState && isRead ? link.catalog.service(label) : undefined;
-      return { ...place, catalog: link.catalog, isKnown, isStale: link.freshness !== 'live', entry };
+      return {
+        ...place,
+        catalog: link.catalog,
+        isKnown,
+        isStale: link.freshness !== 'live',
+        ageMs: link.lostForMs,
+        entry,
+      };
     });
   }
 

@@ -43,7 +43,9 @@ export function accessPath(directory: string, datacenter: string): string {
 export function remoteAccess(record: DatacenterRecord, { directory, readFile }: AccessFiles): RemoteAccess {
   const path = accessPath(directory, record.name);
   const { values, credentials } = inFile(path, () => {
-    const env = readEnvironmentFile(directory === '' ? '' : readIfPresent(path, readFile)).variables;
+    const { variables: env, warnings } = readEnvironmentFile(directory === '' ? '' : readIfPresent(path, readFile));
+    const [wrong] = warnings;
+    if (wrong !== undefined) throw new Error(`line ${wrong.line}: ${wrong.message}`);
     const { values, origins } = loadOptions(fileOptions, { argv: [], env, prefixes: ['ROLLCALL_'] });
     const credentials = readCredentials(values);
     const named = origins.has('endpoints') ? parseEndpoints(values.endpoints).map(({ url }) => url) : [];

@@ -15,13 +15,17 @@ export function registerSiteMetrics(metrics: MetricsRegistry, sites: Sites): voi
   metrics.readsSeries({
     ...gauge,
     name: 'rollcall_service_failed_over',
-    help: 'Is 1 for a service that is answered from another datacenter.',
-    labels: ['service', 'datacenter'],
+    help: 'Is 1 for a service, or else a tag of it, that is answered from another datacenter.',
+    labels: ['service', 'tag', 'datacenter'],
     read: () =>
       [...sites.placements]
-        .filter(([, { whole }]) => whole.ranked.length > 0 && whole.tier.datacenter !== sites.home.datacenter)
-        .slice(0, seriesMax)
-        .map(([service, { whole }]) => [[service, whole.tier.datacenter], 1]),
+        .flatMap(([service, { failedOver }]) =>
+          failedOver.map(({ selector, tier }): [string[], number] => [
+            [service, selector.tag ?? '', tier.datacenter],
+            1,
+          ]),
+        )
+        .slice(0, seriesMax),
   });
   metrics.readsSeries({
     ...gauge,

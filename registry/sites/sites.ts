@@ -102,10 +102,15 @@ export class Sites implements Versioned {
    * have been read. Undefined if there is nothing to wait for.
    */
   awaitFallbacks(label: string): Promise<true> | undefined {
-    const policy = this.#options.catalog.routing.policyOf(label);
-    const need = this.#placements.get(label)?.need ?? guess(label);
-    const waits = (policy === undefined ? [] : this.#linksOf(policy)).flatMap((link) => link.awaitFallback(need) ?? []);
+    const { links, need } = this.#fallbacksOf(label);
+    const waits = links.flatMap((link) => link.awaitFallback(need) ?? []);
     return waits.length === 0 ? undefined : Promise.all(waits).then(() => true);
+  }
+
+  /** Whether it is known what all fallbacks of the service have, if only from a stale state. */
+  knowsFallbacks(label: string): boolean {
+    const { links, need } = this.#fallbacksOf(label);
+    return links.every((link) => link.need(need) === true);
   }
 
   /** Calls `listener` when the policy of the service has changed, or what it gives. */
@@ -164,6 +169,12 @@ export class Sites implements Versioned {
 
   #catalogs(): readonly Catalog[] {
     return [this.#options.catalog, ...Array.from(this.#links.values(), ({ catalog }) => catalog)];
+  }
+
+  #fallbacksOf(label: string): { readonly links: readonly Link[]; readonly need: Need } {
+    const policy = this.#options.catalog.routing.policyOf(label);
+    const need = this.#placements.get(label)?.need ?? { service: label, isGuess: true };
+    return { links: policy === undefined ? [] : this.#linksOf(policy), need };
   }
 
   #linksOf({ failover }: ServicePolicy): readonly Link[] {
@@ -247,8 +258,4 @@ export class Sites implements Versioned {
     this.version++;
     this.#options.onChange();
   }
-}
-
-function guess(service: string): Need {
-  return { service, isGuess: true };
 }

@@ -147,7 +147,7 @@ async function failOver(t: ExecutionContext, farCore: string): Promise<void> {
   t.regex(await ok('explain web'), /^answered from dc2: dc1 has 0 of 1 passing since /);
   t.regex(
     await (await here.api('/metrics')).text(),
-    /^rollcall_service_failed_over{datacenter="dc2",service="web"} 1$/m,
+    /^rollcall_service_failed_over{datacenter="dc2",service="web"(,tag="")?} 1$/m,
   );
 
   await there.running.end('SIGTERM');

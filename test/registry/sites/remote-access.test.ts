@@ -23,5 +23,6 @@ test('a password goes only to URLs that the file vouches for, by a CA or by name
 
 test('without a file there are no credentials, and a wrong file is named', (t) => {
   t.notRegex(access(['http://b:1']).fingerprint, /reader/);
+  t.throws(() => access(['http://b:1'], 'export ROLLCALL_USER=a:b'), { message: /line 1: .*"export"/ });
   t.throws(() => access(['http://b:1'], 'ROLLCALL_USER=reader'), { message: /^\/sites\/dc2\.env: .*needs a password/ });
 });

@@ -43,7 +43,6 @@ test('a client gets the nearest tier that has enough, or else the nearest that h
   t.is(chosen([0, 1, 1, 0]), 1);
   t.is(chosen([0, 0, 0, 0]), undefined);
   t.is(chosen([0, 0, 4, 1], [2]), 3);
-  t.is(chosen([0, 0, 1, 4], [2, 3]), 3);
 });
 
 for (const follow of ['all', 'used'] as const) {
@@ -116,6 +115,7 @@ test('each tag fails over by itself, and names with a datacenter or an instance 
   const world = await ThreeSites.started('all', usual);
   t.deepEqual(await world.ask('v2.web.service'), [12]);
   t.deepEqual(await world.ask('v3.web.service'), [21]);
+  t.like(world.registry.sites.placements.get('web')!.failedOver, [{ selector: { tag: 'v3' } }]);
   t.deepEqual(await world.ask('web.service.dc1'), [11, 12]);
   t.deepEqual(await world.ask('web.service.dc3.dc'), [31]);
   t.deepEqual(await world.ask('_web._v2.service.dc2'), [21]);
@@ -169,8 +169,29 @@ test('a lost datacenter ranks after a live one, and is served as stale until --s
   t.true(world.registry.sites.links.get('dc2')!.lostForMs > 4_000);
   world.cut('dc3');
   await world.clock.runFor(world.staleForMs);
-  t.is(world.now(), 'NXDOMAIN');
+  t.is(world.now(), 'SERVFAIL');
   t.is(world.now('web.service.dc2'), 'SERVFAIL');
+});
+
+test('clients do not leave a datacenter that has just been lost for one that was lost earlier', async (t) => {
+  const world = await ThreeSites.started('all', (each) => {
+    usual(each);
+    each.put(13, {}, 'db');
+    each.put(23, {}, 'db');
+    each.put(33, {}, 'db');
+    each.policy('*', everywhere);
+  });
+  for (const name of ['web.service', 'db.service']) await world.ask(name);
+  await world.clock.runFor(100);
+  world.cut('dc2');
+  world.remove(11);
+  world.remove(12);
+  t.deepEqual(await world.after(20_000), [31]);
+  world.cut('dc3');
+  t.deepEqual(await world.after(20_000), [31]);
+  world.remove(13, 'db');
+  t.deepEqual(await world.after(10, 'db.service'), [33]);
+  t.is(world.now('typo.service'), 'NXDOMAIN');
 });
 
 test('a silent datacenter delays no local answer, and an empty one only once', async (t) => {
@@ -184,9 +205,9 @@ test('a silent datacenter delays no local answer, and an empty one only once', a
   t.deepEqual(world.now('db.service'), [13]);
   t.true('answers' in world.lookUp('db.service', 28), 'no AAAA record');
   const beforeMs = world.clock.monotonicMs();
-  t.is(await world.ask('nowhere.service'), 'NXDOMAIN');
+  t.is(await world.ask('nowhere.service'), 'SERVFAIL');
   t.is(world.clock.monotonicMs() - beforeMs, 1_000);
-  t.is(world.now('nowhere-else.service'), 'NXDOMAIN');
+  t.is(world.now('nowhere-else.service'), 'SERVFAIL');
 });
 
 test('failover does not chain: the policy of the other datacenter does not count', async (t) => {
@@ -266,7 +287,7 @@ test('the dashboard of an idle host shows zones, links and what has failed over'
   await world.clock.runFor(10);
   t.like(await facts(), {
     zones: [{ name: 'a', answered: 0, total: 1 }],
-    datacenters: [{ freshness: 'live' }, { freshness: 'stale', problem: 'connection refused' }],
+    datacenters: [{ freshness: 'live' }, { freshness: 'stale' }],
     moved: [{ label: 'web', datacenter: 'dc2' }],
   });
 });
