@@ -157,13 +157,13 @@ export class PublishedKeys {
   }
 
   /**
-   * Deletes the keys under this lease that are not known. A snapshot brings back what was removed
-   * after it, and the lease, which this process would then keep alive for ever.
+   * Deletes the keys under this lease that are neither known nor wanted. A snapshot brings back
+   * what was removed after it, and the lease, which this process would then keep alive for ever.
    */
-  async deleteRestored(leaseId: bigint): Promise<void> {
+  async deleteRestored(leaseId: bigint, isWanted: (key: string) => boolean): Promise<void> {
     const { log, service } = this.#options;
     const keys = await keysOfLease(service, leaseId);
-    const restored = keys.filter((key) => !this.#known.has(key));
+    const restored = keys.filter((key) => !this.#known.has(key) && !isWanted(key));
     if (restored.length === 0) return;
     log.warn('the cluster has old registrations again, from a snapshot; removing them', {
       count: restored.length,

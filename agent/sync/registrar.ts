@@ -369,7 +369,10 @@ export class Registrar {
 
   async #audit(): Promise<void> {
     const isYielding = await this.#published.audit();
-    if (this.#mayBeRestored && this.#leaseId !== undefined) await this.#published.deleteRestored(this.#leaseId);
+    // The audit has forgotten damaged keys. They are put again, and must not be missing in between.
+    const isWanted = (key: string): boolean => this.#wantedRecords.all?.has(key) === true;
+    if (this.#mayBeRestored && this.#leaseId !== undefined)
+      await this.#published.deleteRestored(this.#leaseId, isWanted);
     this.#mayBeRestored = false;
     this.#auditDue = false;
     if (!isYielding) return;

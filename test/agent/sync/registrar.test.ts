@@ -273,6 +273,19 @@ test('what a restored snapshot brings back under the lease of this process is re
   t.regex(warnings.join(), /old registrations again, from a snapshot; removing them: \/old/);
 });
 
+test('a key that was changed under our lease during an outage is put again without being deleted', async (t) => {
+  const { clock, cluster, start } = world();
+  const registrar = start();
+  registrar.setDesired(records({ '/a': '1' }));
+  await clock.runFor(100);
+  const { createRevision } = cluster.keys.get('/a')!;
+  // As a put that timed out and took effect later.
+  cluster.etcd.put('/a', 'late', registrar.leaseId);
+  cluster.etcd.cut();
+  await clock.runFor(20_000);
+  t.deepEqual([cluster.contents(), cluster.keys.get('/a')?.createRevision], [['/a=1'], createRevision]);
+});
+
 test('two incarnations of one agent do not take turns: the newer one has it, the older one waits', async (t) => {
   const { clock, cluster, start, warnings } = world();
   const older = start();
