@@ -157,6 +157,26 @@ export function indexOf(catalog: Catalog, { wakes }: CatalogRead, name: string):
   return Math.max(1, ...wakes.map((part) => catalog.changes.ofPart(part)));
 }
 
+/**
+ * For a read of one service that has instances: a test of whether its answer is still the same. The
+ * catalog replaces members and nodes when they change.
+ */
+export function unchangedTest(catalog: Catalog, read: CatalogRead, name: string): (() => boolean) | undefined {
+  if (read.wakes !== 'service' && read.wakes !== 'definition') return undefined;
+  const sources = (): unknown[] =>
+    [...(catalog.service(labelOf(name))?.whole().members() ?? [])].flatMap((member) => [
+      member,
+      catalog.node(dnsLabel(member.instance.node)),
+    ]);
+  const [index, before] = [indexOf(catalog, read, name), sources()];
+  if (before.length === 0) return undefined;
+  return () => {
+    const now = sources();
+    const isSame = now.length === before.length && now.every((source, at) => source === before[at]);
+    return isSame && indexOf(catalog, read, name) === index;
+  };
+}
+
 /** Calls `listener` when the index may have changed. Returns a function that ends this. */
 export function subscribeTo(catalog: Catalog, { wakes }: CatalogRead, name: string, listener: () => void): () => void {
   if (wakes === 'service' || wakes === 'definition') return catalog.changes.subscribe(labelOf(name), listener);

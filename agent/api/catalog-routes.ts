@@ -7,7 +7,15 @@ import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import type { Routes } from '../../common/serve/routes.ts';
 import type { Catalog, Need } from '../../registry/catalog/catalog.ts';
 import { AnswerCache, compressedOctetsMin } from './answer-cache.ts';
-import { answerTo, type CatalogRead, catalogReads, indexOf, needOf, subscribeTo } from './catalog-reads.ts';
+import {
+  answerTo,
+  type CatalogRead,
+  catalogReads,
+  indexOf,
+  needOf,
+  subscribeTo,
+  unchangedTest,
+} from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import type { LongPoll } from './long-polls.ts';
@@ -28,6 +36,12 @@ export interface CatalogPolls {
   wait(poll: LongPoll): Promise<void>;
   changed(key: string): void;
 }
+
+/**
+ * How long a hot answer outlives changes of other services. The next request then goes the usual
+ * way, which tells a host that follows only some services that this one is still in use.
+ */
+const hotMsMax = 60_000;
 
 export interface CatalogRoutesOptions {
   /** The node of this agent. */
@@ -81,7 +95,14 @@ export function addCatalogRoutes(
         JSON.stringify(answerTo(read, catalog, name, { ...query, datacenter }), null, pretty ? 4 : 0),
       );
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
-      hot.add(context.req.url ?? '', catalog, { answer, headers: { ...headers, ...common } });
+      hot.add(context.req.url ?? '', catalog, {
+        answer,
+        headers: { ...headers, ...common },
+        unchangedTest() {
+          const [test, untilMs] = [unchangedTest(catalog, read, name), clock.monotonicMs() + hotMsMax];
+          return test && (() => clock.monotonicMs() < untilMs && test());
+        },
+      });
       context.type = 'application/json';
       context.vary('Accept-Encoding');
       if (answer.plain.length >= compressedOctetsMin && context.acceptsEncodings('gzip', 'identity') === 'gzip') {

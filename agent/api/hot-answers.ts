@@ -1,6 +1,6 @@
 // Answers that many clients ask for again and again, ready to be sent without the router: load
 // balancers and libraries poll `health/service` many times a second. They are valid until the
-// catalog changes. Requests that wait go the usual way.
+// catalog changes in a way that may concern them. Requests that wait go the usual way.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
@@ -28,6 +28,10 @@ export class HotAnswer {
     this.#body = body;
   }
 
+  get octets(): number {
+    return this.#body.length;
+  }
+
   send(response: ServerResponse): void {
     response.writeHead(200, this.#headers);
     response.end(this.#body);
@@ -38,12 +42,24 @@ interface Variants {
   readonly plain: HotAnswer;
   /** For clients that accept gzip; undefined until it has been compressed. */
   gzip: HotAnswer | undefined;
+  readonly isUnchanged: (() => boolean) | undefined;
+  /** The latest version of the catalog for which it is known to be valid. */
+  version: number;
+}
+
+interface Sent {
+  readonly answer: CachedAnswer;
+  /** All that depend on the catalog or the URL. */
+  readonly headers: Headers;
+  /** Makes the test for later versions of the catalog. Without one, any change ends the answer. */
+  readonly unchangedTest?: () => (() => boolean) | undefined;
 }
 
 export class HotAnswers {
   readonly #isLive: () => boolean;
   readonly #answers = new Map<string, Variants>();
   #catalog: Catalog | undefined;
+  /** The version of the catalog at which the answers were last dropped to make room. */
   #version = -1;
   #octets = 0;
 
@@ -52,21 +68,22 @@ export class HotAnswers {
     this.#isLive = isLive;
   }
 
-  /** Keeps what is being sent. `headers` are all that depend on the catalog or the URL. */
-  add(url: string, catalog: Catalog, { answer, headers }: { answer: CachedAnswer; headers: Headers }): void {
+  /** Keeps what is being sent. */
+  add(url: string, catalog: Catalog, { answer, headers, unchangedTest }: Sent): void {
     if (isParticular.test(url) || url.length > urlLengthMax) return;
-    if (this.#catalog !== catalog || this.#version !== catalog.version) {
+    if (this.#catalog === catalog && this.#valid(url) !== undefined) return;
+    // Large ones may be in memory for these URLs only.
+    const isFull = (): boolean => this.#answers.size >= urlsMax || this.#octets + answer.plain.length > cachedOctetsMax;
+    if (this.#catalog !== catalog || (isFull() && this.#version !== catalog.version)) {
       this.#answers.clear();
       this.#octets = 0;
       this.#catalog = catalog;
       this.#version = catalog.version;
     }
-    if (this.#answers.size >= urlsMax || this.#answers.has(url)) return;
-    // Large ones may be in memory for these URLs only.
-    if (this.#octets + answer.plain.length > cachedOctetsMax) return;
+    if (isFull()) return;
     this.#octets += answer.plain.length;
     const plain = new HotAnswer(headers, answer.plain);
-    const variants: Variants = { plain, gzip: undefined };
+    const variants: Variants = { plain, gzip: undefined, isUnchanged: unchangedTest?.(), version: catalog.version };
     this.#answers.set(url, variants);
     if (answer.plain.length < compressedOctetsMin) {
       variants.gzip = plain;
@@ -79,10 +96,24 @@ export class HotAnswers {
 
   /** The caller checks first whether the request is allowed. */
   find({ headers, method, url = '' }: AskedFor): HotAnswer | undefined {
-    const variants = method === 'GET' ? this.#answers.get(url) : undefined;
-    if (variants === undefined || this.#catalog?.version !== this.#version || !this.#isLive()) return undefined;
+    const variants = method === 'GET' ? this.#valid(url) : undefined;
+    if (variants === undefined || !this.#isLive()) return undefined;
     const accepted = headers['accept-encoding'];
     if (accepted === undefined) return variants.plain;
     return typeof accepted === 'string' && acceptsGzip.test(accepted) ? variants.gzip : undefined;
+  }
+
+  /** Drops the answer if it is outdated. */
+  #valid(url: string): Variants | undefined {
+    const variants = this.#answers.get(url);
+    if (variants === undefined) return undefined;
+    const { version } = this.#catalog!;
+    if (variants.version === version || variants.isUnchanged?.()) {
+      variants.version = version;
+      return variants;
+    }
+    this.#answers.delete(url);
+    this.#octets -= variants.plain.octets;
+    return undefined;
   }
 }

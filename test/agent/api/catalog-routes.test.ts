@@ -186,6 +186,26 @@ test('a repeated answer has the same headers and content, and ends with the next
   t.is((await get(path)).headers.get('x-consul-knownleader'), 'false');
 });
 
+test('a repeated answer follows its instances and their nodes while other services change', async (t) => {
+  const { put, get, clock, cluster } = await reading(t);
+  const twice = async () => {
+    const [first, second] = [await get('health/service/web'), await get('health/service/web')];
+    t.deepEqual([second.text, second.index], [first.text, first.index]);
+    return first;
+  };
+  await put('web', '1', web('1'));
+  const before = await twice();
+  await put('db', '1', web('1', { service: 'db' }));
+  t.like(await twice(), { text: before.text, index: before.index });
+  await put('web', '1', web('1', { port: 81 }));
+  t.like((await twice()).json[0], { Service: { Port: 81 } });
+  for (const rack of ['a', 'b']) {
+    cluster.etcd.put('/rollcall/nodes/host-b', JSON.stringify({ name: 'host-b', address: '10.0.0.2', meta: { rack } }));
+    await clock.runFor(100);
+    t.like((await twice()).json[0], { Node: { Meta: { rack } } });
+  }
+});
+
 test('a blocking query returns for its own service only', async (t) => {
   const { block, clock, cluster, get, put } = await reading(t);
   await put('web', '1', web('1'));
