@@ -2,7 +2,7 @@
 // want the same one.
 
 import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
+import { gzip, gzipSync } from 'node:zlib';
 
 const compress = promisify(gzip);
 
@@ -11,6 +11,9 @@ export const cachedOctetsMax = 16 * 1024 * 1024;
 
 /** Smaller answers fit into one packet anyway. */
 export const compressedOctetsMin = 1400;
+
+/** Up to this size, compressing takes less time than handing it to another thread. */
+const compressedAtOnceOctetsMax = 16 * 1024;
 
 export class CachedAnswer {
   readonly plain: Buffer;
@@ -29,7 +32,11 @@ export class CachedAnswer {
   compressed(): Promise<Buffer> {
     // The fastest level, because most clients are on this host.
     if (this.#compressed === undefined) {
-      this.#compressed = compress(this.plain, { level: 1 });
+      const isShort = this.plain.length <= compressedAtOnceOctetsMax;
+      // The copy does not keep zlib's larger buffer in memory.
+      this.#compressed = isShort
+        ? Promise.resolve(Buffer.from(gzipSync(this.plain, { level: 1 })))
+        : compress(this.plain, { level: 1 });
       this.#done(this.#compressed);
     }
     return this.#compressed;
