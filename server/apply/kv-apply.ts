@@ -191,7 +191,7 @@ export class KvApply {
 
   #executePut(request: PutRequest, work: Work): MaybePromise<PutResponse> {
     const key = keyString(request.key);
-    const record = this.#store.keys.get(key);
+    const record = request.ignoreValue || request.ignoreLease ? this.#store.keys.get(key) : undefined;
     const value = request.ignoreValue ? presentValue(this.#store, record!, work.fetched) : request.value;
     const lease = request.ignoreLease ? record!.lease : request.lease;
     const previous = this.#store.put(key, value, lease);

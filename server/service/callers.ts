@@ -31,6 +31,13 @@ export interface CallersOptions {
 /** Throws the refusal if the requester may not do something. */
 export type Check = (permissions: Permissions, requester: Requester | undefined) => void;
 
+interface Proposal<T> {
+  readonly command: Command;
+  readonly call: Call;
+  readonly check: Check | undefined;
+  readonly finish: (result: object) => T;
+}
+
 export class Callers {
   readonly #options: CallersOptions;
   /**
@@ -48,23 +55,34 @@ export class Callers {
    * for commands that apply does not ask about. Rejects like `Replica.propose`.
    */
   async propose(command: Command, call: Call, check?: Check): Promise<object> {
+    return this.#propose({ command, call, check, finish: (result) => result }, 1);
+  }
+
+  /**
+   * Like `propose(command, call).then(finish)`, for the writes of keys: each further promise costs
+   * a put several percent of its time.
+   */
+  proposeThen<T>(command: Command, call: Call, finish: (result: object) => T): Promise<T> {
+    return this.#propose({ command, call, check: undefined, finish }, 1);
+  }
+
+  #propose<T>(proposal: Proposal<T>, proposals: number): Promise<T> {
+    const { command, call, check, finish } = proposal;
     const { propose, linearize } = this.#options;
-    const checkAll: Check = (permissions, requester) => {
+    const again = async (error: unknown): Promise<T> => {
+      const isStale = isApiError(error, 'authOldRevision') || isApiError(error, 'userEmpty');
+      if (!isStale || proposals === proposalsMax) throw error;
+      // Another member may have applied the change before this one.
+      await linearize();
+      return this.#propose(proposal, proposals + 1);
+    };
+    const send = (requester: Requester | undefined): Promise<T> =>
+      propose(requester === undefined ? command : { ...command, requester }).then(finish, again);
+    const admitted = this.admit(call, (permissions, requester) => {
       check?.(permissions, requester);
       permissions.command({ ...command, requester });
-    };
-    for (let proposals = 1; ; proposals++) {
-      const admitted = this.admit(call, checkAll);
-      const requester = admitted instanceof Promise ? await admitted : admitted;
-      try {
-        return await propose(requester === undefined ? command : { ...command, requester });
-      } catch (error) {
-        const isStale = isApiError(error, 'authOldRevision') || isApiError(error, 'userEmpty');
-        if (!isStale || proposals === proposalsMax) throw error;
-        // Another member may have applied the change before this one.
-        await linearize();
-      }
-    }
+    });
+    return admitted instanceof Promise ? admitted.then(send) : send(admitted);
   }
 
   /**

@@ -180,8 +180,9 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
     return CompactionResponse.create({ header: headers.now() });
   }
 
-  async #propose<T extends { header: RangeResponse['header'] }>(command: Command, call: Call): Promise<T> {
-    return this.#parts.headers.complete((await this.#parts.callers.propose(command, call)) as T);
+  #propose<T extends { header: RangeResponse['header'] }>(command: Command, call: Call): Promise<T> {
+    const { callers, headers } = this.#parts;
+    return callers.proposeThen(command, call, (result) => headers.complete(result as T));
   }
 }
 
