@@ -18,7 +18,15 @@ const suites = [
 
 test('without arguments, all suites run except those that must be named', (t) => {
   const plan = planOf([], suites);
-  t.deepEqual(plan, { chosen: suites.slice(0, 2), rounds: 3, minutes: 10, hosts: 1_000, quick: false, profile: false, publish: false });
+  t.deepEqual(plan, {
+    chosen: suites.slice(0, 2),
+    rounds: 3,
+    minutes: 10,
+    hosts: 1_000,
+    quick: false,
+    profile: false,
+    publish: false,
+  });
 });
 
 test('suites, rounds, minutes and hosts are chosen', (t) => {

@@ -43,8 +43,8 @@ interface Summary {
   readonly p99Microseconds: number;
 }
 
-const warmingSeconds = 2;
-const measuredSeconds = 4;
+const warmingSeconds = 3;
+const measuredSeconds = 3;
 
 const program = `
 local sent = 0

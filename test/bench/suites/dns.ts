@@ -23,9 +23,9 @@ const srvNames = 100;
 /** More than any cache holds. */
 const unknownNames = 100_000;
 const registeringAtOnce = 100;
-const seconds = 4;
+const seconds = 3;
 /** Both have warm caches then, and Node has compiled what runs often. */
-const unmeasuredSeconds = 2;
+const unmeasuredSeconds = 3;
 /** Sockets of dnsperf. Clients in the field have as many ports as queries. */
 const clients = 32;
 

@@ -16,6 +16,7 @@ import { startConsul } from './agent.ts';
 
 const services = 100;
 const instancesEach = 3;
+const nodes = 37;
 const connections = 50;
 const queries = ['?passing', '?passing=1&stale=', '', '?passing=true&tag=v1', '?dc=dc1&passing=1'];
 /** The average size of the agent's answers, half of which are compressed. */
@@ -54,22 +55,18 @@ async function startAgent(run: Run): Promise<{ api: string; agentPid: number }> 
   return { api, agentPid };
 }
 
-/** Registers every instance, and then one after another again with another port. */
+/** Registers the instances of other hosts, and then one after another again with another port. */
 async function registerAll({ cleanup }: Run, api: string): Promise<() => void> {
   const client = new PutClient(api, 1);
   cleanup.teardown(() => client.close());
   const instances = services * instancesEach;
   const register = (count: number): Promise<void> => {
     const index = count % instances;
-    const service = {
-      ID: `i${index}`,
-      Name: `web${index % services}`,
-      Address: `10.0.${index >> 8}.${index & 255}`,
-      Port: 8_000 + count,
-      Tags: ['v1'],
-      Check: { TTL: '1h', Status: 'passing' },
-    };
-    return client.put('/v1/agent/service/register', JSON.stringify(service));
+    const node = index % nodes;
+    const Service = { ID: `i${index}`, Service: `web${index % services}`, Port: 8_000 + count, Tags: ['v1'] };
+    const Check = { CheckID: `service:i${index}`, Name: 'HTTP', ServiceID: Service.ID, Status: 'passing' };
+    const entry = { Node: `host-${node}`, Address: `10.0.0.${1 + node}`, Service, Check, SkipNodeUpdate: true };
+    return client.put('/v1/catalog/register', JSON.stringify(entry));
   };
   await each(0, instances, 1, register);
   await eventually('the last service is complete', async () => {
