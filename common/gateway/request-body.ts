@@ -3,6 +3,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { Clock, Timer } from '../runtime/clock.ts';
+import { TransientMap } from '../runtime/transient-map.ts';
 
 /**
  * Up to this many bytes of a body that is too large are read and dropped, so that the client sees
@@ -23,7 +24,8 @@ interface Pending {
 
 export class BodyReader {
   readonly #bytesMax: number;
-  readonly #pending = new Set<Pending>();
+  readonly #pending = new TransientMap<number, Pending>();
+  #nextId = 0;
   readonly #sweeper: Timer;
 
   constructor(clock: Clock, bytesMax: number) {
@@ -41,11 +43,12 @@ export class BodyReader {
       done('too large');
       return;
     }
+    const id = this.#nextId++;
     let first: Buffer | undefined;
     let rest: Buffer[] | undefined;
     let size = 0;
     const settle = (body: Buffer | BodyProblem): void => {
-      this.#pending.delete(pending);
+      this.#pending.delete(id);
       request.off('data', collect);
       request.off('end', finish);
       done(body);
@@ -61,7 +64,7 @@ export class BodyReader {
     };
     const finish = (): void => settle(rest === undefined ? (first ?? emptyBody) : Buffer.concat(rest, size));
     const pending: Pending = { request, sweeps: 0, expire: () => settle('too slow') };
-    this.#pending.add(pending);
+    this.#pending.set(id, pending);
     request.on('data', collect);
     request.on('end', finish);
   }
@@ -72,8 +75,8 @@ export class BodyReader {
   }
 
   #sweep(): void {
-    for (const pending of this.#pending) {
-      if (pending.request.destroyed) this.#pending.delete(pending);
+    for (const [id, pending] of this.#pending.entries()) {
+      if (pending.request.destroyed) this.#pending.delete(id);
       else if (++pending.sweeps >= sweepsMax) pending.expire();
     }
   }
