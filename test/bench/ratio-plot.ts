@@ -41,7 +41,12 @@ export function ratioPlot(bars: readonly Bar[]): string {
     text(xOf(1) + 12, 24, 'start', 'Rollcall is better →'),
     ...grid,
     ...bars.map((bar, index) => row(bar, top + (index + 0.5) * rowHeight)),
-    text(xOf(1), bottom + 38, 'middle', 'bar: median     line: range of the rounds     ◇ goal'),
+    text(
+      xOf(1),
+      bottom + 38,
+      'middle',
+      `bar: median, cut at ${2 ** axis.doublings} × · line: range of the rounds · ◇ goal`,
+    ),
     '</svg>\n',
   ].join('\n');
 }
