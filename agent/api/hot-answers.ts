@@ -28,10 +28,6 @@ export class HotAnswer {
     this.#body = body;
   }
 
-  get octets(): number {
-    return this.#body.length;
-  }
-
   send(response: ServerResponse): void {
     response.writeHead(200, this.#headers);
     response.end(this.#body);
@@ -39,6 +35,7 @@ export class HotAnswer {
 }
 
 interface Variants {
+  readonly source: CachedAnswer;
   readonly plain: HotAnswer;
   /** For clients that accept gzip; undefined until it has been compressed. */
   gzip: HotAnswer | undefined;
@@ -71,7 +68,12 @@ export class HotAnswers {
   /** Keeps what is being sent. */
   add(url: string, catalog: Catalog, { answer, headers, unchangedTest }: Sent): void {
     if (isParticular.test(url) || url.length > urlLengthMax) return;
-    if (this.#catalog === catalog && this.#valid(url) !== undefined) return;
+    const known = this.#catalog === catalog ? this.#valid(url) : undefined;
+    if (known !== undefined) {
+      // Only the answer of the current version is ever compressed.
+      if (known.gzip !== undefined || known.source === answer) return;
+      this.#drop(url, known);
+    }
     // Large ones may be in memory for these URLs only.
     const isFull = (): boolean => this.#answers.size >= urlsMax || this.#octets + answer.plain.length > cachedOctetsMax;
     if (this.#catalog !== catalog || (isFull() && this.#version !== catalog.version)) {
@@ -83,7 +85,13 @@ export class HotAnswers {
     if (isFull()) return;
     this.#octets += answer.plain.length;
     const plain = new HotAnswer(headers, answer.plain);
-    const variants: Variants = { plain, gzip: undefined, isUnchanged: unchangedTest?.(), version: catalog.version };
+    const variants: Variants = {
+      source: answer,
+      plain,
+      gzip: undefined,
+      isUnchanged: unchangedTest?.(),
+      version: catalog.version,
+    };
     this.#answers.set(url, variants);
     if (answer.plain.length < compressedOctetsMin) {
       variants.gzip = plain;
@@ -112,8 +120,12 @@ export class HotAnswers {
       variants.version = version;
       return variants;
     }
-    this.#answers.delete(url);
-    this.#octets -= variants.plain.octets;
+    this.#drop(url, variants);
     return undefined;
+  }
+
+  #drop(url: string, { source }: Variants): void {
+    this.#answers.delete(url);
+    this.#octets -= source.plain.length;
   }
 }

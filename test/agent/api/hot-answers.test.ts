@@ -21,3 +21,21 @@ test('large answers are kept only as long as there is room', (t) => {
   add('/3');
   t.true(isKept('/3'));
 });
+
+test('an answer that outlives a change can still get its compressed form', async (t) => {
+  const hot = new HotAnswers(() => true);
+  const layout = rollcallLayout();
+  const catalog = new Catalog([layout]);
+  const add = (): CachedAnswer => {
+    const answer = new CachedAnswer(Buffer.alloc(10_000));
+    hot.add('/', catalog, { answer, headers: {}, unchangedTest: () => () => true });
+    return answer;
+  };
+  add();
+  catalog.load(layout, [], 1);
+  t.truthy(hot.find({ method: 'GET', url: '/', headers: {} }));
+  const later = add();
+  void later.compressed();
+  await later.whenCompressed;
+  t.truthy(hot.find({ method: 'GET', url: '/', headers: { 'accept-encoding': 'gzip' } }));
+});
