@@ -7,7 +7,7 @@ import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import type { Routes } from '../../common/serve/routes.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { AnswerCache, compressedOctetsMin } from './answer-cache.ts';
-import { answerTo, catalogReads } from './catalog-reads.ts';
+import { answerTo, catalogReads, unchangedTest } from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import type { LongPoll } from './long-polls.ts';
@@ -31,6 +31,12 @@ export interface CatalogPolls {
   wait(poll: LongPoll): Promise<void>;
   changed(key: string): void;
 }
+
+/**
+ * How long a hot answer outlives changes of other services. The next request then goes the usual
+ * way, which tells a host that follows only some services that this one is still in use.
+ */
+const hotMsMax = 60_000;
 
 export interface CatalogRoutesOptions {
   /** The node of this agent. */
@@ -105,8 +111,16 @@ export function addCatalogRoutes(
         ),
       );
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
-      const isHot = other === undefined && source.hasRevisions;
-      if (isHot) hot.add(context.req.url ?? '', catalog, { answer, headers: { ...headers, ...common } });
+      if (other === undefined && source.hasRevisions) {
+        hot.add(context.req.url ?? '', catalog, {
+          answer,
+          headers: { ...headers, ...common },
+          unchangedTest() {
+            const [test, untilMs] = [unchangedTest(catalog, read, name), clock.monotonicMs() + hotMsMax];
+            return test && (() => clock.monotonicMs() < untilMs && test());
+          },
+        });
+      }
       context.type = 'application/json';
       context.vary('Accept-Encoding');
       if (answer.plain.length >= compressedOctetsMin && context.acceptsEncodings('gzip', 'identity') === 'gzip') {

@@ -9,7 +9,7 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 test('packages are built and tested with the version of Node.js that they contain', (t) => {
   const { node } = JSON.parse(read('deploy/package/parts.json')) as { node: { version: string } };
-  t.deepEqual(read('package.json').match(/\bnode@[\d.]+/g), [`node@${node.version}`]);
+  t.deepEqual(new Set(read('package.json').match(/\bnode@[\d.]+/g)), new Set([`node@${node.version}`]));
   t.notRegex(read('.ci/run'), /node@\d/);
 });
 

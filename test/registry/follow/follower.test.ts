@@ -202,7 +202,7 @@ test('all watches of a host are on one stream, and a busy cluster delays its sta
   await clock.runFor(100);
   t.deepEqual(
     [...etcd.watchStreams].filter(({ watches }) => watches.size > 1).map(({ watches }) => watches.size),
-    [9],
+    [10],
   );
 });
 
