@@ -371,9 +371,11 @@ export class Registrar {
     const isYielding = await this.#published.audit();
     // The audit has forgotten damaged keys. They are put again, and must not be missing in between.
     const isWanted = (key: string): boolean => this.#wantedRecords.all?.has(key) === true;
-    if (this.#mayBeRestored && this.#leaseId !== undefined)
+    // Without a lease, this is left to the audit that follows when the lease turns out to exist.
+    if (this.#mayBeRestored && this.#leaseId !== undefined) {
       await this.#published.deleteRestored(this.#leaseId, isWanted);
-    this.#mayBeRestored = false;
+      this.#mayBeRestored = false;
+    }
     this.#auditDue = false;
     if (!isYielding) return;
     // The next one comes sooner.

@@ -16,7 +16,8 @@ test.serial('agents and readers keep their promises under faults', async (t) => 
 
 test.serial('a host fails over between two sites, and back, under faults', async (t) => {
   let failovers = 0;
-  for (let seed = 1; seed <= 3; seed++) failovers += (await simulateEdge(seed, undefined, 2)).failovers;
+  // In 41, an audit ends while the lease is in doubt, after a restore.
+  for (const seed of [1, 2, 41]) failovers += (await simulateEdge(seed, undefined, 2)).failovers;
   t.true(failovers > 0);
 });
 
