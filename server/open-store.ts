@@ -11,6 +11,7 @@ import type { ServerConfig } from './options/server-config.ts';
 import { DataDirectory, EtcdDataDirectory } from './storage/data-directory.ts';
 import { type EtcdMove, etcdRefusal } from './storage/etcd-data-directory.ts';
 import { openRocksdbStore } from './storage/rocksdb-store.ts';
+import { refuseOlderLog } from './storage/second-log.ts';
 import { openSpoolFile } from './storage/spool-file.ts';
 import type { LogDisk } from './storage/wal/log-disk.ts';
 import { openWorkerLogDisk } from './storage/wal/worker-log-disk.ts';
@@ -34,6 +35,7 @@ export async function openStore(config: ServerConfig, metrics: ServerMetrics): P
   try {
     const directory = await DataDirectory.prepare(config.dataDir);
     if (config.walDir !== undefined) await ensureDirectory(config.walDir);
+    if (config.walDir !== undefined) await refuseOlderLog(config.walDir, directory.walPath);
     const store = await directory.openStore(open);
     const walPath = config.walDir ?? directory.walPath;
     return {

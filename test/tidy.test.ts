@@ -134,6 +134,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['server/proxy-mode/cluster-file.ts', 'a file'],
   ['server/storage/data-directory.ts', 'directories'],
   ['server/storage/new-data-directory.ts', 'directories'],
+  ['server/storage/second-log.ts', 'directories'],
   ['server/storage/rocksdb-store.ts', 'RocksDB'],
   ['server/storage/spool-file.ts', 'temporary files'],
   ['server/storage/wal/log-worker.ts', "the log's disk"],

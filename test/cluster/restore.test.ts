@@ -2,7 +2,7 @@
 // cluster with the ids that etcd would assign, and a member that joins later also gets all data.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { clusterId, memberId } from '../../server/cluster/member-ids.ts';
@@ -10,7 +10,7 @@ import { runToEnd, type VerbResult } from '../cli/verb-run.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
-import { memoryDirectory, serverArgs, startRollcall } from '../harness/rollcall.ts';
+import { memoryDirectory, serverArgs, spawnRollcall, startRollcall } from '../harness/rollcall.ts';
 
 async function rollcall(...args: string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await runToEnd(args);
@@ -168,6 +168,15 @@ test('a separate log directory is created, and required at the start', async (t)
   const server = await startRollcall(t, [...serverArgs(data, { client, peer }), '--wal-dir', wal]);
   t.is(await getAt(`http://127.0.0.1:${client}`), '3\n');
   await server.end('SIGTERM');
+
+  // An hour later, a restore without the flag: the old log would undo it.
+  const hourAgo = new Date(Date.now() - 3_600_000);
+  for (const name of readdirSync(wal)) utimesSync(join(wal, name), hourAgo, hourAgo);
+  const again = join(root, 'again');
+  t.is((await restore(file, again)).exitCode, 0);
+  const refused = spawnRollcall(t, [...serverArgs(again, { client, peer }), '--wal-dir', wal]);
+  t.not((await refused.ended).code, 0);
+  t.regex(refused.stderr, /has a newer log than --wal-dir/);
 });
 
 test('an interrupted restore is not a valid data directory', async (t) => {
