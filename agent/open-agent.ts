@@ -9,6 +9,7 @@ import type { FileContent } from './definitions/definition-files.ts';
 import { recoverRegistrations } from './sources/registry-source.ts';
 import type { DataDirectory } from './store/data-directory.ts';
 import { AgentMemory } from './sync/agent-memory.ts';
+import { deniedProblems } from './sync/denied-key.ts';
 import { Registrar } from './sync/registrar.ts';
 
 /** How long a stopping agent waits for the cluster to remove its registrations. */
@@ -84,7 +85,14 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
     },
     begin(sourcesRead) {
       const holder = { node, name: 'agent', dropExpired };
-      const started = new Registrar({ ...options, leaseTtlSeconds: Math.ceil(leaseTtlMs / 1000), journal, holder });
+      const onDenied = (keys: readonly string[]): void => agent.publisher.setProblems('rights', deniedProblems(keys));
+      const started = new Registrar({
+        ...options,
+        leaseTtlSeconds: Math.ceil(leaseTtlMs / 1000),
+        journal,
+        holder,
+        onDenied,
+      });
       registrar = started;
       void sourcesRead.then(() => publish(started));
       return started;

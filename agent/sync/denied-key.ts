@@ -4,6 +4,7 @@
 import { isApiError } from '../../common/api/errors.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { parseKey } from '../../registry/model/key-layout.ts';
+import { deniedProblem } from '../../registry/model/node.ts';
 
 /** Returns other errors as they are. */
 export function withAdvice(error: unknown, key: string): unknown {
@@ -15,4 +16,12 @@ export function withAdvice(error: unknown, key: string): unknown {
     `the user of this agent may not write ${key}; to allow it: rollcall auth setup --agent ${node}${services}`,
     { cause: error },
   );
+}
+
+/** For the record of the node, so that `doctor` and `explain` find it. */
+export function deniedProblems(keys: readonly string[]): readonly string[] {
+  const services = keys
+    .map((key) => parseKey(key))
+    .flatMap((parsed) => (parsed.kind === 'instance' ? parsed.service : []));
+  return services.length === 0 ? [] : [deniedProblem([...new Set(services)].sort())];
 }

@@ -43,6 +43,8 @@ export class PublishedKeys {
   readonly #known = new Map<string, Publication>();
   /** Why keys will be deleted. */
   readonly #reasons = new Map<string, ChangeNote>();
+  /** The wanted keys that the user of this process may not write. */
+  readonly #denied = new Set<string>();
 
   constructor(options: PublishedKeysOptions) {
     this.#options = options;
@@ -50,6 +52,12 @@ export class PublishedKeys {
 
   get all(): Publications {
     return this.#known;
+  }
+
+  /** Those of the wanted keys whose last put was refused for lack of a permission. */
+  denied(wanted: ReadonlyMap<string, unknown>): readonly string[] {
+    for (const key of this.#denied) if (!wanted.has(key)) this.#denied.delete(key);
+    return [...this.#denied];
   }
 
   forget(keys: readonly string[]): void {
@@ -66,8 +74,10 @@ export class PublishedKeys {
     const { key, record } = put;
     const isNew = !this.#known.has(key);
     const outcome = await this.#put(put).catch((error: unknown) => {
+      if (isApiError(error, 'permissionDenied')) this.#denied.add(key);
       throw withAdvice(error, key);
     });
+    this.#denied.delete(key);
     this.#options.written.at(outcome.modRevision, key);
     if (isNew) this.#logClaim(put, record, outcome);
   }

@@ -15,7 +15,7 @@ import type { Registrar } from './registrar.ts';
  */
 const firstResultsWaitMs = 1000;
 
-export type ProblemSubject = 'clock' | 'containers' | 'disk' | 'files' | 'registrations';
+export type ProblemSubject = 'clock' | 'containers' | 'disk' | 'files' | 'registrations' | 'rights';
 
 export interface PublisherOptions {
   readonly table: ServiceTable;

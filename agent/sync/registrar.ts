@@ -51,6 +51,8 @@ export interface RegistrarOptions {
   readonly journal?: LeaseJournal;
   /** Who holds the lease. Without it, instances are dropped as soon as the lease expires. */
   readonly holder?: LeaseHolder;
+  /** Called after each pass with the wanted keys that its user may not write. */
+  readonly onDenied?: (keys: readonly string[]) => void;
 }
 
 export interface RegistrarCounters {
@@ -316,7 +318,7 @@ export class Registrar {
           for (const older of plan.replaced.get(key) ?? []) await this.#published.delete(older, leaseId);
         }),
     ];
-    await runBounded(calls, callsRunningMax);
+    await runBounded(calls, callsRunningMax).finally(() => this.#options.onDenied?.(this.#published.denied(desired)));
     // If there is a new lease by now, one of these is the old one, which still has the records.
     if (this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
     if (failure !== undefined) throw failure;

@@ -2,7 +2,7 @@
 // clocks of agents, and names that this host cannot resolve. Pure.
 
 import type { Instance } from '../../registry/model/instance.ts';
-import type { Node } from '../../registry/model/node.ts';
+import { deniedServices, type Node } from '../../registry/model/node.ts';
 import { placeOf } from '../service/place.ts';
 import { type PortProbes, refusalAdvice } from '../service/port-probes.ts';
 import type { UnreadableInstance } from '../service/registry-read.ts';
@@ -51,13 +51,15 @@ export function agentFindings(nodes: readonly Node[]): Finding[] {
     problems.map((text) =>
       text.includes(': has no effect: ')
         ? warning('agents', `${name}: ${text}`, 'remove it on that host')
-        : problem('agents', `${name}: ${text}`, adviceFor(text)),
+        : problem('agents', `${name}: ${text}`, adviceFor(text, name)),
     ),
   );
   return found.length === 0 ? [ok('agents', 'no agent reports a problem')] : shortened(found);
 }
 
-function adviceFor(text: string): string {
+function adviceFor(text: string, node: string): string {
+  const denied = deniedServices(text);
+  if (denied.length > 0) return `rollcall auth setup --agent ${node} --services ${denied.join(',')}`;
   if (text.startsWith('--data-dir')) {
     return 'correct owner, free space or mount of the directory; until then, do not restart the agent';
   }

@@ -2,6 +2,7 @@
 // the instances that disappeared in the last day.
 
 import { type Explanation, explain as explainService, goneForMs } from '../../registry/journal/explanation.ts';
+import { deniedServices } from '../../registry/model/node.ts';
 import { exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { placeInstances } from '../sites/placed-instances.ts';
@@ -15,6 +16,7 @@ import { foundElsewhere } from './elsewhere.ts';
 import { explanationText } from './explanation-text.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
+import { recordedNodes } from './node-read.ts';
 import { probePorts } from './port-probes.ts';
 import { readServiceNames } from './registry-read.ts';
 import { judgedServices } from './service-rows.ts';
@@ -67,6 +69,12 @@ async function explainOne(session: Session, service: string, id: string | undefi
   }
   for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);
   for (const { key, problem } of unreadable) out.complain(`unreadable, so not answered: ${key}: ${problem}`);
+  for (const { name, problems = [] } of id === undefined ? await recordedNodes(session).catch(() => []) : []) {
+    if (!problems.flatMap(deniedServices).includes(service)) continue;
+    out.complain(
+      `${name} may not register ${service}; to allow it: rollcall auth setup --agent ${name} --services ${service}`,
+    );
+  }
   if (isFound) return 0;
   out.complain(`Error: ${await nothingFound(session, explanation, id)}`);
   return exitCodes.error;

@@ -35,5 +35,5 @@ export async function probePorts(instances: readonly Instance[], probesMax: numb
 export function refusalAdvice({ checks }: Pick<Instance, 'checks'>): string {
   return checks.length === 0
     ? 'start the service, or correct its address or port where it is registered; give it a check'
-    : 'start the service; its checks do not notice this: let one of them connect to the port';
+    : 'start the service, or let it listen on this address; its checks do not notice this: let one of them connect there';
 }

@@ -58,6 +58,18 @@ function datacenterField(value: unknown): Pick<Node, 'datacenter'> {
   return typeof value === 'string' && value !== defaultDatacenter ? { datacenter: value } : {};
 }
 
+const deniedText = 'its user may not register ';
+
+/** One of `Node.problems`. */
+export function deniedProblem(services: readonly string[]): string {
+  return deniedText + services.join(',');
+}
+
+/** The services in such a problem; none for other problems. */
+export function deniedServices(problem: string): readonly string[] {
+  return problem.startsWith(deniedText) ? problem.slice(deniedText.length).split(',') : [];
+}
+
 function problemsField(value: unknown): Pick<Node, 'problems'> {
   const texts = (Array.isArray(value) ? value : []).filter((each: unknown) => typeof each === 'string');
   if (texts.length === 0) return {};

@@ -133,6 +133,11 @@ async function leastPrivilege(t: ExecutionContext, endpoint: string): Promise<vo
   await eventually(() => `web is registered: ${agent.output()}`, registered('web'));
   await eventually('the advice', () => agent.output().includes('rollcall auth setup --agent host-a --services cache'));
   t.false(await registered('cache')());
+  const advises = async (command: string) =>
+    Object.values(await as('root', command))
+      .join()
+      .includes('host-a --services cache');
+  await eventually('the advice of explain', () => advises('explain cache'));
   const extended = await as('root', 'auth setup --agent host-a --services cache');
   t.is(
     extended.stdout,
