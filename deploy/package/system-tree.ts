@@ -80,7 +80,7 @@ export async function systemTree(
   }
   const documentation = 'usr/share/doc/rollcall';
   for (const page of await readdir(join(root, 'docs'))) {
-    if (page.endsWith('.md')) tree.file(`${documentation}/docs/${page}`, await read(`docs/${page}`));
+    if (/\.(?:md|svg)$/.test(page)) tree.file(`${documentation}/docs/${page}`, await read(`docs/${page}`));
   }
   for (const folder of ['prometheus', 'grafana', 'kubernetes']) {
     for (const name of await readdir(join(root, 'deploy', folder))) {
