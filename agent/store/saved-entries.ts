@@ -117,6 +117,8 @@ export class SavedEntries implements RegistrationStore {
     const isKnown = this.#map?.entries.has(key) || this.#map?.hasRemoved(key) || this.#changes.has(key);
     if (isKnown && !isOutdated) return false;
     void this.#change(key, text, this.#map === undefined && !isOutdated ? 'recovered' : 'changed');
+    // The registry must go on saying that the file lacks it, until the write has ended.
+    if (isOutdated) this.#refuse(key);
     return true;
   }
 

@@ -115,6 +115,7 @@ class Host {
     return {
       agent,
       registrar,
+      store,
       kill: async (): Promise<void> => {
         isStopped = true;
         etcd.cut();
@@ -186,13 +187,15 @@ async function play(t: ExecutionContext, seed: number, lives: number): Promise<v
   for (let round = 0; round < lives; round++) {
     await host.until(life.registrar.idle(), 100);
     const seen = host.registered();
+    // What the agent has recovered from the registry may still be on its way to the real disk.
+    const isSaved = isSound && life.store.unsaved === undefined;
     for (const id of ids) {
       const state = seen.get(id) ?? absent;
       const states = allowed.get(id)!;
       if (!states.includes(state)) t.fail(`seed ${seed}: ${id} is ${state}, not ${states}\n${log.join('\n')}`);
       // A file that cannot be read may have an older state, which then returns with it.
-      allowed.set(id, isSound ? [state] : [...states, state]);
-      if (isSound) onDisk.set(id, [state]);
+      allowed.set(id, isSaved ? [state] : [...states, state]);
+      if (isSound) onDisk.set(id, isSaved ? [state] : [...onDisk.get(id)!, state]);
     }
     for (let step = random.below(6); step > 0; step--) {
       if (random.below(5) === 0) {
