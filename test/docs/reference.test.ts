@@ -58,7 +58,10 @@ test('the table of the stored value has the fields that are stored', (t) => {
   if ('problem' in parsed) return t.fail(parsed.problem);
   const stored = Object.keys(JSON.parse(formatInstance(parsed.instance)) as object);
   const documented = firstCells(read('docs/registry-keys.md'), '## The stored value');
-  return t.deepEqual(documented.toSorted(), [...stored, 'localId', 'dropExpired', 'holdChecks'].toSorted());
+  return t.deepEqual(
+    documented.toSorted(),
+    [...stored, 'localId', 'dropExpired', 'holdChecks', 'zone', 'wanAddress'].toSorted(),
+  );
 });
 
 test("the page lists the agent's routes, all of them and no others", (t) => {
