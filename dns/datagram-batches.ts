@@ -91,7 +91,7 @@ export class DatagramBatches {
   /** The last IPv4 sender, whose next query often follows at once. */
   #lastName = 0;
   #lastAddress = '0.0.0.0';
-  /** How many responses wait for the next batch, in its first slots: 0 or 1. */
+  /** How many responses wait in the first slots. */
   #held = 0;
   /** The datagrams that the slots had last, because making a view takes a while. */
   readonly #packets: Buffer[] = Array.from({ length: slots }, () => Buffer.alloc(0));
@@ -100,6 +100,11 @@ export class DatagramBatches {
     this.#calls = calls;
     this.#received = new Messages(this.#names, calls.addressOf);
     this.#responses = new Messages(this.#names, calls.addressOf);
+  }
+
+  /** Whether `hold` has no room. */
+  get isFull(): boolean {
+    return this.#held === slots;
   }
 
   /** Returns the descriptor of a UDP socket. Errors have the same codes as Node's. */
@@ -141,19 +146,26 @@ export class DatagramBatches {
   }
 
   /**
-   * Keeps a response to a datagram that Node has received. The next `exchange` sends it, which
-   * costs half as much as sending it with Node. Returns false for clients without an IPv4 address,
-   * and if there is one already.
+   * Keeps a response for `exchange` or `flush`, which must follow at once. That costs half as much
+   * as sending it with Node. Returns false for clients without an IPv4 address, and if all slots
+   * are taken.
    */
   hold(response: Buffer, port: number, address: string): boolean {
-    if (this.#held > 0 || address.includes(':')) return false;
+    if (this.isFull || address.includes(':')) return false;
     const names = this.#names;
-    names.writeUInt16LE(inet, 0);
-    names.writeUInt16BE(port, 2);
-    names.writeUInt32BE(address === this.#lastAddress ? this.#lastName : octetsOf(address), 4);
-    this.#held = 1;
-    this.#respondIn(0, response);
+    const start = this.#held * nameOctets;
+    names.writeUInt16LE(inet, start);
+    names.writeUInt16BE(port, start + 2);
+    names.writeUInt32BE(address === this.#lastAddress ? this.#lastName : octetsOf(address), start + 4);
+    this.#respondIn(this.#held++, response);
     return true;
+  }
+
+  /** Sends the responses that are held. */
+  flush(fd: number, sendAlone: SendAlone): void {
+    const held = this.#held;
+    this.#held = 0;
+    this.#send(fd, 0, held, sendAlone);
   }
 
   /**

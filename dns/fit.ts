@@ -5,7 +5,7 @@
 // have no TC, because there is no larger transport.
 
 import type { Member } from '../registry/catalog/selection.ts';
-import type { Answer, AnswerRecords, InstanceRecords, Question } from './answer.ts';
+import { type Answer, type AnswerRecords, type InstanceRecords, isEmpty, type Question } from './answer.ts';
 import { firstInOrder } from './client-order.ts';
 import type { MessageWriter } from './message-writer.ts';
 import { RecordType } from './protocol.ts';
@@ -33,8 +33,17 @@ export interface FitOptions {
 /** Pointers have 14 bits, so they cannot reach answers after this offset. */
 const pointableOctets = 0x4000;
 
+const leastDataOctets: ReadonlyMap<number, number> = new Map([
+  [RecordType.A, 4],
+  [RecordType.AAAA, 16],
+  [RecordType.SRV, 9],
+]);
+
+const nothingMovable: Movable = { starts: [], weights: [], pointers: [] };
+
 export function fitAnswer(question: Question, answer: Answer, options: FitOptions): Fitted {
   const { answers } = answer;
+  if (isEmpty(answers)) return fitNegative(question, answer, options);
   const leastOctets =
     ('members' in answers ? answers.members.length : answers.length) * leastRecordOctets(question.type);
   if (leastOctets < options.octetsMax) {
@@ -53,6 +62,13 @@ export function fitAnswer(question: Question, answer: Answer, options: FitOption
   return cut.isEmpty && isPaired ? cutAnswer(question, answer, options, false).finish() : cut.finish();
 }
 
+/** NXDOMAIN is encoded for every query, and needs none of the bookkeeping of `Fitting`. */
+function fitNegative(question: Question, { rcode, authority }: Answer, { writer, octetsMax }: FitOptions): Fitted {
+  writer.begin(question, rcode, { octetsMax, pointsToAnswers: false });
+  const isComplete = authority.every((record) => writer.append('authority', record));
+  return { message: writer.finish(), movable: nothingMovable, isTruncated: false, isComplete };
+}
+
 function cutAnswer(question: Question, answer: Answer, options: FitOptions, isPaired: boolean): Fitting {
   const { answers } = answer;
   const fitting = new Fitting(question, answer, options, options.octetsMax <= pointableOctets);
@@ -63,7 +79,7 @@ function cutAnswer(question: Question, answer: Answer, options: FitOptions, isPa
 
 /** The size of a pointer to the owner, the fixed fields, and the shortest data of that type. */
 function leastRecordOctets(type: number): number {
-  return 12 + ({ [RecordType.A]: 4, [RecordType.AAAA]: 16, [RecordType.SRV]: 9 }[type] ?? 1);
+  return 12 + (leastDataOctets.get(type) ?? 1);
 }
 
 /** The same order on every responder, the best priority first. */

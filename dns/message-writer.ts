@@ -35,10 +35,9 @@ export interface MessageOptions {
 
 export class MessageWriter {
   readonly #buffer = Buffer.alloc(bufferOctets);
-  /**
-   * Offsets of names to which pointers are possible: the question and its parents, then every name
-   * written after that.
-   */
+  /** The name in the question. Pointers to it and to its parents are always possible. */
+  #asked: Name = root;
+  /** Offsets of the names after the question to which pointers are possible. */
   readonly #offsets = new Map<Name, number>();
   /** Names added by the current record; removed again if it does not fit. */
   #added: Name[] = [];
@@ -52,7 +51,9 @@ export class MessageWriter {
 
   /** Starts a message with id 0, QR and AA set, and one question. */
   begin(question: { readonly name: Name; readonly type: number }, rcode: Rcode, options: MessageOptions): void {
-    this.#offsets.clear();
+    // Clearing allocates a table, even for an empty map.
+    if (this.#offsets.size > 0) this.#offsets.clear();
+    this.#asked = question.name;
     this.#octetsMax = options.octetsMax;
     this.#pointsToAnswers = options.pointsToAnswers;
     this.#section = 'answer';
@@ -62,9 +63,7 @@ export class MessageWriter {
     this.#buffer[3] = rcode & 0x0f;
     this.#buffer[5] = 1;
     this.#length = headerOctets;
-    for (let at = 0; at < question.name.length; at = this.#label(question.name, at)) {
-      this.#offsets.set(question.name.slice(at), this.#length);
-    }
+    for (let at = 0; at < question.name.length; ) at = this.#label(question.name, at);
     this.#buffer[this.#length++] = 0;
     this.#uint16(question.type);
     this.#uint16(classIn);
@@ -122,7 +121,9 @@ export class MessageWriter {
 
   /** Returns a copy of the current message. */
   finish(): Buffer {
-    return Buffer.from(this.#buffer.subarray(0, this.#length));
+    const message = Buffer.allocUnsafe(this.#length);
+    this.#buffer.copy(message, 0, 0, this.#length);
+    return message;
   }
 
   #data(data: RecordData): void {
@@ -155,7 +156,7 @@ export class MessageWriter {
   #name(name: Name): void {
     const start = this.#length;
     for (let at = 0; at < name.length; at = this.#label(name, at)) {
-      const offset = this.#target(at === 0 ? name : name.slice(at));
+      const offset = this.#target(name, at);
       if (offset === undefined) continue;
       if (offset >= this.#questionEnd && offset < this.#answersEnd) this.#pointers.push(this.#length);
       this.#uint16(0xc000 | offset);
@@ -172,14 +173,29 @@ export class MessageWriter {
     this.#buffer[this.#length++] = 0;
   }
 
-  /** The offset to which the current record may point for this name. */
-  #target(name: Name): number | undefined {
-    const offset = this.#offsets.get(name);
-    return offset === undefined || (this.#section === 'answer' && offset >= this.#questionEnd) ? undefined : offset;
+  /** The offset to which the current record may point for the end of `name` from `at` on. */
+  #target(name: Name, at: number): number | undefined {
+    const offset = this.#inQuestion(name, at);
+    if (offset !== undefined || this.#section === 'answer' || this.#offsets.size === 0) return offset;
+    return this.#offsets.get(name.slice(at));
+  }
+
+  /** The offset of the end of `name` from `at` on, if that is the question or a parent of it. */
+  #inQuestion(name: Name, at: number): number | undefined {
+    const asked = this.#asked;
+    const cut = asked.length - (name.length - at);
+    let start = 0;
+    while (start < cut) start += 1 + asked.charCodeAt(start);
+    if (start !== cut) return undefined;
+    for (let index = at; index < name.length; index++) {
+      if (name.charCodeAt(index) !== asked.charCodeAt(start++)) return undefined;
+    }
+    return headerOctets + cut;
   }
 
   #remember(name: Name, offset: number): void {
-    if (this.#section === 'answer' && !this.#pointsToAnswers) return;
+    // Nothing points to the names in an SOA record.
+    if (this.#section === 'authority' || (this.#section === 'answer' && !this.#pointsToAnswers)) return;
     if (offset > pointerOffsetMax || name === root || this.#offsets.has(name)) return;
     this.#offsets.set(name, offset);
     this.#added.push(name);
@@ -187,7 +203,7 @@ export class MessageWriter {
 
   #octetsOf(name: Name): number {
     for (let at = 0; at < name.length; at += 1 + name.charCodeAt(at)) {
-      if (this.#offsets.has(name.slice(at))) return at + 2;
+      if (this.#inQuestion(name, at) !== undefined || this.#offsets.has(name.slice(at))) return at + 2;
     }
     return name.length + 1;
   }

@@ -31,6 +31,12 @@ export interface UdpListenerOptions {
   readonly isTemporary?: boolean;
 }
 
+interface LateResponse {
+  readonly response: Buffer;
+  readonly port: number;
+  readonly address: string;
+}
+
 export class UdpListener {
   readonly #host: string;
   readonly #responder: Pick<Responder, 'respond'>;
@@ -39,8 +45,12 @@ export class UdpListener {
   readonly #isShared: boolean;
   readonly #isTemporary: boolean;
   readonly #socket: Socket;
-  /** Queries about foreign names whose responses follow. */
+  /** Known only with `batches`. */
+  #fd: number | undefined;
+  /** Queries whose responses follow: from a recursor, from the main thread, or after a read. */
   #late = 0;
+  /** Those of them that have become ready together. */
+  #ready: LateResponse[] = [];
   #whenAnswered = (): void => {};
   /** Answers datagrams that wait in the socket. */
   #answerWaiting = (): void => {};
@@ -73,7 +83,6 @@ export class UdpListener {
   #bind(port: number, inherited: number | undefined): Promise<number | undefined> {
     const socket = this.#socket;
     return new Promise((resolve, reject) => {
-      let fd: number | undefined;
       socket.once('error', reject);
       const bound = (): void => {
         socket.off('error', reject);
@@ -84,13 +93,14 @@ export class UdpListener {
         } catch {
           // Use the default size.
         }
-        resolve(fd);
+        resolve(this.#fd);
       };
       if (this.#batches === undefined) {
         socket.on('message', (packet, { port, address }: RemoteInfo) => this.#answerAlone(packet, port, address));
         socket.bind({ port, address: this.#host, exclusive: true }, bound);
       } else {
-        fd = this.#batches.bind({ host: this.#host, port, isShared: this.#isShared, inherited });
+        const fd = this.#batches.bind({ host: this.#host, port, isShared: this.#isShared, inherited });
+        this.#fd = fd;
         this.#answerInBatches(this.#batches, fd);
         socket.bind({ fd, exclusive: true }, bound);
       }
@@ -143,11 +153,24 @@ export class UdpListener {
     if (!(response instanceof Promise)) return response;
     this.#late++;
     void response.then((late) => {
-      this.#send(late, port, address);
-      if (--this.#late === 0) this.#whenAnswered();
+      if (this.#ready.push({ response: late, port, address }) === 1) queueMicrotask(this.#sendReady);
     });
     return undefined;
   }
+
+  readonly #sendReady = (): void => {
+    const ready = this.#ready;
+    this.#ready = [];
+    // After the stop, the descriptor may belong to another socket.
+    const batches = this.#isStopped ? undefined : this.#batches;
+    for (const { response, port, address } of ready) {
+      if (batches?.isFull) batches.flush(this.#fd!, this.#send);
+      if (!batches?.hold(response, port, address)) this.#send(response, port, address);
+    }
+    batches?.flush(this.#fd!, this.#send);
+    this.#late -= ready.length;
+    if (this.#late === 0) this.#whenAnswered();
+  };
 
   readonly #send = (response: Buffer, port: number, address: string): void => {
     if (!this.#isStopped) this.#socket.send(response, 0, response.length, port, address, this.#sent);

@@ -7,6 +7,7 @@ import { hostNetwork } from '../../common/host/host-network.ts';
 import { assert } from '../../common/runtime/assert.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
+import { TransientMap } from '../../common/runtime/transient-map.ts';
 import { loadDatagramBatches } from '../datagram-batches.ts';
 import { LocalClients } from '../local-clients.ts';
 import { type Client, type MainThread, Responder } from '../responder.ts';
@@ -39,7 +40,7 @@ interface Waiting {
 const versions = new ReadVersions(memory);
 const stats = createStats();
 const random = seededRandom(seed);
-const waiting = new Map<number, Waiting>();
+const waiting = new TransientMap<number, Waiting>();
 let waitingOctets = 0;
 let asks: Ask[] = [];
 let lastId = 0;
@@ -54,7 +55,7 @@ const main: MainThread = {
     const id = ++lastId;
     // All queries of a batch travel together.
     if (asks.length === 0) queueMicrotask(sendAsks);
-    asks.push({ id, packet: new Uint8Array(packet), address });
+    asks.push([id, packet.toString('latin1'), address]);
     waitingOctets += packet.length;
     return new Promise((resolve) => waiting.set(id, { octets: packet.length, resolve }));
   },
@@ -78,17 +79,17 @@ const responder = new Responder({
 });
 
 port.on('message', (replies: ToThread) => {
-  for (const { id, response, shared } of replies) {
+  for (const [id, response, shared] of replies) {
     if (shared !== undefined) learn(shared);
     const { octets, resolve } = waiting.get(id)!;
     waiting.delete(id);
     waitingOctets -= octets;
-    resolve(Buffer.from(response.buffer));
+    resolve(Buffer.from(response, 'latin1'));
   }
 });
 
 function learn({ key, recipient, message, movable, ticket, ...flags }: SharedAnswer): void {
-  const content = new RotatingMessage(Buffer.from(message.buffer), movable, random);
+  const content = new RotatingMessage(Buffer.from(message, 'latin1'), movable, random);
   const dependsOn = versions.source(ticket);
   const answer = { ...flags, content, octets: message.length, dependsOn, version: ticket.version };
   responder.learn({ key, recipient, answer });

@@ -144,16 +144,16 @@ export class AnsweringThreads {
   #answer(worker: Worker, asks: readonly Ask[]): void {
     const post = (replies: ToThread): void => worker.postMessage(replies);
     const replies: Reply[] = [];
-    for (const { id, packet, address } of asks) {
+    for (const [id, packet, address] of asks) {
       const client: Client = { transport: 'udp', address };
-      const response = this.#options.responder.respond(Buffer.from(packet.buffer), client);
+      const response = this.#options.responder.respond(Buffer.from(packet, 'latin1'), client);
       assert(response !== undefined, 'threads pass on only valid queries');
       if (response instanceof Promise) {
-        void response.then((late) => post([{ id, response: new Uint8Array(late) }]));
+        void response.then((late) => post([[id, late.toString('latin1')]]));
         continue;
       }
       const known = this.#options.responder.lastAnswer(client);
-      replies.push({ id, response: new Uint8Array(response), shared: known && this.#share(known) });
+      replies.push([id, response.toString('latin1'), known && this.#share(known)]);
     }
     if (replies.length > 0) post(replies);
   }
@@ -161,7 +161,7 @@ export class AnsweringThreads {
   #share({ key, recipient, answer }: KnownAnswer): SharedAnswer {
     const { content, isTruncated, isStale, isComplete, dependsOn, version } = answer;
     const ticket = this.#versions.issue(key, dependsOn, version);
-    const message = new Uint8Array(content.message);
+    const message = content.message.toString('latin1');
     return { key, recipient, message, movable: content.movable, isTruncated, isStale, isComplete, ticket };
   }
 }

@@ -1,5 +1,6 @@
 // The messages between the main thread and an answering thread. Many queries travel in one message,
-// because each message costs more than an answer.
+// because each message costs more than an answer. They are tuples, with packets as latin1 text:
+// copying an object or a typed array to another thread costs several times as much.
 
 import type { HostPort } from '../../common/config/host-port.ts';
 import type { Recipient } from '../answer-cache.ts';
@@ -17,11 +18,7 @@ export interface ThreadData {
   readonly memory: SharedArrayBuffer;
 }
 
-export interface Ask {
-  readonly id: number;
-  readonly packet: Uint8Array;
-  readonly address: string;
-}
+export type Ask = readonly [id: number, packet: string, address: string];
 
 /** To the main thread. */
 export type FromThread =
@@ -34,7 +31,7 @@ export type FromThread =
 export interface SharedAnswer {
   readonly key: string;
   readonly recipient: Recipient;
-  readonly message: Uint8Array;
+  readonly message: string;
   readonly movable: Movable;
   readonly isTruncated: boolean;
   readonly isStale: boolean;
@@ -42,11 +39,7 @@ export interface SharedAnswer {
   readonly ticket: Ticket;
 }
 
-export interface Reply {
-  readonly id: number;
-  readonly response: Uint8Array;
-  readonly shared?: SharedAnswer | undefined;
-}
+export type Reply = readonly [id: number, response: string, shared?: SharedAnswer | undefined];
 
 /** To an answering thread. */
 export type ToThread = readonly Reply[];
