@@ -94,7 +94,9 @@ export function joined(before: string, value: string): string {
 
 /** The items of a list such as `keep-alive, Upgrade`, in lower case. */
 export function itemsOf(value: string): readonly string[] {
-  return value === '' ? [] : value.split(',').map((item) => trimmed(item, 0).toLowerCase());
+  if (value === '') return [];
+  // Splitting is slow, and most lists have one item.
+  return (value.includes(',') ? value.split(',') : [value]).map((item) => trimmed(item, 0).toLowerCase());
 }
 
 /** The fields whose name in lower case passes the test. */

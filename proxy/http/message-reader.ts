@@ -15,6 +15,8 @@ export interface MessageReceiver {
 
 /** For a head, and for trailers. */
 const sectionBytesMax = 64 * 1024;
+/** How many bytes become text at once: a usual head, and little of its body. */
+const textBytes = 512;
 
 const statusLine = /^HTTP\/1\.([0-9]) +([1-9][0-9][0-9])(?: (.*))?$/;
 
@@ -56,9 +58,21 @@ export class MessageReader {
   read(chunk: Buffer): number {
     let at = 0;
     while (at < chunk.length && this.#state !== 'complete') {
-      const isBody = this.#state === 'length' || this.#state === 'chunk' || this.#state === 'close';
-      at = isBody ? this.#readBody(chunk, at) : this.#readLine(chunk, at);
+      at = this.#isInBody
+        ? this.#readBody(chunk, at)
+        : at + this.#readLines(chunk.toString('latin1', at, at + textBytes));
     }
+    return at;
+  }
+
+  get #isInBody(): boolean {
+    return this.#state === 'length' || this.#state === 'chunk' || this.#state === 'close';
+  }
+
+  /** Returns how many characters it has used. */
+  #readLines(text: string): number {
+    let at = 0;
+    while (at < text.length && !this.#isInBody && !this.isComplete) at = this.#readLine(text, at);
     return at;
   }
 
@@ -70,13 +84,13 @@ export class MessageReader {
     return end;
   }
 
-  #readLine(chunk: Buffer, start: number): number {
-    const feed = chunk.indexOf(0x0a, start);
-    const end = feed < 0 ? chunk.length : feed;
+  #readLine(lines: string, start: number): number {
+    const feed = lines.indexOf('\n', start);
+    const end = feed < 0 ? lines.length : feed;
     const isFirst = this.#state === 'head' && this.#startLine === undefined;
     this.#sectionBytes += end - start + (feed < 0 ? 0 : 1);
     if (this.#sectionBytes > sectionBytesMax) throw new MessageError(`headers larger than ${sectionBytesMax} bytes`);
-    const text = this.#partial + chunk.toString('latin1', start, end);
+    const text = this.#partial + lines.slice(start, end);
     if (feed < 0) {
       // Another protocol, such as TLS, may never send a line feed.
       if (isFirst && this.#partial === '' && /^[^\r!-~]/.test(text)) notHttp(text);

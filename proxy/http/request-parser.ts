@@ -1,9 +1,9 @@
 // Adapter: node:http parses the requests of one HTTP/1 connection. It gets a stream of its own
-// instead of the socket, and writes no responses: on a socket it would close when the client
+// instead of the socket, and its responses are dropped: on a socket it would close when the client
 // ends its side, and it changes some bytes of headers and cannot forward every 1xx response.
 
 import { createServer, IncomingMessage, type ServerResponse } from 'node:http';
-import { Duplex } from 'node:stream';
+import { Duplex, type DuplexOptions } from 'node:stream';
 import { fieldsWhere, forwardedTrailers, linesOf, MessageError, type RawHeaders } from './header-fields.ts';
 import { type RequestHead, readRequestHead } from './request-fields.ts';
 
@@ -35,6 +35,14 @@ class Message extends IncomingMessage {
     return this;
   }
 }
+
+const streamOptions: DuplexOptions = {
+  read() {},
+  write: (_chunk, _encoding, done) => done(),
+  decodeStrings: false,
+  // Otherwise node:http stops reading when answers pile up. `read` lets only one chunk do that.
+  writableHighWaterMark: 2 ** 30,
+};
 
 /** What node:http reports while it parses a chunk. `rest` follows an upgrade or CONNECT. */
 let reports: { message?: Message; response?: ServerResponse; rest?: Buffer; error?: Error }[] = [];
@@ -81,7 +89,7 @@ export class RequestParser {
   #parse(chunk: Buffer): Buffer {
     if (this.#stream?.writable !== true) {
       this.close();
-      this.#stream = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
+      this.#stream = new Duplex(streamOptions);
       server.emit('connection', this.#stream);
     }
     reports = [];
@@ -127,8 +135,9 @@ export class RequestParser {
     if (!message.complete) return;
     request.trailers = forwardedTrailers(message.rawTrailers);
     this.#open = undefined;
-    // node:http keeps a request until its response has finished.
-    response.emit('finish');
+    // node:http keeps a request until it is answered. The stream drops the answer.
+    response.sendDate = false;
+    response.writeHead(200, ['Content-Length', '0']).end();
   }
 }
 
