@@ -16,6 +16,7 @@ import type { HostValues } from './host-options.ts';
 import { loadRole } from './roles.ts';
 import { loggerFor, type RunContext } from './run-role.ts';
 import { supervise } from './supervise.ts';
+import { allocateYoung } from './young-objects.ts';
 
 const host = '127.0.0.1';
 const section = 'Dev';
@@ -66,7 +67,7 @@ export async function runDev(argv: readonly string[], context: RunContext): Prom
   for (const warning of loaded.warnings) log.warn(warning);
   return supervise({
     start: () => startAll(values, context, log),
-    announce: () => {},
+    announce: allocateYoung,
     shell,
     log,
     clock,

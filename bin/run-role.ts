@@ -18,6 +18,7 @@ import type { ProcessShell } from './process-shell.ts';
 import { loadRoleSettings } from './role-settings.ts';
 import { loadRole, type RoleName, roles, roleTable } from './roles.ts';
 import { supervise } from './supervise.ts';
+import { allocateYoung } from './young-objects.ts';
 
 export interface RunContext {
   readonly shell: ProcessShell;
@@ -52,6 +53,7 @@ export async function runRole(name: RoleName, argv: readonly string[], context: 
       }),
     announce: (role) => {
       sockets?.dropUnused();
+      allocateYoung();
       shell.print(`ready: ${role.addresses.join(', ')}\n`);
     },
     shell,
