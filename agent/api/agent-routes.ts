@@ -149,8 +149,9 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
     browsers.judge(request, response) === undefined && access.refusal(catalogRight, request) === undefined;
   const listener = (request: IncomingMessage, response: ServerResponse): void => {
     const answer = hot.find(request);
-    if (answer !== undefined && isAllowed(request, response)) answer.send(response);
-    else void route(request, response);
+    if (answer === undefined || !isAllowed(request, response)) void route(request, response);
+    // Written one after another, most answers find their client awake, which halves their cost.
+    else options.clock.atTurnEnd(() => answer.send(response));
   };
   return Object.assign(listener, { declarations: router.declarations });
 }

@@ -170,11 +170,13 @@ export function indexOf(catalog: Catalog, { wakes }: CatalogRead, name: string):
  */
 export function unchangedTest(catalog: Catalog, read: CatalogRead, name: string): (() => boolean) | undefined {
   if (read.wakes !== 'service' && read.wakes !== 'definition') return undefined;
-  const sources = (): unknown[] =>
-    [...(catalog.service(labelOf(name))?.whole().members() ?? [])].flatMap((member) => [
-      member,
-      catalog.node(dnsLabel(member.instance.node)),
-    ]);
+  const label = labelOf(name);
+  const sources = (): unknown[] => {
+    const found: unknown[] = [];
+    for (const member of catalog.service(label)?.whole().members() ?? [])
+      found.push(member, catalog.node(dnsLabel(member.instance.node)));
+    return found;
+  };
   const [index, before] = [indexOf(catalog, read, name), sources()];
   if (before.length === 0) return undefined;
   return () => {

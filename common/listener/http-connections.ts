@@ -16,19 +16,17 @@ export interface HttpConnections {
 
 export function limitConnections(server: Server, options: ConnectionTableOptions): HttpConnections {
   const table = new ConnectionTable(options);
-  const occupants = new WeakMap<Duplex, HttpOccupant>();
-  const responses = new Set<ServerResponse>();
+  const occupants = new Map<Duplex, HttpOccupant>();
   let isDismissed = false;
   server.on('connection', (socket: Socket) => {
     if (!table.admit(socket)) return;
     const occupant = new HttpOccupant(socket);
     occupants.set(socket, occupant);
+    socket.once('close', () => occupants.delete(socket));
     table.occupy(socket, occupant);
   });
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     occupants.get(request.socket)?.began(response);
-    responses.add(response);
-    response.once('close', () => responses.delete(response));
     if (isDismissed) lastResponse(response);
   });
   return {
@@ -38,7 +36,7 @@ export function limitConnections(server: Server, options: ConnectionTableOptions
     },
     dismiss() {
       isDismissed = true;
-      for (const response of responses) lastResponse(response);
+      for (const occupant of occupants.values()) occupant.unanswered().forEach(lastResponse);
     },
   };
 }
@@ -46,16 +44,20 @@ export function limitConnections(server: Server, options: ConnectionTableOptions
 /** The state of an HTTP/1.1 connection, derived from the response to its latest request. */
 export function httpActivity(newest: ServerResponse | undefined): Activity {
   if (newest === undefined) return 'waiting';
-  if (newest.writableFinished || newest.destroyed) return 'idle';
+  if (isOver(newest)) return 'idle';
   // A client may send a body as slowly as headers.
   return newest.req.complete || newest.headersSent ? 'serving' : 'waiting';
+}
+
+function isOver(response: ServerResponse): boolean {
+  return response.writableFinished || response.destroyed;
 }
 
 class HttpOccupant implements Occupant {
   readonly #socket: Socket;
   #newest: ServerResponse | undefined;
-  /** Unanswered requests; pipelined ones wait for those before them. */
-  #open = 0;
+  /** Oldest first; pipelined ones wait for those before them. The first ones may be over. */
+  readonly #responses: ServerResponse[] = [];
   isUpgraded = false;
 
   constructor(socket: Socket) {
@@ -64,14 +66,18 @@ class HttpOccupant implements Occupant {
 
   began(response: ServerResponse): void {
     this.#newest = response;
-    this.#open++;
-    response.once('close', () => {
-      this.#open--;
-    });
+    this.#responses.push(response);
+    this.unanswered();
+  }
+
+  unanswered(): readonly ServerResponse[] {
+    const responses = this.#responses;
+    while (responses.length > 0 && isOver(responses[0]!)) responses.shift();
+    return responses;
   }
 
   get activity(): Activity {
-    return this.isUpgraded || this.#open > 1 ? 'serving' : httpActivity(this.#newest);
+    return this.isUpgraded || this.unanswered().length > 1 ? 'serving' : httpActivity(this.#newest);
   }
 
   close(): void {

@@ -2,7 +2,7 @@
 // tuning can approach with Node's sockets.
 //
 //   limit-server.js relay PORT INSTANCE-PORT   passes bytes on, without looking at them
-//   limit-server.js http PORT BYTES            node:http with one fixed response
+//   limit-server.js http PORT BYTES            node:http with one fixed response, at the end of the turn
 //   limit-server.js dns PORT                   returns each query as its response, in batches
 
 import { createServer as createHttpServer } from 'node:http';
@@ -34,8 +34,9 @@ function http(): void {
   const body = 'x'.repeat(argument);
   const headers = ['Content-Type', 'application/json', 'Content-Length', String(body.length)];
   createHttpServer({ keepAliveTimeout: 0 }, (request, response) => {
-    if (request.method === 'GET') response.writeHead(200, headers).end(body);
-    else request.resume().on('end', () => response.writeHead(200, headers).end(body));
+    const answer = (): void => void setImmediate(() => response.writeHead(200, headers).end(body));
+    if (request.method === 'GET') answer();
+    else request.resume().on('end', answer);
   }).listen(port, host, ready);
 }
 
