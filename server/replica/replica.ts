@@ -27,14 +27,11 @@ import type { DriverMessage } from './peers.ts';
 import { Proposer } from './proposer.ts';
 import { ReadRounds } from './read-rounds.ts';
 import type { ReplicaOptions } from './replica-options.ts';
+import { retainedCount } from './retained-entries.ts';
 
 /** How often deadlines are checked. */
 const expireEveryMs = 500;
 const forwardsMax = 50_000;
-/**
- * Size limit for entries kept for followers; a follower that needs older ones is sent a snapshot.
- */
-const retainedBytesMax = 64 * 1024 * 1024;
 
 export class Replica {
   readonly knownLeader: KnownLeader;
@@ -437,9 +434,12 @@ export class Replica {
     const { members, retainedEntries } = this.options;
     const { voters, learners } = members();
     const { log } = this.#raft;
-    let keep = voters.length + learners.length > 1 ? Math.min(retainedEntries, applied - log.firstIndex + 1) : 0;
     const newer = log.bytesAfter(applied);
-    while (keep > 0 && log.bytesAfter(applied - keep) - newer > retainedBytesMax) keep >>= 1;
+    const keep = retainedCount({
+      countMax: voters.length + learners.length > 1 ? Math.min(retainedEntries, applied - log.firstIndex + 1) : 0,
+      lacked: Math.max(0, ...this.#raft.memberStatus().map(({ matchIndex }) => applied - matchIndex)),
+      bytesOf: (count) => log.bytesAfter(applied - count) - newer,
+    });
     if (applied > keep) log.discardTo(applied - keep);
   }
 }
