@@ -125,7 +125,7 @@ export class ValueCache {
   #place(record: KeyRecord, value: Buffer): void {
     const cost = value.length + valueOverheadBytes;
     const slab = this.isLarge(value) ? this.#slabFor(value, cost) : this.#openSlab(cost);
-    if (slab.bytes !== value) value.copy(slab.bytes, slab.end);
+    if (slab.bytes !== value) slab.bytes.set(value, slab.end);
     record.slab = slab;
     record.valueOffset = slab.end;
     record.valueBytes = value.length;

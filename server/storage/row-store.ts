@@ -95,12 +95,9 @@ export class RowStore {
 
   putRevision(main: number, sub: number, row: Buffer): void {
     const batch = this.#filling;
-    let rows = batch.revisions.get(main);
-    if (rows === undefined) {
-      rows = [];
-      batch.revisions.set(main, rows);
-    }
-    rows[sub] = row;
+    // Most revisions have one row, and an array that grows makes room for 17.
+    if (sub === 0) batch.revisions.set(main, [row]);
+    else batch.revisions.get(main)![sub] = row;
     batch.lastRevision = main;
     this.put(encodeRevisionKey(main, sub), row);
   }
