@@ -5,6 +5,7 @@
 import { rootCertificates } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { FileTree, sha256, tarOf } from './file-tree.ts';
+import { nodeFlag } from './node-flag.ts';
 import type { Architecture } from './parts.ts';
 import { home } from './system-tree.ts';
 
@@ -102,7 +103,7 @@ function programLayer(program: FileTree): FileTree {
     program
       .select((path) => (path === node || path === `${home}/bin/rollcall` ? undefined : path))
       // Without a shell, the program is its own launcher.
-      .file('usr/bin/rollcall', `#!/${node}\nimport '/${home}/program/main.js';\n`, 0o755)
+      .file('usr/bin/rollcall', `#!/${node} ${nodeFlag}\nimport '/${home}/program/main.js';\n`, 0o755)
   );
 }
 

@@ -10,6 +10,7 @@ import { stripped } from './elf.ts';
 import { FileTree } from './file-tree.ts';
 import { licenceTexts } from './licences.ts';
 import { manualPage } from './manual-page.ts';
+import { nodeFlag } from './node-flag.ts';
 import type { Architecture, Parts } from './parts.ts';
 import { type Program, storeFiles, storePackageName } from './program.ts';
 
@@ -17,7 +18,7 @@ export const home = 'usr/lib/rollcall';
 
 /** Finds its files wherever the tree was unpacked. */
 const launcher = `#!/bin/sh
-self=$(readlink -f "$0") && home=\${self%/bin/*} && exec "$home/bin/node" "$home/program/main.js" "$@"
+self=$(readlink -f "$0") && home=\${self%/bin/*} && exec "$home/bin/node" ${nodeFlag} "$home/program/main.js" "$@"
 `;
 
 /** What the program needs at run time, without settings and documentation. */

@@ -1,10 +1,11 @@
 // The products under comparison: Rollcall, the etcd on PATH, and a server with fixed answers, which
 // shows the limit of the load generator. All get the same flags, which are etcd's; everything else
-// is each product's default.
+// is each product's default. Node.js has the flag that the packages give it.
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { nodeFlag } from '../../deploy/package/node-flag.ts';
 
 export const root = join(import.meta.dirname, '..', '..', '..');
 
@@ -19,7 +20,7 @@ export interface Product {
 export const rollcall: Product = {
   name: 'rollcall',
   command: process.execPath,
-  prefix: [join(root, 'bin', 'rollcall'), 'server'],
+  prefix: [nodeFlag, join(root, 'bin', 'rollcall'), 'server'],
 };
 
 export const etcd: Product = { name: 'etcd', command: 'etcd', prefix: [] };
