@@ -10,7 +10,14 @@ export function quorumSize(voters: number): number {
  * voter's index.
  */
 export function majorityIndex(voters: Iterable<bigint>, match: (voter: bigint) => number): number {
-  const reached = Array.from(voters, match).sort((a, b) => b - a);
+  // Highest first. This runs for every answer of a follower, and `sort` is slow for so few.
+  const reached: number[] = [];
+  for (const voter of voters) {
+    const index = match(voter);
+    let at = reached.length;
+    for (; at > 0 && reached[at - 1]! < index; at--) reached[at] = reached[at - 1]!;
+    reached[at] = index;
+  }
   return reached.length === 0 ? 0 : reached[quorumSize(reached.length) - 1]!;
 }
 
