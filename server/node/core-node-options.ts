@@ -43,7 +43,7 @@ export const defaultBudgets: NodeBudgets = {
   valueCacheBytesMax: 256 * mebibyte,
   indexPageBytes: 64 * 1024,
   unwrittenBytesMax: 64 * mebibyte,
-  gatherMs: 10,
+  gatherMs: 100,
   releaseBytes: 64 * mebibyte,
   segmentBytes: 64 * mebibyte,
   /** etcd: 5,000. */

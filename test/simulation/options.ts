@@ -128,7 +128,7 @@ export function worldOf(seed: number, overrides: WorldOverrides = {}): WorldOpti
   };
   const drawn: Omit<NodeBudgets, 'indexPageBytes'> = {
     valueCacheBytesMax: pick(random, [0, 60, 1_000_000]),
-    gatherMs: pick(random, [0, 10]),
+    gatherMs: pick(random, [0, 100]),
     unwrittenBytesMax: pick(random, [200, 2_000, 1_000_000]),
     releaseBytes: pick(random, [300, 3_000, 1_000_000]),
     segmentBytes: pick(random, [2_048, 16_384]),
