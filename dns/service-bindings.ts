@@ -31,7 +31,7 @@ const defaultAlpn = 'http/1.1';
 export function bindingRecords({ sources, name, selection }: Subject, type: number): AnswerRecords {
   const ttl = ttlOf(sources.zone, selection);
   const above = instancesName(sources.zone, selection);
-  const all = listening(selection);
+  const all = listening(sources.zone, selection);
   const members = type === RecordType.HTTPS ? all.filter(({ instance }) => isSecure(instance)) : all;
   return {
     members,

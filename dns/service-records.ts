@@ -7,11 +7,11 @@ import { isIP } from 'node:net';
 import { addressOctets } from '../common/host/address-octets.ts';
 import type { Member, Selection, Versioned } from '../registry/catalog/selection.ts';
 import { transportOf } from '../registry/catalog/service-entry.ts';
-import { dnsLabel, instanceLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
+import { dnsLabel, instanceLabel, labelOctetsMax, serviceOctetsMax } from '../registry/model/dns-label.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
-import { type Name, nameFromText, nameOf } from './name.ts';
+import { type Name, nameFromText, nameOctetsMax, nameOf } from './name.ts';
 import { type Sources, Versions } from './owner.ts';
 import { RecordType } from './protocol.ts';
 import type { AnswerRecord, ResourceRecord } from './record.ts';
@@ -76,7 +76,7 @@ function typeOf(octets: Buffer): number {
 export function srvRecords({ sources, name, selection }: Subject): AnswerRecords {
   const ttl = ttlOf(sources.zone, selection);
   const above = instancesName(sources.zone, selection);
-  const members = listening(selection);
+  const members = listening(sources.zone, selection);
   return {
     members,
     marks: members === selection.serving ? selection.marks : undefined,
@@ -85,9 +85,18 @@ export function srvRecords({ sources, name, selection }: Subject): AnswerRecords
   };
 }
 
-/** An instance that does not listen has only addresses, because clients would really use port 0. */
-export function listening({ serving, traits }: Selection): readonly Member[] {
-  return traits.withoutPort === 0 ? serving : serving.filter(({ instance }) => instance.port !== 0);
+/** How much longer `_web._sctp.service` is than `web.instance`. */
+const browsingOctets = 6;
+
+/**
+ * The instances that records may point to. One that does not listen has only addresses, because
+ * clients would really use port 0. So has one whose name would be too long with its datacenter.
+ */
+export function listening(zone: Zone, selection: Selection): readonly Member[] {
+  const { serving, traits } = selection;
+  const members = traits.withoutPort === 0 ? serving : serving.filter(({ instance }) => instance.port !== 0);
+  const room = nameOctetsMax - browsingOctets - instancesName(zone, selection).length - 1;
+  return room >= labelOctetsMax ? members : members.filter(({ instance }) => instanceLabel(instance).length <= room);
 }
 
 interface SrvPlace {
@@ -140,7 +149,7 @@ export function browseRecords({ sources, name, selection }: Subject): AnswerReco
   const ttl = ttlOf(zone, selection);
   const above = instancesName(zone, selection);
   return {
-    members: listening(selection),
+    members: listening(zone, selection),
     isTiered: false,
     recordsOf({ instance }) {
       const target =
