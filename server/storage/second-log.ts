@@ -19,7 +19,10 @@ export async function refuseOlderLog(walDir: string, ownPath: string): Promise<v
 
 /** In whole seconds, because copies may lose the rest. 0 without a log. */
 async function lastWriteMs(walPath: string): Promise<number> {
-  const names = await readdir(walPath).catch(() => []);
+  const names = await readdir(walPath).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return [];
+    throw new StartError(`cannot look for a log in ${walPath}: ${error.message}`, { cause: error });
+  });
   const segments = names.filter((name) => segmentsOf([name]).length > 0);
   const times = await Promise.all(segments.map(async (name) => (await stat(join(walPath, name))).mtimeMs));
   return Math.floor(Math.max(0, ...times) / 1000) * 1000;
