@@ -3,6 +3,9 @@
 import test from 'ava';
 import dns2 from 'dns2';
 import fc from 'fast-check';
+import { MessageWriter } from '../../dns/message-writer.ts';
+import { nameOf } from '../../dns/name.ts';
+import { Rcode, RecordType } from '../../dns/protocol.ts';
 import { TestZone } from './harness/zone-view.ts';
 
 const { Packet } = dns2;
@@ -38,4 +41,13 @@ test('a query that dns2 has written gets an answer in which dns2 finds what was 
     );
   });
   fc.assert(property, { numRuns: 200, seed: 7 });
+});
+
+test('a name points into the question only at the start of a label', (t) => {
+  const writer = new MessageWriter();
+  // The first label ends with the octets of the label `ns`.
+  const name = nameOf('a\x02ns', 'test');
+  writer.begin({ name, type: RecordType.NS }, Rcode.NOERROR, { octetsMax: 512, pointsToAnswers: true });
+  writer.append('answer', { name, type: RecordType.NS, ttl: 1, data: { kind: 'name', target: nameOf('ns', 'test') } });
+  t.deepEqual(writer.finish().subarray(-7), Buffer.from('\x00\x05\x02ns\xc0\x11', 'latin1'));
 });

@@ -133,3 +133,31 @@ test('a stopping listener waits for the response of a recursor', async (t) => {
   await stopped;
   t.is(String(await received), 'late');
 });
+
+test('responses that become ready together reach their own clients, also more than a batch', async (t) => {
+  const answers = [];
+  const responder = {
+    respond(packet) {
+      const copy = Buffer.from(packet);
+      return new Promise((resolve) => answers.push(() => resolve(copy)));
+    },
+  };
+  const port = await freePort();
+  const listener = new UdpListener({ host: '127.0.0.1', responder, stats: createStats(), batches });
+  await listener.open(port);
+  t.teardown(() => listener.stop());
+  const numbers = Array.from({ length: 70 }, (_, number) => number);
+  const received = [];
+  for (const number of numbers) {
+    const client = createSocket('udp4').on('message', (message) => received.push([number, ...message]));
+    t.teardown(() => client.close());
+    client.send(Buffer.of(number), port, '127.0.0.1');
+  }
+  await eventually('all queries', () => answers.length === numbers.length);
+  for (const answer of answers) answer();
+  await eventually('all responses', () => received.length === numbers.length);
+  t.deepEqual(
+    received.toSorted(([a], [b]) => a - b),
+    numbers.map((number) => [number, number]),
+  );
+});

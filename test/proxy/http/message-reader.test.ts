@@ -102,3 +102,12 @@ test('an invalid response is an error', (t) => {
     t.throws(() => read(bytes), { instanceOf: MessageError }, JSON.stringify(bytes.slice(0, 80)));
   }
 });
+
+test('a head of any length is read whole, and its body begins right after it', (t) => {
+  for (let length = 0; length < 1_100; length++) {
+    const value = 'v'.repeat(length);
+    const result = read(`HTTP/1.1 200 OK\r\nX: ${value}\r\nContent-Length: 4\r\n\r\na\r\nb`);
+    const expected = { body: 'a\r\nb', isOver: true, hasExcess: false };
+    t.like(result, { heads: [{ headers: ['X', value, 'Content-Length', '4'] }], ...expected });
+  }
+});
