@@ -1,7 +1,8 @@
 // HTTP/1.1 requests that a client sends without waiting for the responses. node:http parses a whole
-// packet at once and delivers every request in it; here the requests take turns (request-queue.ts),
-// and a connection with many waiting requests is not read further. All listeners use this: client
-// ports, metrics ports, the agent's API.
+// packet at once and delivers every request in it. Here each starts when the one before it has been
+// answered, so a read sees an earlier write (RFC 9112 section 9.3.2), and a connection with many
+// waiting requests is not read further. All listeners use this: client ports, metrics ports, the
+// agent's API.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -9,11 +10,6 @@ import type { Clock } from '../runtime/clock.ts';
 import { SharedTurns } from '../runtime/shared-turns.ts';
 import { RequestQueue, startsPerTurnMin } from './request-queue.ts';
 
-/**
- * Requests of one connection that may be started and unanswered. Responses leave in order, so more
- * of them would only wait.
- */
-export const unansweredMax = 8;
 /**
  * Waiting requests at which a connection is no longer read. Only the rest of the current packet can
  * exceed it.
@@ -26,18 +22,23 @@ export type RequestListener = (request: IncomingMessage, response: ServerRespons
 export function inTurns(handle: RequestListener, clock: Clock): RequestListener {
   const turns = new SharedTurns(clock, startsPerTurnMin);
   const pipelines = new WeakMap<Duplex, Pipeline>();
+  /** For connections without a pipeline. */
+  const latest = new WeakMap<Duplex, ServerResponse>();
   return (request, response) => {
     const { socket } = request;
     let pipeline = pipelines.get(socket);
     // A response gets its socket only when all earlier ones are complete.
     if (pipeline === undefined && response.socket !== null) {
+      latest.set(socket, response);
       turns.run(() => {
         if (!socket.destroyed) handle(request, response);
       });
       return;
     }
     if (pipeline === undefined) {
-      pipeline = new Pipeline(socket, new RequestQueue({ clock, turns, unansweredMax }), handle);
+      pipeline = new Pipeline(socket, new RequestQueue({ clock, turns, unansweredMax: 1 }), handle);
+      pipeline.waitFor(latest.get(socket));
+      latest.delete(socket);
       pipelines.set(socket, pipeline);
     }
     pipeline.add(request, response);
@@ -48,7 +49,7 @@ class Pipeline {
   readonly #socket: Duplex;
   readonly #queue: RequestQueue;
   readonly #handle: RequestListener;
-  readonly #unanswered = new Set<ServerResponse>();
+  #unanswered: ServerResponse | undefined;
   #isFull = false;
 
   constructor(socket: Duplex, queue: RequestQueue, handle: RequestListener) {
@@ -60,6 +61,13 @@ class Pipeline {
     socket.on('resume', () => {
       if (this.#isFull) socket.pause();
     });
+  }
+
+  /** Holds later requests back until this response, which began outside the pipeline, is over. */
+  waitFor(response: ServerResponse | undefined): void {
+    if (response === undefined || response.writableFinished || response.destroyed) return;
+    const closed = new Promise((resolve) => response.once('close', resolve));
+    this.#queue.add({ isGone: false, start: () => void closed.then(() => this.#queue.answered()) });
   }
 
   add(request: IncomingMessage, response: ServerResponse): void {
@@ -76,9 +84,9 @@ class Pipeline {
   }
 
   #start(request: IncomingMessage, response: ServerResponse): void {
-    this.#unanswered.add(response);
+    this.#unanswered = response;
     response.once('close', () => {
-      this.#unanswered.delete(response);
+      this.#unanswered = undefined;
       this.#queue.answered();
     });
     if (this.#isFull && this.#queue.length < pipelinedMax / 2) {
@@ -89,14 +97,13 @@ class Pipeline {
   }
 
   /**
-   * Node closes only the response whose turn it is. The others have no socket yet, and their calls
-   * would never end.
+   * Node closes only the response whose turn it is. Ours may still wait for one that Node has made
+   * itself, such as a 417, and its call would never end.
    */
   #closed(): void {
-    for (const response of this.#unanswered) {
-      if (response.socket !== null) continue;
-      response.destroy();
-      response.emit('close');
-    }
+    const response = this.#unanswered;
+    if (response?.socket !== null) return;
+    response.destroy();
+    response.emit('close');
   }
 }

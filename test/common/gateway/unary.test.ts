@@ -181,16 +181,18 @@ test('pipelined requests are answered in order', async (t) => {
   );
 });
 
-test('pipelined calls and streams are cancelled with their connection, including those that wait for an earlier response', async (t) => {
+test('a pipelined call is cancelled with its connection, and those after it never start', async (t) => {
   const server = await startServer(t);
   const connection = await rawConnection(t, server.port);
   const post = (path: string, body: string) =>
     connection.send(`POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
   for (let count = 0; count < 3; count++) post('/v3/kv/put', `{"key":"${base64('wait')}"}`);
   for (let count = 0; count < 2; count++) post('/v3/watch', `{"create_request":{"key":"${base64('k')}"}}`);
-  await eventually('all of them', () => server.service.waiting === 3 && server.service.streams === 2);
+  await eventually('the first call', () => server.service.waiting === 1);
+  server.service.release();
+  await eventually('the second call', () => connection.received() !== '' && server.service.waiting === 1);
   connection.socket.destroy();
-  await eventually('their end', () => server.service.cancelled === 5);
+  await eventually('its end', () => server.service.cancelled === 1 && server.served.connections === 0);
   t.is(server.service.streams, 0);
 });
 

@@ -3,7 +3,6 @@
 
 import test from 'ava';
 import { SharedTurns } from '../../../common/runtime/shared-turns.ts';
-import { unansweredMax } from '../../../common/serve/pipelined-requests.ts';
 import { RequestQueue, startsPerTurnMax } from '../../../common/serve/request-queue.ts';
 import { clientPreface } from '../../../common/wire/http2/frame.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -110,18 +109,44 @@ test('pipelined requests of a disconnected client are dropped; those of a waitin
   t.true(served < count / 4, `${served} requests were served to nobody`);
 });
 
-test('only a few requests are started after a waiting call, and the rest when it is answered', async (t) => {
+test('no request is started after a waiting call, and the rest when it is answered', async (t) => {
   const server = await startServer(t);
   const connection = await rawConnection(t, server.port);
   const body = '{"key":"d2FpdA=="}';
   connection.send(`POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: ${body.length}\r\n\r\n${body}`.repeat(100));
-  await eventually('some calls', () => server.service.waiting === unansweredMax + 1);
+  await eventually('the first call', () => server.service.waiting === 1);
   t.is((await fetch(`${server.url}/version`)).status, 200);
-  t.is(server.service.waiting, unansweredMax + 1);
+  t.is(server.service.waiting, 1);
   const answered = (): number => connection.received().split('HTTP/1.1 200 OK').length - 1;
   await eventually('all answers', () => {
     server.service.release();
     return answered() === 100;
   });
   t.pass();
+});
+
+test('a pipelined read sees the write before it, also after a response that Node makes itself', async (t) => {
+  let value = 0;
+  const server = await startServer(t, {
+    routes(router) {
+      router.put('/value', 'public', async (context) => {
+        await (await fetch(`${server.url}/version`)).text();
+        value++;
+        context.body = 'written';
+      });
+      router.get('/value', 'public', (context) => {
+        context.body = `value=${value};`;
+      });
+    },
+  });
+  const pair = 'PUT /value HTTP/1.1\r\nHost: x\r\n\r\nGET /value HTTP/1.1\r\nHost: x\r\n\r\n';
+  const unmet = 'GET /value HTTP/1.1\r\nHost: x\r\nExpect: nothing\r\n\r\n';
+  for (const requests of [pair + pair + pair, unmet + pair + unmet + pair + pair]) {
+    value = 0;
+    const connection = await rawConnection(t, server.port);
+    const values = () => connection.received().match(/value=\d;/g) ?? [];
+    connection.send(requests);
+    await eventually('three reads', () => values().length === 3);
+    t.deepEqual(values(), ['value=1;', 'value=2;', 'value=3;']);
+  }
 });
