@@ -52,6 +52,7 @@ interface Setup extends RoleEnvironment, AgentSettings {
   readonly sockets: OpenSockets;
   readonly registry: RegistryReader;
   readonly metrics: MetricsRegistry;
+  readonly isStarting: () => boolean;
   readonly closers: Closers;
 }
 
@@ -72,11 +73,12 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
   return {
     name: `agent on ${settings.identity.node}`,
     clientOptions: { sockets, ...(data.memory === undefined ? {} : { memory: data.memory }) },
-    start: ({ client, metrics, registry }) =>
+    start: ({ client, metrics, registry, isStarting }) =>
       serve({
         ...known,
         client,
         metrics,
+        isStarting,
         registry: new RegistryReader(registry, environment.clock),
         closers: new Closers(),
       }),

@@ -33,6 +33,8 @@ export interface ApiParts extends RoleEnvironment, AgentSettings {
   readonly client: ClusterClient;
   readonly registry: RegistryReader;
   readonly listener: HttpListener;
+  /** See `SharedParts`. */
+  readonly isStarting: () => boolean;
 }
 
 export interface AgentApi {
@@ -62,6 +64,9 @@ export function openApi(parts: ApiParts): AgentApi {
     log,
     registry,
     control: agent,
+    isStarting: parts.isStarting,
+    // Written one after another, most answers find their client awake, which makes them cheaper.
+    scheduleHotAnswer: (send) => clock.atTurnEnd(send),
     cluster: client,
     external: new ExternalNodes({ node, service: client, clock, registry }),
     transactions: new Transactions({ node, datacenter, store: kv.store, registry, clock }),

@@ -73,7 +73,12 @@ export function prepare(values: DnsValues, environment: RoleEnvironment): Prepar
 }
 
 export async function serve(
-  { client: service, metrics, registry }: Pick<SharedParts, 'metrics' | 'registry'> & { readonly client: Service },
+  {
+    client: service,
+    metrics,
+    registry,
+    isStarting,
+  }: Omit<SharedParts, 'client' | 'upstream'> & { readonly client: Service },
   values: DnsValues,
   { clock, random, log }: RoleEnvironment,
 ): Promise<RunningDns> {
@@ -136,7 +141,7 @@ export async function serve(
     () => threads?.stats ?? stats,
     () => feed.freshness,
   );
-  const metricsPort = await openMetricsPort({ values, metrics, feed, clock, log });
+  const metricsPort = await openMetricsPort({ values, metrics, feed, isStarting, clock, log });
   // Costly answers may be sent for a moment after a change.
   registry.answer({ ttlSeconds: Math.floor(values.ttl / 1000) + outdatedMsMax / 1000 });
   members.start();

@@ -19,6 +19,8 @@ export interface MetricsPortOptions {
   readonly values: ListenerTlsValues & { readonly listenMetricsUrls: readonly string[] };
   readonly metrics: MetricsRegistry;
   readonly feed: Pick<CatalogFeed, 'freshness'>;
+  /** See `SharedParts`. */
+  readonly isStarting: () => boolean;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -34,7 +36,8 @@ const unusable: Readonly<Partial<Record<Freshness, string>>> = {
 };
 
 /** Rejects with a UsageError or StartError. Without an address, it opens nothing. */
-export async function openMetricsPort({ values, metrics, feed, clock, log }: MetricsPortOptions): Promise<MetricsPort> {
+export async function openMetricsPort(options: MetricsPortOptions): Promise<MetricsPort> {
+  const { values, metrics, feed, isStarting, clock, log } = options;
   const listen = metricsAddresses(values);
   if (listen.length === 0) return { addresses: [], close: async () => {} };
   const health = {
@@ -44,6 +47,7 @@ export async function openMetricsPort({ values, metrics, feed, clock, log }: Met
     read() {
       const problem = unusable[feed.freshness];
       if (problem !== undefined) throw new Error(problem);
+      if (isStarting()) throw new Error('other parts of this host are starting');
     },
   };
   const versions = () => ({ etcdserver: '', etcdcluster: '', storage: '', rollcall: productVersion });

@@ -23,6 +23,8 @@ export interface SharedParts {
   readonly client: ClusterClient;
   readonly registry: HostRegistry;
   readonly metrics: MetricsRegistry;
+  /** Whether another role of this process does not listen yet. */
+  readonly isStarting: () => boolean;
 }
 
 /** A role that has checked its settings, and has not used the cluster yet. */
@@ -71,7 +73,8 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
     if (usesRegistry) registerRegistryMetrics(metrics, registry.feed);
     if (usesRegistry) registerSiteMetrics(metrics, registry.sites);
     closers.add(registerProcessMetrics(metrics, clock));
-    for (const role of prepared) running.push(await role.start({ upstream, client, registry, metrics }));
+    const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
+    for (const role of prepared) running.push(await role.start({ upstream, client, registry, metrics, isStarting }));
     if (usesRegistry) registry.campaign();
   } catch (error) {
     // As for a restart: what the last process has registered stays.

@@ -78,6 +78,10 @@ export interface AgentRoutesOptions {
   /** That of this agent. */
   readonly datacenter: string;
   readonly control: AgentControl;
+  /** Whether other parts of this host do not listen yet. */
+  readonly isStarting?: () => boolean;
+  /** When a repeated answer is sent. Default: at once. */
+  readonly scheduleHotAnswer?: (send: () => void) => void;
   readonly registry: RegistrySource;
   readonly cluster: ClusterStatus;
   readonly external: ExternalRoutesOptions['external'];
@@ -98,7 +102,7 @@ export interface AgentRequestListener {
 }
 
 export function agentRequestListener(options: AgentRoutesOptions): AgentRequestListener {
-  const { access, browsers, log } = options;
+  const { access, browsers, log, scheduleHotAnswer = (send) => send() } = options;
   const guards = apiGuards(access, options);
   const router = new Routes(guards);
   addServiceRoutes(router, options);
@@ -149,9 +153,8 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
     browsers.judge(request, response) === undefined && access.refusal(catalogRight, request) === undefined;
   const listener = (request: IncomingMessage, response: ServerResponse): void => {
     const answer = hot.find(request);
-    if (answer === undefined || !isAllowed(request, response)) void route(request, response);
-    // Written one after another, most answers find their client awake, which halves their cost.
-    else options.clock.atTurnEnd(() => answer.send(response));
+    if (answer !== undefined && isAllowed(request, response)) scheduleHotAnswer(() => answer.send(response));
+    else void route(request, response);
   };
   return Object.assign(listener, { declarations: router.declarations });
 }
@@ -168,7 +171,7 @@ function answerUnknownPath(context: Context): void {
   context.body = '';
 }
 
-function addProcessRoutes(router: Routes, { control }: AgentRoutesOptions): void {
+function addProcessRoutes(router: Routes, { control, isStarting }: AgentRoutesOptions): void {
   router.get('/v1/agent/self', 'read', (context) => {
     context.body = agentSelf(control.self(), control.services());
   });
@@ -183,7 +186,7 @@ function addProcessRoutes(router: Routes, { control }: AgentRoutesOptions): void
   router.get('/livez', 'public', (context) => answerText(context, 200, 'ok'));
   for (const path of ['/health', '/readyz']) {
     router.get(path, 'public', (context) => {
-      const reason = control.notReady();
+      const reason = control.notReady() ?? (isStarting?.() ? 'other parts of this host are starting' : undefined);
       context.status = reason === undefined ? 200 : 503;
       context.body = reason === undefined ? { health: 'true', reason: '' } : { health: 'false', reason };
     });

@@ -4,7 +4,7 @@ import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { runToEnd } from '../cli/verb-run.ts';
@@ -185,4 +185,16 @@ withOpenssl('with TLS and one least credential each, hosts confirm a drain, and 
   await eventually('the keeper', async () => (await read('/rollcall/registry/keeper')).includes('host on host-b'));
   await eventually('its journal', async () => (await read('/rollcall/journal/')) !== '');
   t.notRegex(hosts[1].output(), /permission denied/);
+});
+
+test('a host is ready only when all its ports listen', async (t) => {
+  const [[client, peer], host] = await Promise.all([freePorts(2), planHost('host-a')]);
+  spawnRollcall(t, ['host', ...host.flags, `--data-dir=${memoryDirectory(t)}`, `--endpoints=127.0.0.1:${client}`]);
+  spawnRollcall(t, serverArgs(memoryDirectory(t), { client, peer }));
+  await eventually('readiness', async () => (await fetch(`${host.api}/readyz`).catch(() => undefined))?.ok === true);
+  for (const port of [host.dns, host.proxy]) {
+    const socket = connect(port, '127.0.0.1');
+    await t.notThrowsAsync(once(socket, 'connect'));
+    socket.destroy();
+  }
 });

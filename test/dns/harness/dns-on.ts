@@ -9,8 +9,9 @@ import { HostRegistry } from '../../../registry/host-registry.ts';
 
 export async function startOn(service: Service, values: DnsValues, environment: RoleEnvironment): Promise<RunningDns> {
   const registry = await HostRegistry.open({ ...environment, service, values, name: 'dns on test' });
-  const role = await serve({ client: service, registry, metrics: new MetricsRegistry() }, values, environment).catch(
-    (error: unknown) => registry.close().then(() => Promise.reject(error)),
+  const parts = { client: service, registry, metrics: new MetricsRegistry(), isStarting: () => false };
+  const role = await serve(parts, values, environment).catch((error: unknown) =>
+    registry.close().then(() => Promise.reject(error)),
   );
   registry.campaign();
   const { stop } = role;
