@@ -141,8 +141,9 @@ async function failOver(t: ExecutionContext, farCore: string): Promise<void> {
 
   await here.api('/v1/agent/check/fail/ttl', {});
   t.like(await moved, [{ Node: { Datacenter: 'dc2' } }]);
-  t.is(await here.ports(), String(far));
   t.is(await here.through('web.service'), 'far');
+  // An answer that took long to build may be sent for another 100 ms.
+  await eventually('the remote answer', async () => (await here.ports()) === String(far));
   t.is(await ok('service resolve web'), `127.0.0.1:${far}\n`);
   t.regex(await ok('explain web'), /^answered from dc2: dc1 has 0 of 1 passing since /);
   t.regex(
