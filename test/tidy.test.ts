@@ -164,7 +164,6 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['dns/recursion/exchange.ts', 'queries to other DNS servers'],
   ['proxy/access-log.ts', 'a log file'],
   ['proxy/http/http2-upstream.ts', 'HTTP/2 connections to instances'],
-  ['proxy/http/request-parser.ts', 'the parser of node:http'],
   ['proxy/v2-forwarding.ts', 'connections to members'],
   ['proxy/routes/frozen-probes.ts', 'connections to instances'],
   ['proxy/routes/open-instance.ts', 'connections to instances'],

@@ -79,7 +79,7 @@ function isBlank(text: string, at: number): boolean {
 }
 
 /** `String.trim` would also remove the byte A0, which ends many characters of UTF-8. */
-function trimmed(text: string, from: number): string {
+export function trimmed(text: string, from: number): string {
   let start = from;
   let end = text.length;
   while (isBlank(text, start)) start++;

@@ -35,7 +35,8 @@ export class Http1Connection implements Occupant {
   isDismissed = false;
   readonly #context: ConnectionContext;
   readonly #socket: Socket;
-  readonly #parser = new RequestParser();
+  /** Reads the current request. The bytes of later ones wait in the socket. */
+  #parser = new RequestParser();
   /** From its head until it is both released and read completely. */
   #request: Http1Request | undefined;
   /** `head`: a part of a later request has arrived. */
@@ -118,17 +119,17 @@ export class Http1Connection implements Occupant {
     this.#advance();
   };
 
-  /** Passes on what has been parsed of the oldest request. */
+  /** Passes on what has been parsed of the request. */
   #advance(): void {
-    const { requests, error } = this.#parser;
-    const [parsed, before] = [requests[0], this.#request];
-    if (error !== undefined && parsed?.trailers === undefined) this.#invalid(error, before);
-    else if (parsed !== undefined && before?.body.isComplete !== true) {
-      const request = before ?? new Http1Request(this, parsed.head);
+    const { head, trailers, error } = this.#parser;
+    const before = this.#request;
+    if (error !== undefined) this.#invalid(error, before);
+    else if (head !== undefined && before?.body.isComplete !== true) {
+      const request = before ?? new Http1Request(this, head);
       const wasReleased = request.isReleased;
       [this.#request, this.#state] = [request, 'used'];
-      for (const chunk of parsed.chunks.splice(0)) request.body.add(chunk);
-      if (parsed.trailers !== undefined) request.body.end(parsed.trailers);
+      for (const chunk of this.#parser.takeBody()) request.body.add(chunk);
+      if (trailers !== undefined) request.body.end(trailers);
       if (before === undefined) this.#context.handler.handle(request);
       else if (wasReleased && request.body.isComplete) this.#next();
     }
@@ -149,17 +150,15 @@ export class Http1Connection implements Occupant {
   /** Requests that came together take turns with other clients, and wait for a slow reader. */
   #next(): void {
     this.#request = undefined;
-    this.#parser.requests.shift();
-    const isWaiting = this.#parser.requests.length > 0 || this.#parser.error !== undefined || this.#socket.isPaused();
+    this.#parser = new RequestParser();
     if (this.#socket.writableNeedDrain) this.#socket.pause();
-    else if (isWaiting) this.#context.clock.atTurnEnd(this.#continue);
+    else if (this.#socket.isPaused()) this.#context.clock.atTurnEnd(this.#continue);
     else if (this.#socket.readableEnded) this.#linger();
   }
 
   readonly #continue = (): void => {
     if (this.#request !== undefined || !this.#socket.writable || this.#state === 'tunnel') return;
     this.resume();
-    this.#advance();
     if (this.#socket.readableEnded) this.#ended();
   };
 
@@ -181,7 +180,6 @@ export class Http1Connection implements Occupant {
    */
   readonly #ended = (): void => {
     const request = this.#request;
-    if (this.#state === 'tunnel' || this.#parser.requests.length > (request ? 1 : 0)) return;
     if (request === undefined || request.isReleased) this.#linger();
     else if (!request.body.isComplete) this.#invalid(new MessageError('the request ends within its body'), request);
     else if (request.framing !== undefined) request.listener?.clientEnded();

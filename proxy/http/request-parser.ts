@@ -1,148 +1,134 @@
-// Adapter: node:http parses the requests of one HTTP/1 connection. It gets a stream of its own
-// instead of the socket, and its responses are dropped: on a socket it would close when the client
-// ends its side, and it changes some bytes of headers and cannot forward every 1xx response.
+// Reads one request of an HTTP/1 client: its head, its body without the framing, and its trailers.
+// llhttp finds the parts, and stops at the end of the request. What follows belongs to the next
+// request, or to another protocol. Pure: bytes in, fields out.
 
-import { createServer, IncomingMessage, type ServerResponse } from 'node:http';
-import { Duplex, type DuplexOptions } from 'node:stream';
-import { fieldsWhere, forwardedTrailers, linesOf, MessageError, type RawHeaders } from './header-fields.ts';
+import { forwardedTrailers, MessageError, type RawHeaders, trimmed } from './header-fields.ts';
+import { Llhttp, type LlhttpError, type LlhttpListener } from './llhttp.ts';
 import { type RequestHead, readRequestHead } from './request-fields.ts';
 
-export interface ParsedRequest {
-  readonly head: RequestHead;
-  /** Parts of the body that the caller has not removed yet. */
-  readonly chunks: Buffer[];
-  /** Set when the request is complete. */
-  trailers: RawHeaders | undefined;
-}
-
-const noBytes = Buffer.alloc(0);
-const noHeaders = Object.freeze({});
-
-/**
- * A request with only its raw headers, and its body in a list: running it as a stream would cost
- * more than parsing it. Without `headers`, node:http also leaves `Expect` to us.
- */
-class Message extends IncomingMessage {
-  override headers = noHeaders;
-  readonly chunks: Buffer[] = [];
-
-  override push(chunk: Buffer | null): boolean {
-    if (chunk !== null) this.chunks.push(chunk);
-    return true;
-  }
-
-  override resume(): this {
-    return this;
-  }
-}
-
-const streamOptions: DuplexOptions = {
-  read() {},
-  write: (_chunk, _encoding, done) => done(),
-  decodeStrings: false,
-  // Otherwise node:http stops reading when answers pile up. `read` lets only one chunk do that.
-  writableHighWaterMark: 2 ** 30,
-};
-
-/** What node:http reports while it parses a chunk. `rest` follows an upgrade or CONNECT. */
-let reports: { message?: Message; response?: ServerResponse; rest?: Buffer; error?: Error }[] = [];
-const server = createServer({
-  IncomingMessage: Message,
-  maxHeaderSize: 64 * 1024,
-  requireHostHeader: false,
-  insecureHTTPParser: false,
-  keepAliveTimeout: 0,
-});
-server.maxHeadersCount = 0;
-server.on('request', (message, response) => reports.push({ message, response }));
-for (const event of ['upgrade', 'connect']) server.on(event, (message, _, rest) => reports.push({ message, rest }));
-server.on('clientError', (error) => reports.push({ error }));
+/** Of the target, names and values in a head, and again in the trailers. */
+const textBytesMax = 64 * 1024;
 
 export class RequestParser {
-  /** Oldest first. The caller removes the first when it is complete and answered. */
-  readonly requests: ParsedRequest[] = [];
-  /** It is in the last request if that is incomplete, otherwise after it. */
+  head: RequestHead | undefined;
+  /** Set when the request is complete. */
+  trailers: RawHeaders | undefined;
+  /** Set if the request is invalid. The connection is then unusable. */
   error: MessageError | undefined;
-  #stream: Duplex | undefined;
-  #open: { request: ParsedRequest; message: Message; response: ServerResponse } | undefined;
-  /** Bytes that the body of an upgrade still has. node:http stops before it. */
-  #left = 0;
+  readonly #parts = new RequestParts();
+  /** Exists from the first byte of the request until its last. */
+  #llhttp: Llhttp | undefined;
 
-  /** Reads nothing while the first request is complete. Returns how many bytes it has used. */
+  /** Returns how many bytes it has used: none once the request is complete or invalid. */
   read(chunk: Buffer): number {
-    let rest = chunk;
+    let used = 0;
     try {
-      while (rest.length > 0 && this.error === undefined && this.requests[0]?.trailers === undefined)
-        rest = this.#left > 0 ? this.#count(rest) : this.#parse(rest);
+      while (used < chunk.length && !this.#isOver) used += this.#parse(chunk.subarray(used));
     } catch (error) {
       if (!(error instanceof MessageError)) throw error;
       this.error = error;
     }
-    return chunk.length - rest.length;
+    if (this.#isOver) this.close();
+    return used;
   }
 
+  /** The parts of the body that have arrived since the last call. */
+  takeBody(): readonly Buffer[] {
+    return this.#parts.body.splice(0);
+  }
+
+  /** Frees the memory of a request that stays incomplete. */
   close(): void {
-    this.#stream?.destroy();
+    this.#llhttp?.close();
+    this.#llhttp = undefined;
   }
 
-  /** Returns the bytes after an upgrade or CONNECT. */
-  #parse(chunk: Buffer): Buffer {
-    if (this.#stream?.writable !== true) {
-      this.close();
-      this.#stream = new Duplex(streamOptions);
-      server.emit('connection', this.#stream);
-    }
-    reports = [];
-    // `read` emits the chunk at once if `push` has not.
-    this.#stream.push(chunk);
-    this.#stream.read();
-    for (const { message, response, rest, error } of reports) {
-      this.#collect();
-      if (message === undefined) throw messageError(error!, chunk);
-      const { method = '', url = '', httpVersion: version, rawHeaders } = message;
-      if (version !== '1.0' && version !== '1.1') throw new MessageError(`HTTP/${version} is not supported`, 505);
-      const head = readRequestHead({ method, url, version }, rawHeaders);
-      const accepted = rest || head.upgrade === '' ? head : { ...head, upgrade: '' };
-      const request: ParsedRequest = { head: accepted, chunks: message.chunks, trailers: undefined };
-      if (rest === undefined) this.#open = { request, message, response: response! };
-      else this.close();
-      if (rest && method !== 'CONNECT' && (head.upgrade === '' || head.framing === 'chunked')) {
-        // The offer is ignored, so node:http reads the request again without it, body included.
-        const fields = linesOf(fieldsWhere(rawHeaders, (name) => name !== 'upgrade'));
-        this.#parse(Buffer.from(`${method} ${url} HTTP/${version}\r\n${fields}\r\n`, 'latin1'));
-        return rest;
-      }
-      this.requests.push(request);
-      if (rest === undefined) continue;
-      this.#left = method === 'CONNECT' ? 0 : Number(head.framing ?? 0);
-      return this.#count(rest);
-    }
-    this.#collect();
-    return noBytes;
+  get #isOver(): boolean {
+    return this.trailers !== undefined || this.error !== undefined;
   }
 
-  #count(chunk: Buffer): Buffer {
-    const [request, part] = [this.requests.at(-1)!, chunk.subarray(0, this.#left)];
-    request.chunks.push(part);
-    this.#left -= part.length;
-    if (this.#left === 0) request.trailers = [];
-    return chunk.subarray(part.length);
-  }
-
-  #collect(): void {
-    if (this.#open === undefined) return;
-    const { request, message, response } = this.#open;
-    if (!message.complete) return;
-    request.trailers = forwardedTrailers(message.rawTrailers);
-    this.#open = undefined;
-    // node:http keeps a request until it is answered. The stream drops the answer.
-    response.sendDate = false;
-    response.writeHead(200, ['Content-Length', '0']).end();
+  #parse(chunk: Buffer): number {
+    const parts = this.#parts;
+    this.#llhttp ??= new Llhttp(parts);
+    const used = this.#llhttp.execute(chunk);
+    if (parts.isTooLong) throw new MessageError(`the request has more than ${textBytesMax} bytes of headers`, 431);
+    if (parts.rawHead !== undefined) this.head ??= headOf(parts.rawHead);
+    if (typeof used !== 'number') throw messageError(used, chunk);
+    if (parts.isComplete) this.trailers = forwardedTrailers(parts.fields());
+    return used;
   }
 }
 
-function messageError({ code, message }: NodeJS.ErrnoException, chunk: Buffer): MessageError {
+interface RawHead {
+  readonly method: string;
+  readonly url: string;
+  readonly version: string;
+  readonly fields: RawHeaders;
+}
+
+/** Joins the pieces that llhttp reports. */
+class RequestParts implements LlhttpListener {
+  rawHead: RawHead | undefined;
+  readonly body: Buffer[] = [];
+  isComplete = false;
+  isTooLong = false;
+  #url = '';
+  /** Names and values in turn: of the head, and then of the trailers. */
+  #fields: string[] = [];
+  #textBytes = 0;
+
+  url(text: string): void {
+    this.#count(text);
+    this.#url += text;
+  }
+
+  name(text: string): void {
+    this.#add(text, this.#fields.length % 2 === 0);
+  }
+
+  value(text: string): void {
+    this.#add(text, this.#fields.length % 2 === 1);
+  }
+
+  head({ method, version }: Pick<RawHead, 'method' | 'version'>): void {
+    this.rawHead = { method, url: this.#url, version, fields: this.fields() };
+    this.#fields = [];
+    this.#textBytes = 0;
+  }
+
+  data(chunk: Buffer): void {
+    this.body.push(chunk);
+  }
+
+  end(): void {
+    this.isComplete = true;
+  }
+
+  /** The fields of the section that has just ended. */
+  fields(): RawHeaders {
+    return this.#fields.map((text) => trimmed(text, 0));
+  }
+
+  #add(text: string, isNew: boolean): void {
+    this.#count(text);
+    this.#fields.push(isNew ? text : this.#fields.pop()! + text);
+  }
+
+  #count(text: string): void {
+    this.#textBytes += text.length;
+    this.isTooLong ||= this.#textBytes > textBytesMax;
+  }
+}
+
+function headOf({ method, url, version, fields }: RawHead): RequestHead {
+  if (version !== '1.0' && version !== '1.1') throw new MessageError(`HTTP/${version} is not supported`, 505);
+  const head = readRequestHead({ method, url, version }, fields);
+  // Chunks are framed again, so an instance that changes the protocol early would get broken ones.
+  return head.framing === 'chunked' ? { ...head, upgrade: '' } : head;
+}
+
+function messageError({ code, reason }: LlhttpError, chunk: Buffer): MessageError {
   const isMethod = code === 'HPE_INVALID_METHOD' && /^[\w-]+ \S+ HTTP\//.test(chunk.toString('latin1'));
   if (isMethod) return new MessageError('the HTTP port does not know this method; a TCP route passes it', 501);
-  return new MessageError(`invalid request: ${message}`, code === 'HPE_HEADER_OVERFLOW' ? 431 : 400);
+  return new MessageError(`invalid request: ${reason}`);
 }

@@ -1,9 +1,10 @@
 // What the HTTP port of the proxy reads: requests of clients and responses of instances.
 
 import assert from 'node:assert';
-import { linesOf, MessageError, parseFields } from '../../proxy/http/header-fields.ts';
+import { linesOf, MessageError } from '../../proxy/http/header-fields.ts';
 import { MessageReader } from '../../proxy/http/message-reader.ts';
-import { headText, type RequestHead, readRequestHead } from '../../proxy/http/request-fields.ts';
+import { headText } from '../../proxy/http/request-fields.ts';
+import { RequestParser } from '../../proxy/http/request-parser.ts';
 import { parseTarget } from '../../proxy/http/request-target.ts';
 import { readResponseHead } from '../../proxy/http/response-head.ts';
 import { cases } from '../proxy/http/differential/cases.ts';
@@ -23,20 +24,26 @@ function httpTarget(name: string, texts: readonly unknown[], read: (input: Buffe
   return target(name, () => short.map((text) => Buffer.from(text, 'latin1')).filter(isValid), read, MessageError);
 }
 
-/** Splits a head as loosely as any parser might, for our parsers of its target and fields. */
-function readRequest(text: string): RequestHead {
-  const [line = '', ...lines] = text.split('\r\n\r\n')[0]!.split(/\r\n|[\r\n]/);
-  const [method = '', url = '', version] = line.split(' ');
-  return readRequestHead({ method, url, version: version === 'HTTP/1.0' ? '1.0' : '1.1' }, parseFields(lines));
+function readRequest(input: Buffer): RequestParser {
+  const parser = new RequestParser();
+  parser.read(input);
+  parser.close();
+  if (parser.error !== undefined) throw parser.error;
+  return parser;
 }
 
 /** The head that an instance gets is one head, and announces the body that the proxy has read. */
 function forwardRequest(input: Buffer): void {
-  const head = readRequest(input.toString('latin1'));
+  const request = readRequest(input);
+  const { head } = request;
+  if (head === undefined || head.method === 'CONNECT') return;
   const url = parseTarget(head);
-  if (typeof url !== 'object' || head.method === 'CONNECT') return;
+  if (typeof url !== 'object') return;
   const text = headText(head, { target: url, via: '1.1 proxy', origin: undefined });
-  assert.deepEqual([text.indexOf('\r\n\r\n') + 4, readRequest(text).framing], [text.length, head.framing]);
+  const forwarded = readRequest(Buffer.from(text, 'latin1')).head;
+  assert.deepEqual([text.indexOf('\r\n\r\n') + 4, forwarded?.framing], [text.length, head.framing]);
+  if (request.trailers === undefined || head.framing === 'chunked') return;
+  assert.equal(Buffer.concat(request.takeBody()).length, head.framing ?? 0);
 }
 
 function forwardResponse(input: Buffer): void {

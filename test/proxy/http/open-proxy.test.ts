@@ -111,7 +111,7 @@ test('hostile input is answered and leaves the port usable', async (t) => {
   t.is(answer.match(/HTTP\/1\.1 200 OK/g)?.length, 2_001);
 });
 
-test("what Node's parser refuses gets a status that says why, after the responses to earlier requests", async (t) => {
+test('what the parser refuses gets a status that says why, after the responses to earlier requests', async (t) => {
   const { port, serve } = await startPort(t);
   serve(await httpInstance(t, (_request, response) => response.end('ok')));
   const ask = (line: string, field = '') => `${line}\r\nHost: ${web}\r\n${field}\r\n`;
@@ -120,4 +120,16 @@ test("what Node's parser refuses gets a status that says why, after the response
   t.regex(await exchangeBytes(port, ask('BAN / HTTP/1.1')), /^HTTP\/1\.1 501 .*does not know this method/s);
   t.is(await statuses(ask('GET / HTTP/2.0')), '505');
   t.is(await statuses(ask('GET / HTTP/1.1') + ask('GET / HTTP/1.1', 'X-A: \x01\r\n')), '200,400');
+});
+
+test('a request with an unknown expectation gets the answer of its instance, and the next one its own', async (t) => {
+  const { port, serve } = await startPort(t);
+  const answer = (path) => `HTTP/1.1 200 OK\r\nContent-Length: ${path.length}\r\n\r\n${path}`;
+  const answerEach = (socket) => (chunk) => {
+    for (const [, path] of String(chunk).matchAll(/(\/\w+) HTTP/g)) socket.write(answer(path));
+  };
+  serve(await rawInstance(t, (socket) => socket.on('data', answerEach(socket))));
+  const first = `POST /first HTTP/1.1\r\nHost: ${web}\r\nExpect: 202-accepted\r\nContent-Length: 2\r\n\r\nhi`;
+  const second = `GET /second HTTP/1.1\r\nHost: ${web}\r\nConnection: close\r\n\r\n`;
+  t.deepEqual((await exchangeBytes(port, first + second)).match(/\/first|\/second/g), ['/first', '/second']);
 });

@@ -1,39 +1,128 @@
-import { setImmediate as turn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import test from 'ava';
+import fc from 'fast-check';
 import { RequestParser } from '../../../proxy/http/request-parser.ts';
 
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc');
-
-const versions = { 'HTTP/1.1': 'HTTP/1.1\r\nHost: web', 'HTTP/1.0': 'HTTP/1.0\r\nConnection: keep-alive' };
-
-for (const [name, version] of Object.entries(versions)) {
-  test(`${name}: thousands of requests are read in order, wherever their packets end`, async (t) => {
-    const parser = new RequestParser();
-    t.teardown(() => parser.close());
-    const urls = Array.from({ length: 5_000 }, (_, index) => `/${index}`);
-    const bytes = Buffer.from(urls.map((url) => `GET ${url} ${version}\r\n\r\n`).join(''));
-    const read = [];
-    for (let at = 0; at < bytes.length; await turn()) {
-      at += parser.read(bytes.subarray(at, at + 65_535));
-      read.push(...parser.requests.splice(0).map(({ head }) => head.url));
+/** The requests in these bytes, if packets end at the `cuts`. The last one may be an error. */
+function read(text, cuts = []) {
+  const bytes = Buffer.from(text, 'latin1');
+  const ends = [...cuts.map((cut) => cut % bytes.length).sort((a, b) => a - b), bytes.length];
+  const requests = [];
+  let parser = new RequestParser();
+  let at = 0;
+  for (const end of ends) {
+    while (at < end) {
+      at += parser.read(bytes.subarray(at, end));
+      const { head, trailers, error } = parser;
+      if (error !== undefined) return [...requests, error.status];
+      if (trailers === undefined) continue;
+      const body = Buffer.concat(parser.takeBody()).toString('latin1');
+      requests.push({ method: head.method, url: head.url, fields: head.fields, body, trailers });
+      parser = new RequestParser();
     }
-    t.is(parser.error, undefined);
-    t.deepEqual(read, urls);
-  });
+  }
+  parser.close();
+  return requests;
 }
 
-test('a connection does not keep its earlier requests in memory', async (t) => {
-  const parser = new RequestParser();
-  t.teardown(() => parser.close());
-  const bodies = [];
-  for (let count = 0; count < 20; count++) {
-    parser.read(Buffer.from('POST / HTTP/1.1\r\nHost: web\r\nContent-Length: 2\r\n\r\nab'));
-    bodies.push(new WeakRef(parser.requests.shift().chunks));
-    await turn();
+const textOf = (characters, limits) => fc.string({ unit: fc.constantFrom(...characters), ...limits });
+const blanks = textOf(' \t', { maxLength: 2 });
+const field = fc.record({
+  name: textOf('aB-_1', { maxLength: 5 }).map((name) => `X${name}`),
+  value: textOf('a:, \t\xa0\xe9', { maxLength: 8 }).map((value) => value.replace(/^[ \t]+|[ \t]+$/g, '')),
+  before: blanks,
+  after: blanks,
+});
+const message = fc.record({
+  method: fc.constantFrom('GET', 'POST', 'M-SEARCH', 'QUERY'),
+  url: textOf('a/?%').map((path) => `/${path}`),
+  fields: fc.array(field, { maxLength: 4 }),
+  offer: fc.constantFrom('', 'Connection: Upgrade\r\nUpgrade: h2c\r\n', 'Connection: Upgrade\r\nUpgrade: irc\r\n'),
+  pieces: fc.array(textOf('G0\r\n\0\xff', { minLength: 1 }), { maxLength: 3 }),
+  trailers: fc.option(fc.array(field, { maxLength: 2 })),
+});
+
+const linesOf = (fields) => fields.map(({ name, value, before, after }) => `${name}:${before}${value}${after}\r\n`);
+const listOf = (fields) => fields.flatMap(({ name, value }) => [name, value]);
+
+/** A message with trailers has its body in chunks. */
+function bytesOf({ method, url, fields, offer, pieces, trailers }) {
+  const head = `${method} ${url} HTTP/1.1\r\n${linesOf(fields).join('')}${offer}`;
+  if (trailers === null) return `${head}Content-Length: ${pieces.join('').length}\r\n\r\n${pieces.join('')}`;
+  const chunks = pieces.map((piece) => `${piece.length.toString(16)}\r\n${piece}\r\n`);
+  return `${head}Transfer-Encoding: chunked\r\n\r\n${chunks.join('')}0\r\n${linesOf(trailers).join('')}\r\n`;
+}
+
+test('each request keeps its own fields and body, with or without Upgrade, wherever packets end', (t) => {
+  const property = fc.property(
+    fc.array(message, { minLength: 1 }),
+    fc.array(fc.nat(), { size: 'large' }),
+    (sent, cuts) => {
+      const expected = sent.map(({ method, url, fields, pieces, trailers }) => ({
+        method,
+        url,
+        fields: listOf(fields),
+        body: pieces.join(''),
+        trailers: listOf(trailers ?? []),
+      }));
+      t.deepEqual(read(sent.map(bytesOf).join(''), cuts), expected);
+    },
+  );
+  fc.assert(property, { seed: 35, numRuns: 300 });
+});
+
+test('thousands of requests in one packet are read in order', (t) => {
+  const urls = Array.from({ length: 5_000 }, (_, index) => `/${index}`);
+  const requests = read(urls.map((url) => `GET ${url} HTTP/1.0\r\nConnection: keep-alive\r\n\r\n`).join(''));
+  t.deepEqual(
+    requests.map(({ url }) => url),
+    urls,
+  );
+});
+
+test('the bytes after CONNECT or an upgrade are left for the other protocol', (t) => {
+  const upgrade = 'POST / HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: irc\r\nContent-Length: 2\r\n\r\nab';
+  for (const request of ['CONNECT web:443 HTTP/1.1\r\n\r\n', upgrade]) {
+    const parser = new RequestParser();
+    t.is(parser.read(Buffer.from(`${request}NICK a\r\n`)), request.length);
+    t.deepEqual([parser.trailers, parser.read(Buffer.from('more'))], [[], 0]);
   }
-  collectGarbage();
-  t.is(bodies.slice(0, -1).filter((body) => body.deref() !== undefined).length, 0);
+});
+
+test('a request whose end is uncertain is refused', (t) => {
+  const chunked = 'Transfer-Encoding: chunked\r\n';
+  const rests = [
+    `${chunked}Content-Length: 1\r\n\r\n0\r\n\r\n`,
+    `Content-Length: 1\r\n${chunked}\r\n0\r\n\r\n`,
+    'Content-Length: 1\r\nContent-Length: 2\r\n\r\nab',
+    'Content-Length: 1 1\r\n\r\na',
+    'Content-Length: +1\r\n\r\na',
+    'Content-Length : 1\r\n\r\na',
+    'X: a\r\n Content-Length: 1\r\n\r\na',
+    'X: a\nContent-Length: 1\r\n\r\na',
+    'X: a\r\n\rX',
+    `${chunked}\r\nx\r\n\r\n`,
+    `${chunked}\r\n1\nx\r\n0\r\n\r\n`,
+    `${chunked}\r\n1;a\nb\r\nx\r\n0\r\n\r\n`,
+    `${chunked}\r\n1\r\nxyz0\r\n\r\n`,
+    `${chunked}\r\n10000000000000001\r\nx\r\n0\r\n\r\n`,
+  ];
+  for (const rest of rests) t.deepEqual(read(`POST / HTTP/1.1\r\n${rest}`), [400], JSON.stringify(rest));
+});
+
+test('a head may have 64 KiB of text, and so may the trailers', (t) => {
+  const fieldOf = (bytes) => `X: ${'a'.repeat(bytes - 'X'.length)}\r\n`;
+  const request = ({ head, trailers }) =>
+    `PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n${fieldOf(head - '/Transfer-Encodingchunked'.length)}\r\n` +
+    `0\r\n${fieldOf(trailers)}\r\n`;
+  t.is(read(request({ head: 65_536, trailers: 65_536 }))[0].url, '/');
+  t.deepEqual(read(request({ head: 65_537, trailers: 1 })), [431]);
+  t.deepEqual(read(request({ head: 100, trailers: 65_537 })), [431]);
+});
+
+test('requests of many connections may be incomplete at the same time', (t) => {
+  // Enough that the memory of the library has to grow.
+  const parsers = Array.from({ length: 20_000 }, () => new RequestParser());
+  for (const [index, parser] of parsers.entries()) parser.read(Buffer.from(`GET /${index}`));
+  for (const parser of parsers) parser.read(Buffer.from('? HTTP/1.1\r\n\r\n'));
+  t.true(parsers.every(({ head }, index) => head.url === `/${index}?`));
 });
