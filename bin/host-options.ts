@@ -37,7 +37,10 @@ const shared = defineOptions({
   proxy: part('run the proxy'),
 });
 
-export type HostValues = OptionValues<typeof shared>;
+export type HostValues = OptionValues<typeof shared> & {
+  /** The operator has set --proxy-listen-addr, perhaps to its default. */
+  readonly isEtcdPortChosen?: boolean;
+};
 
 /** What most hosts need. --help begins with these. */
 const usual = [

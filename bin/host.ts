@@ -2,6 +2,7 @@
 // one data directory and one set of metrics.
 
 import * as agent from '../agent/main.ts';
+import type { Origin } from '../common/config/assignment.ts';
 import type { Closers } from '../common/runtime/closers.ts';
 import { type RoleEnvironment, type RunningRole, StartError, UsageError } from '../common/runtime/role.ts';
 import * as dns from '../dns/main.ts';
@@ -31,12 +32,22 @@ const parts: Readonly<Record<PartName, Part>> = {
   },
   proxy: {
     check: (values) => proxy.check(valuesOf('proxy', values)),
-    prepare: (values, environment) => proxy.prepare(valuesOf('proxy', values), environment),
+    prepare(values, environment) {
+      const own = valuesOf('proxy', values);
+      return proxy.prepare(own, environment, values.isEtcdPortChosen ? undefined : proxy.unchosenMode(own));
+    },
   },
 };
 
 function partsOf(values: HostValues): readonly PartName[] {
   return (Object.keys(parts) as PartName[]).filter((name) => values[name]);
+}
+
+export function adapt(
+  values: HostValues,
+  origins: ReadonlyMap<string, Origin>,
+): { readonly values: HostValues; readonly warnings: readonly string[] } {
+  return { values: { ...values, isEtcdPortChosen: origins.has('proxy-listen-addr') }, warnings: [] };
 }
 
 export function check(values: HostValues): void {

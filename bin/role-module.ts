@@ -8,7 +8,7 @@ import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 
 export interface RoleModule<T extends OptionTable = OptionTable> {
   readonly options: T;
-  /** Replaces values that cannot work as they are by close ones, with a warning for each. */
+  /** Adjusts values by whether and where they were set, with a warning for each that it replaces. */
   adapt?(
     values: OptionValues<T>,
     origins: ReadonlyMap<string, Origin>,

@@ -26,6 +26,7 @@ import { createProxyService } from './proxy-service.ts';
 import { readonlyService } from './readonly-service.ts';
 import { hasServicePorts, openServicePorts, readRoutes, type ServicePorts } from './service-ports.ts';
 import { UpstreamProbe } from './upstream-probe.ts';
+import { UsersGate } from './users-gate.ts';
 import { addV2ForwardingRoutes } from './v2-forwarding.ts';
 
 export { options } from './options.ts';
@@ -69,6 +70,14 @@ function ownMode(values: ProxyValues): ProxyMode {
   return { listen: [{ ...values.listenAddr, ...tls }], option: '--listen-addr' };
 }
 
+/**
+ * For `rollcall host`, which opens the port even if nobody has asked for it. Unless the port checks
+ * certificates itself, it must not lend that of the host.
+ */
+export function unchosenMode(values: ProxyValues): ProxyMode {
+  return { ...ownMode(values), needsUsers: values.cert !== '' && values.trustedCaFile === '' };
+}
+
 export function prepare(values: ProxyValues, environment: RoleEnvironment, mode = ownMode(values)): PreparedRole {
   const name = proxyName(mode.listen[0]!, environment);
   return {
@@ -105,7 +114,8 @@ async function serve(
   };
   const readTimeoutMs = values.readTimeout > 0 ? values.readTimeout : undefined;
   const proxied = createProxyService({ name, upstream: client, clock, random, log, metrics, readTimeoutMs });
-  const forwarding = namespaceService(proxied, values.namespace);
+  const gate = mode.needsUsers === true ? new UsersGate(proxied, clock) : undefined;
+  const forwarding = namespaceService(gate?.guard(proxied) ?? proxied, values.namespace);
   const service = mode.isReadonly === true ? readonlyService(forwarding) : forwarding;
   try {
     const reached = hasInherited() ? probe.reach(reachMaxMs) : undefined;
@@ -135,6 +145,7 @@ async function serve(
             tls: readClientTls(values),
             connectMs: values.dialTimeout,
             isReadonly: mode.isReadonly === true,
+            gate,
             bodyBytesMax: v2FormFactor * values.maxRequestBytes,
             clock,
           });

@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Context } from 'koa';
-import { apiError } from '../common/api/errors.ts';
+import { apiError, isApiError } from '../common/api/errors.ts';
 import type { EndpointStatus } from '../common/client/cluster-client.ts';
 import { type EndpointAddress, parseEndpoint } from '../common/client/endpoint-address.ts';
 import { extendProxyPath, proxyPathName } from '../common/client/proxy-path.ts';
@@ -17,6 +17,7 @@ import type { Routes } from '../common/serve/routes.ts';
 import { type ClientTls, connectTls } from '../common/tls/client-tls.ts';
 import { readBoundedBody } from '../common/v2-api/bounded-body.ts';
 import { isConnectionField } from './http/header-fields.ts';
+import type { UsersGate } from './users-gate.ts';
 
 export interface V2ForwardingOptions {
   /** This proxy in the path of a request, which ends loops. */
@@ -26,6 +27,7 @@ export interface V2ForwardingOptions {
   readonly connectMs: number;
   /** Refuse everything but reads. */
   readonly isReadonly: boolean;
+  readonly gate?: UsersGate | undefined;
   readonly bodyBytesMax: number;
   readonly clock: Clock;
 }
@@ -69,7 +71,13 @@ class V2Forwarding {
   }
 
   async #forward(context: Context): Promise<void> {
-    const { name, clock, bodyBytesMax, tls } = this.#options;
+    const { name, clock, bodyBytesMax, tls, gate } = this.#options;
+    try {
+      await gate?.admit();
+    } catch (error) {
+      refuse(context, isApiError(error, 'portNotChosen') ? 403 : 503, messageOf(error));
+      return;
+    }
     let path: string;
     let body: Buffer;
     try {

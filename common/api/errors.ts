@@ -99,6 +99,14 @@ export const errorTable = {
     message: 'rollcall: this proxy is read-only (--proxy readonly); send writes to a member',
     retryable: false,
   },
+  /** Not an etcd error: proxy/users-gate.ts. */
+  portNotChosen: {
+    status: Status.PERMISSION_DENIED,
+    message:
+      'rollcall: the cluster has no users, so this port would give you the rights of the certificate of its host; ' +
+      'enable authentication, or start the host with --proxy-listen-addr to allow that',
+    retryable: false,
+  },
   /**
    * Not an etcd error: a proxy opened the stream of its client again, and the cluster refused the
    * token. UNAVAILABLE makes the client open another stream.

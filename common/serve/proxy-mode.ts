@@ -14,6 +14,8 @@ export interface ProxyMode {
   readonly listenMetrics?: readonly ListenAddress[];
   /** Refuse calls that change the cluster. */
   readonly isReadonly?: boolean;
+  /** Refuse all calls unless the cluster demands a user of each client. */
+  readonly needsUsers?: boolean;
   /** How the proxy finds the cluster, unless that is in the settings of the proxy itself. */
   readonly upstream?: Pick<ClientOptions, 'endpoints' | 'discovery' | 'memory'>;
   /** Ends the search for the cluster. */

@@ -1,11 +1,17 @@
-// A proxy whose certificate names a user never lets its clients act as that user.
+// A proxy whose certificate names a user never lets its clients act as that user. And a host does
+// not let them use its certificate on a cluster without users, unless the operator has asked for it.
 
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { adapt, options as hostOptions, start as startHost } from '../../bin/host.ts';
+import { loadOptions } from '../../common/config/load-options.ts';
+import { seededRandom } from '../../common/runtime/random.ts';
+import { realClock } from '../../common/runtime/real-clock.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { Etcd } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { RecordingLogger } from '../harness/recording-logger.ts';
 import { memoryDirectory, serverArgs, startRollcall, temporaryDirectory } from '../harness/rollcall.ts';
 import { withEtcd } from '../harness/tools.ts';
 
@@ -58,4 +64,63 @@ withEtcd('on etcd', async (t) => {
   const { ofMember, ofRoot } = await certificates(t);
   const etcd = await Etcd.launch(t, { scheme: 'https', flags: ofMember });
   await tryAsStranger(t, [`--endpoints=${etcd.endpoint}`, ...ofRoot]);
+});
+
+async function lendsOnlyIfAsked(t: ExecutionContext, asRoot: readonly string[]): Promise<void> {
+  const root = (command: string) => runToEnd([...asRoot, ...command.split(' ')]);
+  await eventually('a write', async () => (await root('put a secret')).exitCode === 0);
+  const [chosenPort, unchosenPort] = await freePorts(2);
+  const host = ['--agent=false', '--dns=false', ...asRoot];
+  await startRollcall(t, ['host', `--proxy-listen-addr=127.0.0.1:${chosenPort}`, ...host]);
+  // The default port may be in use on this machine, so the test replaces it after loading.
+  const { values } = loadOptions(hostOptions, { argv: host, env: {}, prefixes: [] });
+  const unchosen = { ...adapt(values, new Map()).values, proxyListenAddr: { host: '127.0.0.1', port: unchosenPort } };
+  const role = await startHost(unchosen, { clock: realClock, random: seededRandom(1), log: new RecordingLogger() });
+  t.teardown(() => role.stop('SIGTERM'));
+  const through = async (port: number | undefined, command: string): Promise<string> => {
+    const { stdout, stderr } = await runToEnd([`--endpoints=127.0.0.1:${port}`, ...command.split(' ')]);
+    return stdout + stderr;
+  };
+  const refusal = /the cluster has no users.*--proxy-listen-addr/;
+
+  t.regex(await through(chosenPort, 'get a'), /secret/);
+  for (const command of ['get a', 'put a b', 'user add root:mine', 'watch a', 'member list', '--user=x:y get a']) {
+    t.regex(await through(unchosenPort, command), refusal, command);
+  }
+  const url = `http://127.0.0.1:${unchosenPort}`;
+  const range = { method: 'POST', headers: { authorization: 'invented' }, body: '{"key": "YQ=="}' };
+  t.regex(await (await fetch(`${url}/v3/kv/range`, range)).text(), refusal);
+  t.regex(await (await fetch(`${url}/v2/keys/a`)).text(), refusal);
+  for (const path of ['/health', '/metrics', '/proxy/status']) t.is((await fetch(url + path)).status, 200, path);
+
+  for (const command of ['user add root:pw', 'role add root', 'user grant-role root root', 'auth enable']) {
+    await root(command);
+  }
+  t.regex(await through(unchosenPort, '--user=root:pw get a'), /secret/);
+  t.regex(await through(unchosenPort, 'get a'), /user name is empty/);
+
+  const login = { method: 'POST', body: '{"name": "root", "password": "pw"}' };
+  const { token } = await (await fetch(`${url}/v3/auth/authenticate`, login)).json();
+  const watch = { method: 'POST', headers: { authorization: token }, body: '{"create_request": {"key": "YQ=="}}' };
+  const events = (await fetch(`${url}/v3/watch`, watch)).text();
+  await root('auth disable');
+  t.regex(await events, /"created":true.*the cluster has no users/s);
+  t.regex(await through(unchosenPort, 'get a'), refusal);
+}
+
+test('a host lends its certificate to a cluster without users only on a port that was asked for', async (t) => {
+  t.timeout(120_000);
+  const { ofMember, ofRoot } = await certificates(t);
+  const [client, peer] = (await freePorts(2)) as [number, number];
+  const endpoint = `https://127.0.0.1:${client}`;
+  const urls = [`--listen-client-urls=${endpoint}`, `--advertise-client-urls=${endpoint}`];
+  await startRollcall(t, [...serverArgs(memoryDirectory(t), { client, peer }), ...urls, ...ofMember]);
+  await lendsOnlyIfAsked(t, [`--endpoints=${endpoint}`, ...ofRoot]);
+});
+
+withEtcd('a host lends its certificate to an etcd without users only on a port that was asked for', async (t) => {
+  t.timeout(120_000);
+  const { ofMember, ofRoot } = await certificates(t);
+  const etcd = await Etcd.launch(t, { scheme: 'https', flags: ofMember });
+  await lendsOnlyIfAsked(t, [`--endpoints=${etcd.endpoint}`, ...ofRoot]);
 });
