@@ -233,6 +233,7 @@ function serveClients(
     service,
     listen: config.listenClients.map((url) => listenAddress(url, tls, environment)),
     option: '--listen-client-urls',
+    mayBeInstance: true,
     clock,
     log,
     health: healthOf(node),

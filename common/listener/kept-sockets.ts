@@ -13,7 +13,8 @@ import { DeferredStore } from './deferred-store.ts';
 import { openSocketStore, type SocketStore } from './socket-store.ts';
 
 export interface SocketPlace extends HostPort {
-  readonly transport: 'tcp' | 'udp';
+  /** `mark`: the mark of the TCP port at this place (port-marks.ts). */
+  readonly transport: 'tcp' | 'udp' | 'mark';
 }
 
 /** systemd passes descriptors from this number on (sd_listen_fds(3)). */
@@ -112,8 +113,8 @@ export class KeptSockets {
     const inherited = this.#inherited.get(name);
     this.#inherited.delete(name);
     const fd = inherited === undefined ? await this.#openNew(place, open) : await open(inherited);
-    this.#open.add(name);
-    if (inherited === undefined && fd !== undefined) this.#tell(() => this.#store.add(name, fd));
+    if (inherited !== undefined || fd === undefined || this.#tell(() => this.#store.add(name, fd)))
+      this.#open.add(name);
   }
 
   /** From now on, a port that closes leaves its socket to the next process. */
@@ -122,7 +123,7 @@ export class KeptSockets {
   }
 
   has(place: SocketPlace): boolean {
-    return !this.#hasFailed && this.#open.has(nameOf(place));
+    return this.#open.has(nameOf(place));
   }
 
   drop(place: SocketPlace): void {
@@ -166,13 +167,16 @@ export class KeptSockets {
     this.#tell(() => this.#store.remove(name));
   }
 
-  #tell(message: () => void): void {
+  /** Returns whether systemd got the message. */
+  #tell(message: () => void): boolean {
     try {
       message();
+      return true;
     } catch (error) {
       if (!this.#hasFailed)
         this.#log.warn('systemd does not keep the sockets of this service', { error: messageOf(error) });
       this.#hasFailed = true;
+      return false;
     }
   }
 }

@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { formatHostPort, type HostPort } from '../config/host-port.ts';
 import { formatUnixUrl } from '../config/unix-url.ts';
-import { bind } from '../listener/bind.ts';
+import { type BindOptions, bind } from '../listener/bind.ts';
 import { ConnectionTable, type Occupant } from '../listener/connection-table.ts';
 import { withinDescriptors } from '../listener/descriptor-limit.ts';
 import { farewell } from '../listener/farewell.ts';
@@ -47,7 +47,7 @@ export function urlOf({ tls, alsoPlain = false, ...place }: ListenAddress): stri
   return `${secure ? 'https' : 'http'}://${formatHostPort(place)}`;
 }
 
-export interface ClientPortOptions extends ListenAddress {
+export interface ClientPortOptions extends ListenAddress, BindOptions {
   readonly http2: Http2Acceptor;
   readonly http: HttpAcceptor;
   readonly clock: Clock;

@@ -5,6 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createKoa } from '../gateway/create-koa.ts';
 import { sendError } from '../gateway/unary-endpoint.ts';
+import type { BindOptions } from '../listener/bind.ts';
 import type { Logger } from '../log.ts';
 import { addMetricsRoutes, type Operations } from '../operations/operations-routes.ts';
 import type { Clock } from '../runtime/clock.ts';
@@ -15,7 +16,7 @@ import { HttpSide } from './http-side.ts';
 import { http2Side } from './http2-side.ts';
 import { type Declaration, Routes } from './routes.ts';
 
-export interface OperationsPortOptions {
+export interface OperationsPortOptions extends Pick<BindOptions, 'mayBeInstance'> {
   readonly operations: Operations;
   readonly browsers: BrowserPolicy;
   readonly listen: readonly ListenAddress[];
@@ -38,7 +39,7 @@ const bodyBytesMax = 64 * 1024;
 
 /** Rejects with a StartError if any port cannot be opened; the others are then closed. */
 export async function openOperationsPort(options: OperationsPortOptions): Promise<OperationsPort> {
-  const { clock, log } = options;
+  const { option, mayBeInstance, clock, log } = options;
   const router = new Routes();
   addMetricsRoutes(router, options.operations);
   const app = createKoa(log);
@@ -72,7 +73,7 @@ export async function openOperationsPort(options: OperationsPortOptions): Promis
   };
   try {
     for (const address of options.listen) {
-      ports.push(await listen({ ...address, option: options.option, clock, log, http2, http, connectionsMax }));
+      ports.push(await listen({ ...address, option, mayBeInstance, clock, log, http2, http, connectionsMax }));
     }
   } catch (error) {
     await close();

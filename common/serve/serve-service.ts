@@ -8,6 +8,7 @@ import { LargeAnswers } from '../api/large-answers.ts';
 import type { Method } from '../api/method.ts';
 import { WatchResponseCodec } from '../api/watch-response-codec.ts';
 import { createGateway, jsonBytesMax, maxRequestBytesDefault } from '../gateway/gateway.ts';
+import type { BindOptions } from '../listener/bind.ts';
 import type { Logger } from '../log.ts';
 import { healthHandler, healthMethods } from '../operations/grpc-health.ts';
 import { registerGrpcMetrics } from '../operations/grpc-metrics.ts';
@@ -26,7 +27,7 @@ import { http2Side } from './http2-side.ts';
 import { type OperationsPort, openOperationsPort } from './operations-port.ts';
 import type { Declaration, Guards, Routes } from './routes.ts';
 
-export interface ServeServiceOptions extends BrowserRules {
+export interface ServeServiceOptions extends BrowserRules, Pick<BindOptions, 'mayBeInstance'> {
   readonly service: Service;
   /** The ports to open. If one fails, all are closed. */
   readonly listen: readonly ListenAddress[];

@@ -1,6 +1,5 @@
-// Adapter: an HTTP/2 connection to an instance, shared by the gRPC calls of all clients.
+// An HTTP/2 connection to an instance, shared by the gRPC calls of all clients.
 
-import { connect } from 'node:net';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { type ConnectionEvents, Http2Connection } from '../../common/wire/http2/connection.ts';
 import type { HeaderField } from '../../common/wire/http2/header-field.ts';
@@ -9,7 +8,7 @@ import { RepeatedFields } from '../../common/wire/http2/hpack-encoder.ts';
 import { clientLimits } from '../../common/wire/http2/limits.ts';
 import type { AbortCause, Http2Stream, StreamReceiver } from '../../common/wire/http2/stream.ts';
 import { Http2Transport } from '../../common/wire/http2/transport.ts';
-import type { Place } from '../routes/open-instance.ts';
+import { openInstance, type Place } from '../routes/open-instance.ts';
 
 /** grpc-go's servers close connections on which PINGs come more often than every 5 minutes. */
 const keepAliveMs = 6 * 60_000;
@@ -42,7 +41,7 @@ export class Http2Upstream implements ConnectionEvents {
   readonly #sent = new WeakMap<RequestHead, RepeatedFields>();
 
   constructor(
-    { host, port }: Place,
+    place: Place,
     { connectMs, unreadMs, preamble }: Http2UpstreamOptions,
     clock: Clock,
     events: Http2UpstreamEvents,
@@ -51,7 +50,8 @@ export class Http2Upstream implements ConnectionEvents {
     const nowMs = () => clock.monotonicMs();
     this.#connection = new Http2Connection({ role: 'client', limits, events: this, nowMs });
     const times = { handshakeTimeoutMs: connectMs, keepAliveMs, keepAliveTimeoutMs, keepAliveWithoutStreams: false };
-    const socket = connect({ host, port, noDelay: true });
+    // Calls wait for the SETTINGS of the instance, which are not read before the socket is open.
+    const socket = openInstance(place, {});
     if (preamble !== undefined) socket.write(preamble);
     this.#transport = new Http2Transport(this.#connection, socket, clock, { ...times, unreadMs });
     this.#transport.start();

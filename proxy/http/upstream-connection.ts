@@ -74,10 +74,9 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     const { preamble, becomesStream } = options;
     this.key = keyOf(place);
     this.options = options;
-    const socket = openInstance(place, becomesStream ? undefined : this.#read);
+    const socket = openInstance(place, { opened: () => this.#begin(), read: becomesStream ? undefined : this.#read });
     if (preamble !== undefined) socket.write(preamble);
     if (becomesStream) socket.on('data', this.#read);
-    socket.on('connect', () => this.#begin());
     socket.on('drain', this.#drained).on('end', this.#ended).on('error', this.#failed);
     this.#socket = socket;
   }

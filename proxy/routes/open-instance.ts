@@ -1,7 +1,8 @@
-// Adapter: opens the connection to an instance.
+// Adapter: opens the connection to an instance, and refuses one that ends at Rollcall itself.
 
 import { Socket } from 'node:net';
 import { readBuffer } from './borrowed-bytes.ts';
+import { isOwnPort } from './own-ports.ts';
 
 /** After this silence, the system checks that the other side of a connection still exists. */
 export const keepAliveMs = 30_000;
@@ -32,16 +33,32 @@ class InstanceSocket extends Socket {
   }
 }
 
-/**
- * The socket is half-open. With `read`, it emits no `data`, and each chunk is valid only during
- * that call.
- */
-export function openInstance({ host, port }: Place, read?: (chunk: Buffer) => void): Socket {
+export interface InstanceListener {
+  /** The bytes of a client may be written from now on. Until then, the socket reads nothing. */
+  opened?(): void;
+  /** Takes the place of the socket's `data` event. The chunk is valid only during the call. */
+  readonly read?: ((chunk: Buffer) => void) | undefined;
+}
+
+/** The socket is half-open. If it does not open, it emits `error`. */
+export function openInstance({ host, port }: Place, { opened, read }: InstanceListener): Socket {
   const callback = (bytes: number): boolean => {
     read!(readBuffer.subarray(0, bytes));
     return true;
   };
   const onread = read && { buffer: readBuffer, callback };
   const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs, onread };
-  return new InstanceSocket(options).connect({ host, port });
+  const socket = new InstanceSocket(options).connect({ host, port }).pause();
+  const decide = (isOwn: boolean): void => {
+    if (isOwn)
+      socket.destroy(new Error(`${host} port ${port} belongs to Rollcall on this machine, and is not proxied`));
+    if (socket.destroyed) return;
+    socket.resume();
+    opened?.();
+  };
+  return socket.once('connect', () => {
+    const isOwn = isOwnPort(socket);
+    if (typeof isOwn === 'boolean') decide(isOwn);
+    else isOwn.then(decide, (error: Error) => socket.destroy(error));
+  });
 }

@@ -57,16 +57,18 @@ export class Tunnel implements Work {
 
   open(leg: Leg): void {
     const { client, preamble } = this.#parts;
-    const instance: Socket = openInstance(leg, (chunk) => instance.emit('data', chunk));
+    const instance: Socket = openInstance(leg, {
+      opened: () => {
+        leg.connected();
+        if (preamble !== undefined) instance.write(preamble);
+        if (this.#firstBytes === undefined) this.#join(leg, instance);
+        else this.#race(leg, instance, this.#firstBytes);
+      },
+      read: (chunk) => instance.emit('data', chunk),
+    });
     leg.cancel = () => instance.destroy();
     instance.on('error', ({ message }) => {
       if (!this.#isJoined || !leg.isHeard) leg.lost('broken', message);
-    });
-    instance.once('connect', () => {
-      leg.connected();
-      if (preamble !== undefined) instance.write(preamble);
-      if (this.#firstBytes === undefined) this.#join(leg, instance);
-      else this.#race(leg, instance, this.#firstBytes);
     });
     instance.once('data', (chunk: Buffer) => {
       leg.judged(undefined);

@@ -1,6 +1,7 @@
 // Attempts to reach what the port must not reach, and to make proxy and instance disagree on where
 // a request ends.
 
+import { connect } from 'node:net';
 import test from 'ava';
 import { exchangeBytes, httpInstance, rawInstance, startPort, web } from './port.ts';
 
@@ -93,9 +94,9 @@ test('no request can hide in another one', async (t) => {
   );
 });
 
-test('a service that leads back to the proxy is a loop, and ends', async (t) => {
+test('a service that relays requests back to the proxy is a loop, and ends', async (t) => {
   const { port, serve } = await startPort(t);
-  serve(port);
+  serve(await rawInstance(t, (socket) => socket.pipe(connect(port, '127.0.0.1')).pipe(socket)));
   const answer = await exchangeBytes(port, `GET / HTTP/1.1\r\nHost: ${web}\r\nConnection: close\r\n\r\n`);
   t.regex(answer, /^HTTP\/1\.1 508 Loop Detected\r\n/);
 });
