@@ -1,8 +1,10 @@
 // What the page shows about the members of the cluster: who leads, who lags, and whether one more
 // may fail. Pure: the answers of the members in, facts out.
 
+import { isApiError } from '../common/api/errors.ts';
 import type { Member, StatusResponse } from '../common/api/generated/messages.ts';
 import { isDenied } from '../common/client/is-denied.ts';
+import { isTlsProblem } from '../common/tls/tls-problem.ts';
 import type { ClusterFacts, MemberFacts } from './messages.ts';
 
 export interface AskedMember {
@@ -32,7 +34,7 @@ export function clusterFacts({ at, asked }: ClusterAnswers): ClusterFacts {
   );
   const leader = latest?.leader ?? 0n;
   const voters = asked.filter(({ member }) => !member.isLearner);
-  const answering = voters.filter(({ status }) => !(status instanceof Error) || isDenied(status)).length;
+  const answering = voters.filter(({ status }) => !(status instanceof Error) || isRefusal(status)).length;
   const nameOf = (id: bigint): string => {
     const member = asked.find((each) => each.member.id === id)?.member;
     return member?.name || id.toString(16);
@@ -40,13 +42,18 @@ export function clusterFacts({ at, asked }: ClusterAnswers): ClusterFacts {
   return {
     at,
     members: asked.map((each) => memberFacts(each, leader, newest)),
-    leader: leader === 0n ? (asked.some(({ status }) => isDenied(status)) ? hiddenLeader : '') : nameOf(leader),
+    leader: leader === 0n ? (voters.some(({ status }) => isRefusal(status)) ? hiddenLeader : '') : nameOf(leader),
     alarms: [...new Set(answers.flatMap(({ errors }) => errors))].flatMap((text) => {
       const found = alarmText.exec(text);
       return found === null ? [] : [`${found[2]} on ${nameOf(BigInt(found[1]!))}`];
     }),
     spare: answering - (Math.floor(voters.length / 2) + 1),
   };
+}
+
+/** The member runs, but does not tell its status. A learner cannot check a password. */
+export function isRefusal(status: StatusResponse | Error): boolean {
+  return isDenied(status) || isApiError(status, 'notSupportedForLearner') || isTlsProblem(status);
 }
 
 /** `no endpoint is available (http://core-3:2379: connect ECONNREFUSED …)`: the URL is known. */
@@ -57,7 +64,7 @@ function reasonOf({ message }: Error): string {
 function memberFacts({ member, status }: AskedMember, leader: bigint, newest: number): MemberFacts {
   const { id, name, isLearner, clientUrls } = member;
   const known = { id: id.toString(16), name, url: clientUrls[0] ?? '' };
-  if (isDenied(status)) return { ...known, role: isLearner ? 'learner' : 'member' };
+  if (isRefusal(status)) return { ...known, role: isLearner ? 'learner' : 'member' };
   if (status instanceof Error) return { ...known, role: 'silent', problem: reasonOf(status) };
   return {
     ...known,

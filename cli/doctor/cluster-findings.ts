@@ -1,17 +1,23 @@
 // What is wrong with the cluster, from the answers of its endpoints and members. Pure.
 
+import { isApiError } from '../../common/api/errors.ts';
 import type { StatusResponse } from '../../common/api/generated/messages.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { ServerFacts } from '../../common/client/server-facts.ts';
 import { formatDuration } from '../../common/config/units.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { isTlsProblem } from '../../common/tls/tls-problem.ts';
 import { type AskedMember, clusterFacts, hiddenLeader } from '../../dashboard/cluster-facts.ts';
+import type { ClusterFacts, MemberFacts } from '../../dashboard/messages.ts';
 import { timeText } from '../format/wall-time.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
+import { promoteAdvice, refusalAdvice } from './refusals.ts';
 
 /** The clock of an HTTP response has a resolution of a second, and the response takes time. */
 const clockToleranceMs = 3_000;
 const certificateSoonMs = 14 * 86_400_000;
 const spaceShareMax = 0.8;
+const majorityAdvice = 'start members until a majority runs; until then nothing can be written';
 
 export interface AskedEndpoint {
   readonly endpoint: string;
@@ -26,15 +32,8 @@ export function endpointFindings(asked: readonly AskedEndpoint[], nowMs: number)
   const findings: Finding[] = [];
   const clusters = new Map<string, string[]>();
   for (const { endpoint, status } of asked) {
-    if (isDenied(status)) {
-      findings.push(ok('endpoints', `${endpoint} answers, but shows its status to root only`));
-      continue;
-    }
     if (status instanceof Error) {
-      const advice =
-        'start the server there, or give the address of a core node with --endpoints or ROLLCALL_ENDPOINTS; ' +
-        'look at firewalls and at --cacert, --cert, --key';
-      findings.push(problem('endpoints', `${endpoint} does not answer: ${status.message}`, advice));
+      findings.push(failedEndpoint(endpoint, status));
       continue;
     }
     const id = (status.header?.clusterId ?? 0n).toString(16);
@@ -50,6 +49,32 @@ export function endpointFindings(asked: readonly AskedEndpoint[], nowMs: number)
     findings.push(ok('cluster id', `every endpoint that answers belongs to cluster ${[...clusters.keys()][0]}`));
   }
   return [...findings, ...clockFindings(asked), ...certificateFindings(asked, nowMs)];
+}
+
+function failedEndpoint(endpoint: string, error: Error): Finding {
+  if (isApiError(error, 'notSupportedForLearner')) return ok('endpoints', `${endpoint} answers, and is a learner`);
+  if (isDenied(error) && !isApiError(error, 'authFailed') && !isApiError(error, 'portNotChosen')) {
+    return ok('endpoints', `${endpoint} answers, but shows its status to root only`);
+  }
+  const refused = refusalAdvice(error);
+  if (refused !== undefined) return problem('endpoints', `${endpoint} cannot be asked: ${error.message}`, refused);
+  const advice =
+    'start the server there, or give the address of a core node with --endpoints or ROLLCALL_ENDPOINTS; ' +
+    'look at firewalls and at --cacert, --cert, --key';
+  return problem('endpoints', `${endpoint} does not answer: ${error.message}`, advice);
+}
+
+/** What the endpoints show of the quorum if the list of members cannot be read. */
+export function unlistedFindings(asked: readonly AskedEndpoint[], error: unknown): Finding[] {
+  const text = `cannot read the members: ${messageOf(error)}`;
+  const advice = refusalAdvice(error);
+  if (advice === undefined) return [problem('quorum', text, 'start the members that are down')];
+  const leaders = asked.flatMap(({ status }) => (status instanceof Error ? [] : [status.leader]));
+  const isLeaderless = leaders.length > 0 && leaders.every((leader) => leader === 0n);
+  return [
+    ...(isLeaderless ? [problem('quorum', 'no endpoint knows a leader', majorityAdvice)] : []),
+    warning('quorum', `not checked: ${text}`, advice),
+  ];
 }
 
 function clockFindings(asked: readonly AskedEndpoint[]): Finding[] {
@@ -83,29 +108,15 @@ export function certificateFinding(name: string, endsMs: number, nowMs: number):
 }
 
 export function memberFindings(asked: readonly AskedMember[], nowMs: number): Finding[] {
-  const { alarms, leader, members, spare } = clusterFacts({ at: nowMs, asked });
-  const silent = members.filter(({ role }) => role === 'silent');
-  const findings = silent.map(({ name, id, url, problem: why = '' }) => {
-    const advice = 'start it, or remove it with "rollcall member remove" if it is gone for good';
-    return problem('quorum', `member ${name || id} (${url || 'not started yet'}) does not answer: ${why}`, advice);
-  });
-  const answering = members.length - silent.length;
-  const leads = leader === hiddenLeader ? `${answering} of ${members.length} members answer` : `${leader} leads`;
-  if (leader === '') {
-    const advice = 'start members until a majority runs; until then nothing can be written';
-    findings.push(problem('quorum', `no leader: ${answering} of ${members.length} answer`, advice));
-  } else if (spare < 1) {
-    const [text, advice] =
-      members.length === 1
-        ? [
-            `${members[0]!.name || members[0]!.id} is the only member: if it fails, nothing can be written`,
-            'add two members: "rollcall member add"',
-          ]
-        : [`${leads}, but the cluster cannot lose another member`, 'start the members that are down'];
-    findings.push(warning('quorum', text, advice));
-  } else {
-    findings.push(ok('quorum', `${leads}; ${spare} of ${members.length} members may fail`));
-  }
+  const facts = clusterFacts({ at: nowMs, asked });
+  const { alarms, members } = facts;
+  const findings = [
+    ...members.flatMap((member, index) => memberFinding(member, asked[index]!.status) ?? []),
+    majorityFinding(
+      facts,
+      members.filter((_, index) => !asked[index]!.member.isLearner),
+    ),
+  ];
   for (const alarm of alarms) {
     const advice = alarm.startsWith('CORRUPT')
       ? 'replace that member: see "Replace a member" in docs/recovery.md'
@@ -119,4 +130,32 @@ export function memberFindings(asked: readonly AskedMember[], nowMs: number): Fi
     findings.push(warning('space', `member ${name || id} uses ${share}% of its quota`, advice));
   }
   return findings;
+}
+
+function memberFinding(member: MemberFacts, status: StatusResponse | Error): Finding | undefined {
+  const { name, id, url, role, problem: why = '' } = member;
+  const subject = `member ${name || id} (${url || 'not started yet'})`;
+  if (role === 'silent') {
+    const advice = 'start it, or remove it with "rollcall member remove" if it is gone for good';
+    return problem('quorum', `${subject} does not answer: ${why}`, advice);
+  }
+  if (isTlsProblem(status))
+    return problem('quorum', `${subject} cannot be asked: ${messageOf(status)}`, refusalAdvice(status)!);
+  return role === 'learner'
+    ? warning('quorum', `${subject} is a learner, and does not vote`, promoteAdvice(id))
+    : undefined;
+}
+
+function majorityFinding({ leader, members, spare }: ClusterFacts, voters: readonly MemberFacts[]): Finding {
+  const answering = voters.filter(({ role }) => role !== 'silent').length;
+  if (leader === '') return problem('quorum', `no leader: ${answering} of ${voters.length} answer`, majorityAdvice);
+  const leads = leader === hiddenLeader ? `${answering} of ${voters.length} members answer` : `${leader} leads`;
+  if (spare >= 1) return ok('quorum', `${leads}; ${spare} of ${voters.length} members may fail`);
+  if (members.length === 1) {
+    const text = `${members[0]!.name || members[0]!.id} is the only member: if it fails, nothing can be written`;
+    return warning('quorum', text, 'add two members: "rollcall member add"');
+  }
+  const advice =
+    answering < voters.length ? 'start the members that are down' : 'add or promote members until three of them vote';
+  return warning('quorum', `${leads}, but the cluster cannot lose another member`, advice);
 }

@@ -28,10 +28,12 @@ import {
   certificateFinding,
   endpointFindings,
   memberFindings,
+  unlistedFindings,
 } from '../doctor/cluster-findings.ts';
 import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
 import { nodeFindings, serviceFindings } from '../doctor/loss-findings.ts';
+import { refusalAdvice } from '../doctor/refusals.ts';
 import {
   agentClockFindings,
   agentFindings,
@@ -94,7 +96,8 @@ async function clusterFindings(session: Session): Promise<Finding[]> {
 }
 
 async function quorumFindings(session: Session, asked: readonly AskedEndpoint[]): Promise<Finding[]> {
-  const reachable = asked.find(({ status }) => !(status instanceof Error) || isDenied(status))?.endpoint;
+  const running = asked.filter(({ status }) => !(status instanceof Error) || isDenied(status) || isLearner(status));
+  const reachable = (running.find(({ status }) => !isLearner(status)) ?? running[0])?.endpoint;
   if (reachable === undefined) return [];
   const client = session.connect([reachable]);
   try {
@@ -109,8 +112,12 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
       ...(versions.length === 0 ? [] : await historyFindings(session, client)),
     ];
   } catch (error) {
-    return [problem('quorum', `cannot read the members: ${messageOf(error)}`, 'start the members that are down')];
+    return unlistedFindings(asked, error);
   }
+}
+
+function isLearner(status: StatusResponse | Error): boolean {
+  return status instanceof Error ? isApiError(status, 'notSupportedForLearner') : status.isLearner;
 }
 
 /** Empty for core nodes, whose status has the version of the API. An endpoint may be a proxy. */
@@ -169,9 +176,9 @@ async function registryFindings(session: Session, domain: string): Promise<Findi
       ...(await resolverCheck(serving, domain)),
     ];
   } catch (error) {
-    const advice = isDenied((error as Error).cause)
-      ? 'name a user who may read the registry, with --user and --password-file: "rollcall auth setup" creates one'
-      : 'solve the problems of the cluster first; DNS and proxies answer from their last known state';
+    const advice =
+      refusalAdvice((error as Error).cause ?? error) ??
+      'solve the problems of the cluster first; DNS and proxies answer from their last known state';
     return [problem('registry', `cannot be read: ${messageOf(error)}`, advice)];
   }
 }

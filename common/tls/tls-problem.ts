@@ -92,6 +92,12 @@ export function serverProblem(error: TlsError, flags: TlsFlags): string {
   }
 }
 
+/** Whether the error of a call has a text of `serverProblem`, which shows that a server listens. */
+export function isTlsProblem(error: unknown): boolean {
+  const words = /the server('s certificate| refuses| aborted the TLS| does not speak (TLS|HTTP\/2 over TLS))/;
+  return error instanceof Error && words.test(error.message);
+}
+
 /**
  * OpenSSL's errors have a code of their own or EPROTO, depending on the case; the reason is always
  * there.

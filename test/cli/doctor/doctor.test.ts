@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
-import { endpointFindings, memberFindings } from '../../../cli/doctor/cluster-findings.ts';
+import { endpointFindings, memberFindings, unlistedFindings } from '../../../cli/doctor/cluster-findings.ts';
 import { etcdVersionFindings } from '../../../cli/doctor/etcd-findings.ts';
 import type { Finding } from '../../../cli/doctor/finding.ts';
 import { agentFindings, keeperFinding, resolverFindings } from '../../../cli/doctor/registry-findings.ts';
@@ -10,6 +10,7 @@ import { apiError } from '../../../common/api/errors.ts';
 import { Member, ResponseHeader, StatusResponse } from '../../../common/api/generated/messages.ts';
 import { serverFacts } from '../../../common/client/server-facts.ts';
 import { defaultClientTls } from '../../../common/tls/client-tls.ts';
+import { serverProblem } from '../../../common/tls/tls-problem.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { Etcd, etcdctl } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -92,6 +93,53 @@ test('quorum: silent members, no leader, no spare member, space', (t) => {
   t.is(asked(status(7n, { leader: 0n }), down, down).at(-1), 'problem: no leader: 1 of 3 answer');
   const full = status(7n, { dbSizeInUse: 90, dbSizeQuota: 100 });
   t.deepEqual(asked(full, fine, fine), ['warning: member core-1 uses 90% of its quota']);
+});
+
+test('a learner, and a member that may not be asked, are not down', (t) => {
+  const members = [1n, 2n, 3n, 4n].map((id) =>
+    Member.create({ id, name: `core-${id}`, clientUrls: ['http://x:1'], isLearner: id === 4n }),
+  );
+  const found = (...statuses) =>
+    memberFindings(
+      members.map((member, index) => ({ member, status: statuses[index] })),
+      nowMs,
+    ).map(({ state, text, advice }) => `${state}: ${text}: ${advice}`);
+  const fine = status(7n);
+  for (const learner of [fine, permissionDenied, apiError('notSupportedForLearner')]) {
+    t.deepEqual(found(fine, fine, fine, learner), [
+      'warning: member core-4 (http://x:1) is a learner, and does not vote: ' +
+        'when it has caught up, promote it: "rollcall member promote 4"',
+      'ok: core-1 leads; 1 of 3 members may fail: ',
+    ]);
+  }
+  const flags = { cacert: '--cacert', cert: '--cert', key: '--key' };
+  const tlsErrors = [
+    { code: 'CERT_HAS_EXPIRED', message: '' },
+    { code: 'SELF_SIGNED_CERT_IN_CHAIN', message: '' },
+    { code: 'ERR_TLS_CERT_ALTNAME_INVALID', message: '' },
+    { code: 'ECONNRESET', message: '' },
+    { message: 'tlsv13 alert certificate required' },
+    { message: 'tlsv1 alert unknown ca' },
+    { message: 'wrong version number' },
+  ];
+  for (const error of tlsErrors) {
+    const text = found(fine, fine, new Error(serverProblem(error, flags)), fine).join('\n');
+    t.regex(text, /^problem: member core-3 .* cannot be asked: .*the server runs: correct --cacert/);
+    t.notRegex(text, /\bstart\b/);
+  }
+});
+
+test('without the list of members, the advice fits the reason, and a missing leader is still a problem', (t) => {
+  const found = (error, leader = 1n) =>
+    unlistedFindings([{ endpoint: 'a:1', status: status(7n, { leader }), facts: {}, askedMs: nowMs }], error)
+      .map(({ state, advice }) => `${state}: ${advice}`)
+      .join('\n');
+  t.regex(found(permissionDenied), /^warning: name a user[^\n]*$/);
+  t.regex(found(apiError('userEmpty')), /^warning: name a user[^\n]*$/);
+  t.is(found(apiError('authFailed')), 'warning: correct the user or the password');
+  t.regex(found(apiError('notSupportedForLearner')), /^warning: this member is a learner/);
+  t.is(found(new Error('timeout')), 'problem: start the members that are down');
+  t.regex(found(permissionDenied, 0n), /^problem: start members until a majority runs/);
 });
 
 test('resolver: names that do not exist, or lead elsewhere', (t) => {
