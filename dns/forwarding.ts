@@ -6,12 +6,23 @@ import { UsageError } from '../common/runtime/role.ts';
 import type { DnsSettings } from './options.ts';
 import type { Zone } from './zone.ts';
 
-export const forwarders = ['systemd-resolved', 'dnsmasq', 'unbound', 'bind', 'coredns', 'resolv.conf'] as const;
+export const forwarders = [
+  'systemd-resolved-link',
+  'systemd-resolved',
+  'dnsmasq',
+  'unbound',
+  'bind',
+  'coredns',
+  'resolv.conf',
+] as const;
 export type ForwarderName = (typeof forwarders)[number];
 
 const dnsPort = 53;
 /** resolv.conf(5): further ones are ignored. */
 const nameServersMax = 3;
+const link = 'rollcall';
+/** Link-local, and in a part that no host chooses by itself (RFC 3927 section 2.1). */
+const linkAddress = '169.254.255.86/32';
 
 export function forwardingText(name: ForwarderName, settings: DnsSettings): string {
   const lines = writers[name](settings, addressesFor(name, settings.listen));
@@ -21,8 +32,34 @@ export function forwardingText(name: ForwarderName, settings: DnsSettings): stri
 type Writer = (settings: DnsSettings, addresses: readonly HostPort[]) => readonly string[];
 
 const writers: Readonly<Record<ForwarderName, Writer>> = {
+  // systemd-resolved sends every lookup to its global servers. Only those of a link can be limited.
+  'systemd-resolved-link': ({ zone }, addresses) => [
+    `# /etc/systemd/system/rollcall-resolved.service (systemd 246 or newer)`,
+    '# Then: systemctl enable --now rollcall-resolved',
+    '[Unit]',
+    'Description=Forwards the domains of Rollcall, and no others, from systemd-resolved',
+    'Wants=systemd-resolved.service',
+    'After=systemd-resolved.service',
+    '[Service]',
+    'Type=oneshot',
+    'RemainAfterExit=yes',
+    '# The link carries nothing. systemd-resolved ignores one that has no address.',
+    `ExecStart=ip link add ${link} up type bridge`,
+    `ExecStart=ip address add ${linkAddress} dev ${link}`,
+    `ExecStart=resolvectl default-route ${link} no`,
+    `ExecStart=resolvectl llmnr ${link} no`,
+    `ExecStart=resolvectl dnssec ${link} no`,
+    `ExecStart=resolvectl dnsovertls ${link} no`,
+    `ExecStart=resolvectl domain ${link} ${domainsOf(zone, '~').join(' ')}`,
+    `ExecStart=resolvectl dns ${link} ${addresses.map(formatHostPort).join(' ')}`,
+    `ExecStopPost=-ip link delete ${link}`,
+    '[Install]',
+    'WantedBy=multi-user.target',
+  ],
   'systemd-resolved': ({ zone }, addresses) => [
     '# /etc/systemd/resolved.conf.d/rollcall.conf (systemd 246 or newer)',
+    '# With this file, Rollcall also gets a copy of all other lookups. To avoid that, print the',
+    '# configuration for "systemd-resolved-link" instead.',
     '[Resolve]',
     `DNS=${addresses.map(formatHostPort).join(' ')}`,
     `Domains=${domainsOf(zone, '~').join(' ')}`,

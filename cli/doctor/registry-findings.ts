@@ -80,7 +80,7 @@ export interface Resolution {
 export function resolverFindings({ name, expected, found }: Resolution): Finding[] {
   const advice =
     'let the resolver of this host ask Rollcall for the domain: "rollcall host --dns-print-forwarding ' +
-    'systemd-resolved" prints how; instead of systemd-resolved, it knows dnsmasq, unbound, bind, coredns and resolv.conf';
+    'systemd-resolved-link" prints how; it also knows dnsmasq, unbound, bind, coredns and resolv.conf';
   if (found instanceof Error) return [warning('resolver', `${name} cannot be resolved here: ${found.message}`, advice)];
   if (found.length === 0) return [warning('resolver', `${name} does not exist for programs on this host`, advice)];
   const isSame = found.some((address) => expected.includes(address));

@@ -15,7 +15,7 @@ interface Setup {
   readonly command: ServerProgram['command'];
 }
 
-const setups: Readonly<Record<Exclude<ForwarderName, 'systemd-resolved' | 'resolv.conf'>, Setup>> = {
+const setups: Readonly<Record<Exclude<ForwarderName, `systemd-resolved${string}` | 'resolv.conf'>, Setup>> = {
   dnsmasq: {
     main: (port) =>
       `port=${port}\nlisten-address=127.0.0.1\nbind-interfaces\nno-resolv\nstop-dns-rebind\nconf-file=rollcall.conf\n`,

@@ -38,3 +38,10 @@ test('CoreDNS, which may run in a pod, gets addresses on the network, other reso
   t.true(printed('dnsmasq', ...listen).includes('server=/rollcall.internal/127.0.0.1#8600'));
   t.throws(() => printed('dnsmasq', '--listen', ':0'), { instanceOf: UsageError });
 });
+
+test('the link for systemd-resolved gets our domains, and is no route for other names', (t) => {
+  const lines = printed('systemd-resolved-link', '--domain', 'rollcall.internal,consul');
+  const settings = lines.flatMap((line) => /^ExecStart=resolvectl (.*)/.exec(line)?.[1] ?? []);
+  t.is(settings[0], 'default-route rollcall no', 'before the link has a server');
+  t.deepEqual(settings.slice(-2), ['domain rollcall ~rollcall.internal ~consul', 'dns rollcall 127.0.0.1:8600']);
+});
