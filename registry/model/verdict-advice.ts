@@ -3,8 +3,14 @@
 
 import type { Instance, InstanceCheck } from './instance.ts';
 
+const refusedAdvice = 'nothing listens there: start the service, or correct its address or port';
+
 const causes: readonly (readonly [RegExp, string])[] = [
-  [/ECONNREFUSED|connection refused/i, 'nothing listens there: start the service, or correct its address or port'],
+  [/ECONNREFUSED (?:127\.0\.0\.1|::1):/, refusedAdvice],
+  [
+    /ECONNREFUSED|connection refused/i,
+    `${refusedAdvice}; if it listens only on 127.0.0.1, let it listen on this address too`,
+  ],
   [/EHOSTUNREACH|ENETUNREACH|no route to host/i, 'the address cannot be reached: look at the network and the address'],
   [/ENOTFOUND|EAI_AGAIN|no such host/i, 'the host name in the check has no address: correct it, or look at DNS'],
   [

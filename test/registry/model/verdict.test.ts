@@ -45,7 +45,14 @@ const cases: readonly {
     link: 'checks',
     sinceMs: 400,
     problem: /^tcp: no output; http: connect ECONNREFUSED 10\.0\.0\.5:8080$/,
-    advice: /nothing listens there/,
+    advice: /nothing listens there.*if it listens only on 127\.0\.0\.1/,
+  },
+  {
+    title: 'a check that is refused on loopback',
+    instance: { status: 'critical', checks: [{ ...refused, output: 'connect ECONNREFUSED 127.0.0.1:8080' }] },
+    link: 'checks',
+    problem: /ECONNREFUSED/,
+    advice: /^nothing listens there: start the service, or correct its address or port$/,
   },
   {
     title: 'a service that reports the problem of another one',
