@@ -9,7 +9,7 @@ import { versionText } from '../common/version-text.ts';
 import { prepareFirstProcess } from './first-process.ts';
 import { overview } from './help.ts';
 import { withoutSecrets } from './hidden-secrets.ts';
-import { complain, failureOf, installFatalHandlers, processShell } from './process-shell.ts';
+import { complain, failureOf, installFatalHandlers, nameProcess, processShell } from './process-shell.ts';
 import { rawArguments } from './raw-arguments.ts';
 import { roleNames } from './roles.ts';
 import type { RunContext } from './run-role.ts';
@@ -62,6 +62,7 @@ const argv = rawArguments(process.argv.slice(2));
 const shown = withoutSecrets(argv);
 // On Linux, this overwrites the command line in the process list.
 if (shown !== undefined) process.title = ['rollcall', ...shown].join(' ');
+nameProcess('rollcall');
 installFatalHandlers(commandOf(argv), { serves: serves(argv) });
 await prepareFirstProcess(complain);
 try {

@@ -2,7 +2,7 @@
 // success, 1 failure, 2 wrong usage or configuration. A second signal exits immediately with 128
 // plus its number, the convention of shells.
 
-import { writeSync } from 'node:fs';
+import { writeFileSync, writeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { printableText } from '../common/printable-text.ts';
 import { maskUrls } from '../common/runtime/mask-urls.ts';
@@ -35,6 +35,18 @@ export const processShell: ProcessShell = {
     process.exit(code);
   },
 };
+
+/**
+ * Sets the name that `ps`, `top` and `ss` show on Linux (proc(5)), where Node.js has `MainThread`.
+ * `process.title` would replace the command line as well.
+ */
+export function nameProcess(name: string): void {
+  try {
+    if (process.platform === 'linux') writeFileSync('/proc/self/comm', name);
+  } catch {
+    // Without /proc, nobody can read the name either.
+  }
+}
 
 export function signalExitCode(signal: StopSignal): number {
   return 128 + constants.signals[signal];

@@ -1,7 +1,7 @@
 // A role as a process: ready line, signals, exit codes, systemd. The tests use the server, because
 // bin/ treats all roles alike.
 
-import { readdir } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { freePort } from '../harness/free-ports.ts';
@@ -115,8 +115,8 @@ while True:
 `;
 
 import { eventually } from '../harness/eventually.ts';
-import { execute, memoryDirectory, spawnRollcall } from '../harness/rollcall.ts';
-import { withTools } from '../harness/tools.ts';
+import { execute, memoryDirectory, spawnRollcall, startRollcall } from '../harness/rollcall.ts';
+import { testUnless, withTools } from '../harness/tools.ts';
 
 withTools('systemd-notify', 'python3').serial('systemd is told when a role is ready and when it stops', async (t) => {
   const directory = memoryDirectory(t);
@@ -161,3 +161,12 @@ test.serial('a role goes on when nobody reads its log any more', async (t) => {
   t.is((await fetch(`${url}/v1/agent/self`)).status, 200);
   t.is((await agent.end('SIGTERM')).code, 0);
 });
+
+testUnless(process.platform === 'linux' ? undefined : 'only on Linux')(
+  'the process is named rollcall, and keeps its command line',
+  async (t) => {
+    const { pid } = await startRollcall(t, ['dns', '--listen=127.0.0.1:0', '--endpoints=127.0.0.1:1']);
+    t.is(await readFile(`/proc/${pid}/comm`, 'utf8'), 'rollcall\n');
+    t.regex(await readFile(`/proc/${pid}/cmdline`, 'utf8'), /\0dns\0--listen=/);
+  },
+);
