@@ -15,7 +15,7 @@ import { eventually } from '../harness/eventually.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
 import { base64, Installation, plain } from './installation.ts';
-import { agentData, type Expected, history, storeData } from './stored-data.ts';
+import { agentData, type Expected, history, routingData, storeData } from './stored-data.ts';
 
 const fixtures = join(import.meta.dirname, '../../../test/upgrade/fixtures');
 
@@ -53,6 +53,7 @@ for (const name of readdirSync(fixtures)) {
     await at.start('server');
     await holdsStore(t, at, expected);
     if (expected.history !== undefined) t.deepEqual(await history(at), expected.history);
+    if (expected.routing !== undefined) t.deepEqual(await routingData(at), expected.routing);
     await at.start('agent');
     t.deepEqual(await agentData(at), expected.agent);
     // The lease of the old agent lasts for an hour.
@@ -75,25 +76,37 @@ for (const name of readdirSync(fixtures)) {
   });
 }
 
-// Holds and copies end with time, so no process would use them any more.
-test('format 2: the saved copy of the registry and the record of a hold are read', async (t) => {
-  const { at, expected } = await unpacked(t, 'format-2-002105ba.tar.gz');
-  const values = {
-    dataDir: join(at.directory, 'dns'),
-    staleFor: Infinity,
-    endpoints: [expected.endpoint],
-    discoverySrv: '',
-  };
+/** Holds and copies end with time, so no process would use them any more. */
+async function savedCopy(directory: string, expected: Expected) {
+  const values = { dataDir: directory, staleFor: Infinity, endpoints: [expected.endpoint], discoverySrv: '' };
   const copy = await openRegistryCopy({
     values,
     service: new ModelEtcd().service,
     clock: realClock,
     log: silentLogger,
   });
-  const { entries } = (await copy!.read([defaultPrefix]))!;
-  const services = entries.flatMap(({ reading }) => (reading.kind === 'instance' ? reading.instance.service : []));
-  t.deepEqual(services.sort(), ['api', 'fixed', 'paused', 'silent', 'ttl']);
-  await at.start('server');
-  const [hold] = await at.rows('/rollcall/registry/held/', expected.revisions.last);
-  t.like(parseHeldRecord(Buffer.from(hold!.value!, 'base64')), { holder: 'agent' });
+  const saved = (await copy!.read([defaultPrefix], true))!;
+  const services = saved.entries.flatMap(({ reading }) =>
+    reading.kind === 'instance' ? reading.instance.service : [],
+  );
+  return { ...saved, services: services.sort() };
+}
+
+for (const name of readdirSync(fixtures).filter((each) => !each.startsWith('format-1'))) {
+  test(`${name}: the saved copy of the registry and the record of a hold are read`, async (t) => {
+    const { at, expected } = await unpacked(t, name);
+    const { services } = await savedCopy(join(at.directory, 'dns'), expected);
+    t.deepEqual(services, ['api', 'fixed', 'paused', 'silent', 'ttl']);
+    await at.start('server');
+    const [hold] = await at.rows('/rollcall/registry/held/', expected.revisions.last);
+    t.like(parseHeldRecord(Buffer.from(hold!.value!, 'base64')), { holder: 'agent' });
+  });
+}
+
+test('0.2.0: a saved copy of only the services in use is read, with policies and datacenters', async (t) => {
+  const { at, expected } = await unpacked(t, 'format-2-2ae0336b.tar.gz');
+  const { services, isWhole, routing } = await savedCopy(join(at.directory, 'proxy'), expected);
+  t.deepEqual([services, isWhole], [['api'], false]);
+  t.regex(JSON.stringify(routing), /dc2.*127\.0\.0\.1:1/);
+  t.regex(JSON.stringify(routing), /api.*failover/);
 });

@@ -13,7 +13,16 @@ import { eventually } from '../harness/eventually.ts';
 import { freePort } from '../harness/free-ports.ts';
 import { memoryDirectory, type Scope } from '../harness/rollcall.ts';
 import { type Answer, base64, Installation, parsed, plain } from './installation.ts';
-import { agentRequests, clusterRequests, commandsWithJson, commandsWithTables, v3Calls } from './sample-requests.ts';
+import {
+  agentRequests,
+  clusterRequests,
+  commandsWithJson,
+  commandsWithTables,
+  routingCommands,
+  routingRequests,
+  routingSetup,
+  v3Calls,
+} from './sample-requests.ts';
 
 export const recordedPath = join(import.meta.dirname, '../../../test/upgrade/recorded-interface.txt');
 
@@ -76,19 +85,30 @@ async function agentRoutes(at: Installation): Promise<string[]> {
   return lines;
 }
 
-async function commandOutputs(at: Installation): Promise<string[]> {
+async function commandOutputs(at: Installation, withJson: readonly string[], withTables = withJson): Promise<string[]> {
   const lines: string[] = [];
-  for (const command of commandsWithJson) {
+  for (const command of withJson) {
     lines.push(...fieldLines(command, parsed((await at.cli(...command.split(' '), '-w', 'json')).stdout)));
   }
-  for (const command of commandsWithTables) {
+  for (const command of withTables) {
     const { code, stdout } = await at.cli(...command.split(' '));
     const header = code === 0 ? (stdout.split('\n').find((line) => /[A-Z]/.test(line)) ?? '') : '';
     const titles = header.split(/\s*\|\s*| {2,}/).filter((title) => title !== '');
     lines.push(...titles.map((title, index) => `column ${command} ${index + 1} ${title}`));
   }
+  return lines;
+}
+
+async function routing(at: Installation): Promise<string[]> {
+  for (const command of routingSetup) await at.cli(...command.split(' '));
+  const lines = await commandOutputs(at, routingCommands);
+  for (const line of routingRequests) lines.push(...routeLines(`agent ${line}`, await at.request('agent', line)));
+  return lines;
+}
+
+async function versionLines(at: Installation): Promise<string[]> {
   const version = (await at.run('version')).stdout.split('\n').slice(0, 4);
-  return [...lines, ...version.map((line, index) => `line version ${index + 1} ${line.split(':')[0]}`)];
+  return version.map((line, index) => `line version ${index + 1} ${line.split(':')[0]}`);
 }
 
 async function metrics(at: Installation, port: 'server' | 'agent' | 'proxy' | 'dnsMetrics'): Promise<string[]> {
@@ -137,7 +157,9 @@ export async function offeredInterface(t: Scope, bin: string): Promise<ReadonlyS
   }
   await at.v3('lease/grant', { ID: 1, TTL: 3600 });
   await at.v3('kv/put', { key: base64('/leased'), value: base64('x'), lease: 1 });
-  lines.push(...(await storedValues(at)), ...(await commandOutputs(at)), ...(await agentRoutes(at)));
+  lines.push(...(await storedValues(at)), ...(await commandOutputs(at, commandsWithJson, commandsWithTables)));
+  lines.push(...(await versionLines(at)), ...(await agentRoutes(at)));
+  if (lines.includes('command datacenter')) lines.push(...(await routing(at)));
   for (const port of ['server', 'proxy'] as const) lines.push(...(await clusterRoutes(at, port)));
   for (const port of ['server', 'agent', 'proxy'] as const) lines.push(...(await metrics(at, port)));
   if (hasDnsMetrics) lines.push(...(await metrics(at, 'dnsMetrics')));

@@ -99,3 +99,12 @@ export const commandsWithTables: readonly string[] = [
   'endpoint health -w table',
   'endpoint hashkv -w table',
 ];
+
+/** Nothing listens at the other datacenter. */
+export const routingSetup: readonly string[] = [
+  'datacenter add dc2 --urls=http://127.0.0.1:1',
+  'service policy set web --prefer-zone --min-instances=2 --failover=dc2',
+];
+/** After `routingSetup`; each has both JSON and a table. */
+export const routingCommands: readonly string[] = ['datacenter list', 'service policy show'];
+export const routingRequests: readonly string[] = gets('/v1/health/service/web?policy');

@@ -21,6 +21,8 @@ export interface Expected {
   readonly agent: AgentData;
   /** Absent if the release has no journal. */
   readonly history?: readonly string[];
+  /** Absent if the release has no policies and datacenters. */
+  readonly routing?: unknown;
 }
 
 export interface AgentData {
@@ -59,4 +61,13 @@ export async function history(at: Installation): Promise<readonly string[]> {
   const { stdout } = await at.cli('service', 'history', '--since=2020-01-01T00:00:00Z', '-w', 'json');
   const entries = JSON.parse(stdout) as readonly { firstMs: number; event: string; name: string }[];
   return entries.map(({ firstMs, event, name }) => `${firstMs} ${event} ${name}`);
+}
+
+export async function routingData(at: Installation): Promise<unknown> {
+  const json = async (...words: string[]) => JSON.parse((await at.cli(...words, '-w', 'json')).stdout);
+  const datacenters = (await json('datacenter', 'list')) as readonly Record<string, unknown>[];
+  return {
+    policies: await json('service', 'policy', 'show'),
+    datacenters: datacenters.map(({ name, urls }) => ({ name, urls })),
+  };
 }

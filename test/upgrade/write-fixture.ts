@@ -7,9 +7,16 @@ import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { eventually } from '../harness/eventually.ts';
 import { freePort } from '../harness/free-ports.ts';
-import { execute, type Output, type Scope, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
+import {
+  execute,
+  type Output,
+  type Running,
+  type Scope,
+  spawnProgram,
+  temporaryDirectory,
+} from '../harness/rollcall.ts';
 import { base64, Installation, withScope } from './installation.ts';
-import { agentData, type Expected, history, leaseId, storeData } from './stored-data.ts';
+import { agentData, type Expected, history, leaseId, routingData, storeData } from './stored-data.ts';
 
 const rootPassword = 'fixture';
 
@@ -71,6 +78,14 @@ async function fillLater(t: Scope, at: Installation, bin: string): Promise<void>
   await eventually('the journal', async () => (await history(at)).some((line) => /held silent/.test(line)));
 }
 
+/** What came with 0.2.0: a datacenter, a policy, and a saved copy of only the services in use. */
+async function fillRouting(at: Installation): Promise<Running> {
+  await must(at.cli('datacenter', 'add', 'dc2', '--urls=http://127.0.0.1:1'));
+  await must(at.cli('service', 'policy', 'set', 'api', '--prefer-zone', '--min-instances=2', '--failover=dc2'));
+  const flags = [`--data-dir=${join(at.directory, 'proxy')}`, '--follow=used', `--route=${at.address('services')}=api`];
+  return at.start('proxy', ...flags);
+}
+
 async function writeFixture(t: Scope, bin: string, file: string): Promise<void> {
   const directory = temporaryDirectory(t);
   const at = await Installation.at(t, { bin, directory });
@@ -91,12 +106,15 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   const agent = await at.start('agent', '--lease-ttl=1h');
   await fillAgent(at);
   if (!isFirstRelease) await fillLater(t, at, bin);
+  const proxy = (await at.run('datacenter', '--help')).code === 0 ? await fillRouting(at) : undefined;
   const ofAgent = await agentData(at);
   await agent.end('SIGKILL');
   await dns?.end('SIGTERM');
+  await proxy?.end('SIGTERM');
   const revisions = { past, last: await at.put('/data/last', 'x') };
   const expected: Expected = {
     ...(isFirstRelease ? {} : { rootPassword, history: await history(at) }),
+    ...(proxy === undefined ? {} : { routing: await routingData(at) }),
     endpoint: at.address('server'),
     revisions,
     store: await storeData(at, revisions),
