@@ -66,7 +66,7 @@ spec:
                   matchLabels: { app.kubernetes.io/name: rollcall }
       containers:
         - name: server
-          image: rollcall:0.2.0
+          image: rollcall:0.3.0
           args: [server]
           env:
             - name: ROLLCALL_NAME

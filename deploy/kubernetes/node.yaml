@@ -34,7 +34,7 @@ spec:
       initContainers:
         # Kubernetes creates the directory as root.
         - name: owner
-          image: rollcall:0.2.0
+          image: rollcall:0.3.0
           command: [/usr/lib/rollcall/bin/node, -e]
           args: ["fs.chownSync('/var/lib/rollcall', 10001, 10001)"]
           securityContext:
@@ -47,7 +47,7 @@ spec:
             - { name: data, mountPath: /var/lib/rollcall }
       containers:
         - name: host
-          image: rollcall:0.2.0
+          image: rollcall:0.3.0
           args: [host]
           env:
             - name: ROLLCALL_ENDPOINTS

@@ -43,7 +43,7 @@ spec:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
         - name: agent
-          image: rollcall:0.2.0
+          image: rollcall:0.3.0
           args: [agent, --config-dir=/etc/rollcall/services]
           env:
             # The namespace of core.yaml.
