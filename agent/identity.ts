@@ -2,8 +2,8 @@
 // one was set.
 
 import { UsageError } from '../common/runtime/role.ts';
-import { labelProblem } from '../registry/model/dns-label.ts';
 import { parseAddress } from '../registry/model/instance-value.ts';
+import { nodeNameProblem } from '../registry/model/node-name.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 
 export interface Identity {
@@ -21,7 +21,7 @@ export function resolveIdentity(
   addressFlag: string,
 ): Identity {
   const node = nodeGiven === '' ? ownNodeName() : nodeGiven;
-  const problem = labelProblem('name', node);
+  const problem = nodeNameProblem('name', node);
   if (problem !== undefined) throw new UsageError(`--node: ${problem}`);
   if (addressGiven === '') return { node, address: undefined };
   const parsed = parseAddress(addressGiven);

@@ -3,6 +3,7 @@
 // need not be reachable: the agent serves its API, checks its services, and registers them once the
 // cluster is available.
 
+import { hostname } from 'node:os';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { OpenSockets } from '../common/client/open-sockets.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
@@ -26,7 +27,7 @@ import { probeLookup } from './checks/probe-lookup.ts';
 import { watchClock } from './clock-watch.ts';
 import { openDefinitionDirectory } from './definitions/definition-directory.ts';
 import { startContainers } from './docker/docker-options.ts';
-import { endOrphans } from './exec/end-orphans.ts';
+import { endOrphans, ownProcess } from './exec/end-orphans.ts';
 import { type HttpListener, listenHttp } from './listen.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
 import { openApi } from './open-api.ts';
@@ -146,6 +147,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     node,
     random,
     udpPorts,
+    machine: { hostName: hostname(), process: ownProcess() },
     service: client,
     leaseTtlMs: values.leaseTtl,
     dropExpired: values.dropExpired,

@@ -4,6 +4,7 @@
 import type { Service } from '../common/api/generated/service.ts';
 import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import type { HolderPlace } from '../registry/model/lease-record.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import type { FileContent } from './definitions/definition-files.ts';
 import { recoverRegistrations } from './sources/registry-source.ts';
@@ -29,6 +30,8 @@ export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' 
   readonly hasFiles: boolean;
   /** The ports of this host that receive datagrams. */
   readonly udpPorts: () => ReadonlySet<number>;
+  /** For the record of its lease. */
+  readonly machine?: Omit<HolderPlace, 'address'>;
 }
 
 export interface OpenedAgent {
@@ -84,7 +87,8 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
       void memory.changed();
     },
     begin(sourcesRead) {
-      const holder = { node, name: 'agent', dropExpired };
+      const place = (): HolderPlace => ({ ...options.machine, address: options.hostAddress.current });
+      const holder = { node, name: 'agent', dropExpired, place };
       const onDenied = (keys: readonly string[]): void => agent.publisher.setProblems('rights', deniedProblems(keys));
       const started = new Registrar({
         ...options,

@@ -2,7 +2,6 @@
 // others from the registry.
 
 import type { Catalog, Need } from '../registry/catalog/catalog.ts';
-import { dnsLabel } from '../registry/model/dns-label.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { nodeNameOf } from '../registry/model/node.ts';
 import type { ReadHealth } from './checks/alias-probe.ts';
@@ -46,7 +45,7 @@ interface FoundInstance {
 }
 
 function nodeHealth(catalog: Catalog, name: string): ProbeResult {
-  const node = catalog.node(dnsLabel(name));
+  const node = catalog.node(name);
   if (node === undefined) return probeResult('critical', `no agent is registered for the node ${name}`);
   const failing = (node.checks ?? []).filter(({ status }) => status !== 'passing');
   const status = worstStatus(failing.map((check) => check.status));

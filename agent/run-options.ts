@@ -74,7 +74,7 @@ export const options = defineOptions({
     default: '',
     placeholder: 'NAME',
     section,
-    help: 'name of this node (default: the host name)',
+    help: 'name of this node; may have dots (default: the host name up to its first dot)',
   },
   zone: { ...siteOptions.zone, section, help: 'zone of the instance' },
   check: {

@@ -1,7 +1,6 @@
 // The checks to which sessions can be bound. Those of this agent's own services come from the agent
 // itself, because the registry learns of a change a little later.
 
-import { dnsLabel } from '../registry/model/dns-label.ts';
 import type { CheckStatus } from '../registry/model/instance.ts';
 import type { AgentControl } from './api/agent-routes.ts';
 import { catalogReads } from './api/catalog-reads.ts';
@@ -30,7 +29,7 @@ export function sessionChecks(node: string, own: OwnServices, registry: Registry
       if (isSame(node)) return node;
       // Sessions can be listed without the registry.
       const catalog = await registry.current('nodes').catch(() => undefined);
-      const known = catalog?.node(dnsLabel(name))?.name;
+      const known = catalog?.node(name)?.name;
       return known !== undefined && isSame(known) ? known : name;
     },
     async of(name) {

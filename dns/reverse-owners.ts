@@ -2,9 +2,10 @@
 // or to an instance there if no node is registered. That name leads back to the address, which
 // programs check. All other reverse names are not ours: the recursor may know them.
 
+import { dnsNamesOf } from '../registry/catalog/node-index.ts';
 import { dnsLabel, instanceLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
 import { isServing } from '../registry/model/instance.ts';
-import { labelsAbove, type Name, nameFromText, nameOf } from './name.ts';
+import { labelsAbove, type Name, nameFromText, nameOctetsMax, nameOf } from './name.ts';
 import { bare, type Owner, owner, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';
 import { pointerRecord } from './service-records.ts';
@@ -56,8 +57,12 @@ function nameAt({ zone, catalog }: Sources, address: Buffer): Name | undefined {
   const instances: Name[] = [];
   for (const occupant of catalog.at(address)) {
     if (occupant.kind === 'node') {
-      // Of two keys with the same label, only one can be found by name.
-      if (catalog.node(occupant.label) === occupant.node) nodes.push(nameOf(occupant.label, 'node') + zone.apex);
+      // A name may lead to another node, or be too long for this domain.
+      const own = dnsNamesOf(occupant.node)
+        .filter((text) => catalog.nodeNamed(text) === occupant.node)
+        .map((text) => nameFromText(`${text}.node`) + zone.apex)
+        .find((name) => name.length <= nameOctetsMax);
+      if (own !== undefined) nodes.push(own);
     } else if (isServing(occupant.member.instance)) {
       const { instance } = occupant.member;
       instances.push(nameOf(instanceLabel(instance), dnsLabel(instance.service, serviceOctetsMax)) + zone.instances);

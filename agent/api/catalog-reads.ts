@@ -174,7 +174,7 @@ export function unchangedTest(catalog: Catalog, read: CatalogRead, name: string)
   const sources = (): unknown[] => {
     const found: unknown[] = [];
     for (const member of catalog.service(label)?.whole().members() ?? [])
-      found.push(member, catalog.node(dnsLabel(member.instance.node)));
+      found.push(member, catalog.node(member.instance.node));
     return found;
   };
   const [index, before] = [indexOf(catalog, read, name), sources()];
@@ -304,7 +304,7 @@ function recordedNodes(catalog: Catalog, query: CatalogQuery): readonly CatalogN
 function onNode(catalog: Catalog, name: string) {
   const wanted = name.toLowerCase();
   const entries = sorted(entriesWith(catalog, (instance) => nodeNameOf(instance).toLowerCase() === wanted));
-  return { node: catalog.node(dnsLabel(name)) ?? entries[0]?.node, entries };
+  return { node: catalog.node(name) ?? entries[0]?.node, entries };
 }
 
 /** Filters apply to the services. */

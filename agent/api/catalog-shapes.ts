@@ -4,7 +4,6 @@
 import { isIP } from 'node:net';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Member, Revisions } from '../../registry/catalog/selection.ts';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
 import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/instance.ts';
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
@@ -35,7 +34,7 @@ export type InstanceRow = Pick<Member, 'instance' | keyof Revisions>;
 
 export function nodeOf(catalog: Catalog, { instance, createRevision, modRevision }: Member): CatalogNode {
   const { node, address } = instance;
-  const record = node === '' ? undefined : catalog.node(dnsLabel(node));
+  const record = node === '' ? undefined : catalog.node(node);
   const name = nodeNameOf(instance);
   // Nearly always. A copy for each instance would take longer than the rest of an answer.
   if (record?.name === name) return record;

@@ -5,6 +5,7 @@
 //     -> service web, id host-a:shop:80, port 8080 on the address of the host, tag v2
 
 import { isLoopback } from '../../common/config/host-port.ts';
+import { dnsLabel } from '../../registry/model/dns-label.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import { type FieldPath, FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
@@ -32,6 +33,8 @@ const ownSettings = new Set(['name', 'id', 'tags', 'ignore', ...checkSettings]);
 const portsMax = 100;
 /** Names of settings in messages. */
 const shownLengthMax = 100;
+/** A longer name would leave no room for the container in the ids of service and checks. */
+const nodeInIdCharsMax = 128;
 const wildcards = new Set(['', '0.0.0.0', '::']);
 
 /** Where clients reach a port. An empty address means that of the host. */
@@ -95,7 +98,8 @@ interface PortFacts {
 function serviceFields({ container, port, place, settings, isGroup, node }: PortFacts): Record<string, unknown> {
   const { values, ofPort } = settings;
   const isUdp = port.protocol === 'udp';
-  const id = values.get('id') || `${node}:${container.name}:${port.port}${isUdp ? ':udp' : ''}`;
+  const host = node.length > nodeInIdCharsMax ? dnsLabel(node) : node;
+  const id = values.get('id') || `${host}:${container.name}:${port.port}${isUdp ? ':udp' : ''}`;
   const suffix = isGroup && !ofPort.has('name') ? `-${port.port}` : '';
   const check = checkFields(values, place);
   return {

@@ -11,7 +11,6 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Revisions } from '../../registry/catalog/selection.ts';
 import { type ChangeNote, noteOperation } from '../../registry/model/change-note.ts';
-import { dnsLabel } from '../../registry/model/dns-label.ts';
 import { type Instance, instanceBytesMax } from '../../registry/model/instance.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { requestSource } from '../api/consul-registration.ts';
@@ -151,7 +150,7 @@ export function readBody<T>(body: unknown, parse: (body: unknown, reader: FieldR
 }
 
 export function storedNode(catalog: Catalog, name: string): StoredNode {
-  const node = catalog.node(dnsLabel(name));
+  const node = catalog.node(name);
   const revisions = new Map<string, Revisions>(node === undefined ? [] : [[nodeKey(node.name), node]]);
   const instances = new Map<string, Instance>();
   for (const service of catalog.services()) {

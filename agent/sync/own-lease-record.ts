@@ -1,6 +1,11 @@
 // The record of this process's lease, in the form of its other records.
 
-import { formatLeaseRecord, type LeaseRecord, leaseRecordKey } from '../../registry/model/lease-record.ts';
+import {
+  formatLeaseRecord,
+  type HolderPlace,
+  type LeaseRecord,
+  leaseRecordKey,
+} from '../../registry/model/lease-record.ts';
 import type { DesiredRecord } from './desired-records.ts';
 
 export interface LeaseHolder {
@@ -9,12 +14,18 @@ export interface LeaseHolder {
   readonly name: string;
   /** Its instances are dropped as soon as the lease expires. */
   readonly dropExpired: boolean;
+  /** The result changes with the address of the host. */
+  readonly place?: () => HolderPlace;
+}
+
+export interface OwnLease extends Pick<LeaseRecord, 'ttlSeconds' | 'since'> {
+  readonly leaseId: bigint;
 }
 
 export function ownLeaseRecord(
-  { node, name, dropExpired }: LeaseHolder,
-  { leaseId, ...lease }: { readonly leaseId: bigint } & Pick<LeaseRecord, 'ttlSeconds' | 'since'>,
+  { node, name, dropExpired, place }: LeaseHolder,
+  { leaseId, ...lease }: OwnLease,
 ): readonly [string, DesiredRecord] {
-  const value = formatLeaseRecord({ node, holder: name, ...lease, dropExpired });
+  const value = formatLeaseRecord({ node, holder: name, ...lease, dropExpired, ...place?.() });
   return [leaseRecordKey(node, leaseId), { value, essence: value }];
 }

@@ -18,7 +18,7 @@ import { sayGoodbye } from '../../registry/model/lease-announcement.ts';
 import { auditPeriodMs } from './audit.ts';
 import type { DesiredRecords, RecordChanges } from './desired-records.ts';
 import { type LeaseJournal, noLeaseJournal } from './lease-journal.ts';
-import { type LeaseHolder, ownLeaseRecord } from './own-lease-record.ts';
+import { type LeaseHolder, type OwnLease, ownLeaseRecord } from './own-lease-record.ts';
 import { PassLoop } from './pass-loop.ts';
 import { agentLeases } from './previous-records.ts';
 import { PublishedKeys } from './published-keys.ts';
@@ -84,6 +84,8 @@ export class Registrar {
   readonly #pace: Pace;
   readonly #wantedRecords = new WantedRecords();
   #leaseId: bigint | undefined;
+  /** The lease that was granted last; undefined if this process may not write its record. */
+  #recordedLease: OwnLease | undefined;
   /** The records are about to be put for the first time, or again after their lease expired. */
   #awaitsRoom = false;
   #auditDue = false;
@@ -228,16 +230,15 @@ export class Registrar {
   }
 
   #granted(leaseId: bigint, ttlSeconds: number): void {
-    const { clock, holder, log } = this.#options;
+    const { clock, log } = this.#options;
     const fields = { lease: leaseId.toString(16) };
     this.#leaseId = leaseId;
     if (leaseId === this.#retired.current) {
       log.info('the lease still exists', fields);
     } else {
       log.info('lease granted', fields);
-      if (holder !== undefined) {
-        this.#wantedRecords.setLeaseRecord(ownLeaseRecord(holder, { leaseId, ttlSeconds, since: clock.wallMs() }));
-      }
+      this.#recordedLease = { leaseId, ttlSeconds, since: clock.wallMs() };
+      this.#describeLease();
       this.counters.leasesGranted++;
       // The records of the last process must be moved before its leases expire.
       this.#awaitsRoom = this.#retired.current !== undefined || this.#retired.all().size === 0;
@@ -259,6 +260,13 @@ export class Registrar {
     const { clock, service } = this.#options;
     const others = [...this.#retired.all()].filter((id) => id !== leaseId);
     void renewLeases(service, others, { clock, timeoutMs: renewTimeoutMs });
+  }
+
+  /** The address of the host is found after the lease is granted, and may change. */
+  #describeLease(): void {
+    const { holder } = this.#options;
+    const lease = this.#recordedLease;
+    this.#wantedRecords.setLeaseRecord(holder && lease && ownLeaseRecord(holder, lease));
   }
 
   /** The keeper has already logged the loss. */
@@ -290,6 +298,7 @@ export class Registrar {
     }
     this.#awaitsRoom = false;
     const scope = this.#wantedRecords.takeScope();
+    if (scope === undefined) this.#describeLease();
     if (this.#looksForFormer) await this.#findFormer();
     const auditFailure = this.#auditDue ? await this.#audit().catch((error: unknown) => error) : undefined;
     const plan = reconcile({
@@ -352,7 +361,8 @@ export class Registrar {
   async #putLeaseRecord(key: string, leaseId: bigint): Promise<void> {
     const record = this.#wantedRecords.all?.get(key);
     if (record === undefined || (await this.#published.putLeaseRecord({ key, record, leaseId }))) return;
-    this.#wantedRecords.setLeaseRecord(undefined);
+    this.#recordedLease = undefined;
+    this.#describeLease();
   }
 
   /** A snapshot brings back leases that have ended, with the registrations of that time. */

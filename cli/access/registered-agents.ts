@@ -2,9 +2,9 @@
 
 import { RangeRequest } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { labelProblem } from '../../registry/model/dns-label.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { defaultPrefix, parseKey } from '../../registry/model/key-layout.ts';
+import { nodeNameProblem } from '../../registry/model/node-name.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import type { AgentServices } from './wanted-access.ts';
@@ -30,7 +30,7 @@ export async function registeredAgents(session: Session): Promise<AgentServices>
 function note(key: string, agents: Map<string, Set<string>>): void {
   const parsed = parseKey(key);
   const node = parsed.kind === 'node' ? parsed.name : parsed.kind === 'instance' ? nodeOfSlot(parsed.id) : undefined;
-  if (node === undefined || labelProblem('name', node) !== undefined) return;
+  if (node === undefined || nodeNameProblem('name', node) !== undefined) return;
   const services = agents.get(node) ?? new Set();
   agents.set(node, services);
   if (parsed.kind !== 'instance') return;

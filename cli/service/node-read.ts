@@ -4,7 +4,7 @@ import type { Instance } from '../../registry/model/instance.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { leasesPrefix } from '../../registry/model/keeper-keys.ts';
 import { nodesPrefix } from '../../registry/model/key-layout.ts';
-import { parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { type LeaseRecord, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import type { Session } from '../session.ts';
 import { type ListedNode, nodeRows } from './node-rows.ts';
@@ -19,12 +19,16 @@ export async function recordedNodes(session: Session): Promise<readonly Node[]> 
   });
 }
 
+export async function recordedLeases(session: Session): Promise<readonly LeaseRecord[]> {
+  return (await readRows(session, leasesPrefix())).rows.flatMap(({ value }) => parseLeaseRecord(value) ?? []);
+}
+
 /** `instances`: those of all services. `entries`: the journal of the last day. */
 export async function readNodes(
   session: Session,
   { instances, entries }: { readonly instances: readonly Instance[]; readonly entries: readonly JournalEntry[] },
 ): Promise<ListedNode[]> {
   const nodes = await recordedNodes(session);
-  const leases = (await readRows(session, leasesPrefix())).rows.flatMap(({ value }) => parseLeaseRecord(value) ?? []);
+  const leases = await recordedLeases(session);
   return nodeRows({ nodes, leases, instances, entries, nowMs: session.clock.wallMs() });
 }

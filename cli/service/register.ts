@@ -11,6 +11,7 @@ import { hostNetwork } from '../../common/host/host-network.ts';
 import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
+import { dnsLabel, labelProblem } from '../../registry/model/dns-label.ts';
 import { formatInstance, type Instance } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { registrationProblem } from '../../registry/model/instance-value.ts';
@@ -40,7 +41,7 @@ const registerOptions = {
   },
   id: textFlag('', 'ID', 'id of the instance (default: <node>-<service>-<port>, without a port a random one)'),
   address: textFlag('', 'ADDR', 'address of the instance (default: the one that this host uses to reach the cluster)'),
-  node: textFlag('', 'NAME', 'node that it runs on (default: the host name)'),
+  node: textFlag('', 'NAME', 'node that it runs on (default: the host name up to its first dot)'),
   protocol: textFlag('tcp', 'NAME', 'tcp, udp, or an application protocol'),
   tag: { ...list, placeholder: 'TAG', help: 'tag of the instance; may be repeated' },
   meta: { ...list, placeholder: 'NAME=VALUE', help: 'free-form information; may be repeated' },
@@ -119,6 +120,11 @@ function at(address: string, instance: Placeless): Instance {
   return { ...instance, address, slot: instanceSlot({ ...instance, address }) };
 }
 
+/** The name of a node may have dots, or be too long for an id. */
+function validId(text: string): string {
+  return labelProblem('id', text) === undefined ? text : dnsLabel(text);
+}
+
 function instanceOf(
   service: string,
   values: OptionValues<typeof registerOptions>,
@@ -133,7 +139,7 @@ function instanceOf(
   return {
     service,
     node,
-    id: values.id === '' ? `${node}-${service}-${values.port ?? randomMark(random)}` : values.id,
+    id: values.id === '' ? validId(`${node}-${service}-${values.port ?? randomMark(random)}`) : values.id,
     port: values.port ?? 0,
     protocol: values.protocol,
     tags: values.tag,

@@ -3,7 +3,7 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import { labelProblem } from '../../registry/model/dns-label.ts';
+import { nodeNameProblem } from '../../registry/model/node-name.ts';
 import { type AccessStep, planAccess } from '../access/access-plan.ts';
 import { carryOut, existingAccess, passwordFile } from '../access/cluster-access.ts';
 import { registeredAgents } from '../access/registered-agents.ts';
@@ -96,7 +96,7 @@ async function planFor(session: Session, { agent, externalNodes, keeper, kv, ser
   if (agent.length === 0 && externalNodes.length > 0) throw badArgs('--external-nodes needs --agent');
   const named = { '--agent': agent, '--external-nodes': externalNodes, '--keeper': keeper };
   for (const [option, nodes] of Object.entries(named)) {
-    const problem = nodes.map((node) => labelProblem('name', node)).find((text) => text !== undefined);
+    const problem = nodes.map((node) => nodeNameProblem('name', node)).find((text) => text !== undefined);
     if (problem !== undefined) throw badArgs(`${option}: ${problem}`);
   }
   const foreignPrefixes = foreignLayoutsOf(session.global).map(({ prefix }) => prefix);

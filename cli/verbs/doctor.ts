@@ -33,6 +33,7 @@ import {
 import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
 import { nodeFindings, serviceFindings } from '../doctor/loss-findings.ts';
+import { namesakeFindings } from '../doctor/namesake-findings.ts';
 import { refusalAdvice } from '../doctor/refusals.ts';
 import {
   agentClockFindings,
@@ -45,7 +46,7 @@ import {
 import { siteFindings } from '../doctor/site-findings.ts';
 import { exitCodes } from '../exit-error.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
-import { readNodes, recordedNodes } from '../service/node-read.ts';
+import { readNodes, recordedLeases, recordedNodes } from '../service/node-read.ts';
 import { probePorts } from '../service/port-probes.ts';
 import { type ListedInstance, readRegistry } from '../service/registry-read.ts';
 import { judgedServices } from '../service/service-rows.ts';
@@ -170,6 +171,7 @@ async function registryFindings(session: Session, domain: string): Promise<Findi
       ...(await lossFindings(session, instances)),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
+      ...namesakeFindings(await recordedLeases(session).catch(() => []), clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),
       ...portFindings(await probePorts(serving, probesMax)),

@@ -8,7 +8,7 @@ import type { Member } from './selection.ts';
 /** A node or an instance at an address. */
 export type Occupant =
   | { readonly kind: 'instance'; readonly member: Member }
-  | { readonly kind: 'node'; readonly label: string; readonly node: Node };
+  | { readonly kind: 'node'; readonly node: Node };
 
 export class AddressIndex {
   /** By the octets of the address. Most addresses have a single occupant, which needs no set. */

@@ -4,7 +4,7 @@
 // decides which instances may be returned, the caller how answers look.
 
 import type { Event, KeyValue } from '../../common/api/generated/messages.ts';
-import { dnsLabel, namesBelow, serviceOctetsMax } from '../model/dns-label.ts';
+import { dnsLabel, serviceOctetsMax } from '../model/dns-label.ts';
 import { DrainedInstances } from '../model/drained-instances.ts';
 import { defaultPrefix, type KeyLayout, type Reading } from '../model/key-layout.ts';
 import { formatNode, type Node, nodeNameOf } from '../model/node.ts';
@@ -12,6 +12,7 @@ import { AddressIndex, type Occupant } from './address-index.ts';
 import { CatalogChanges } from './catalog-changes.ts';
 import { hasSameDefinition } from './catalog-parts.ts';
 import { HostNames } from './host-names.ts';
+import { NodeIndex } from './node-index.ts';
 import { RoutingTable } from './routing-table.ts';
 import type { Member, Revisions, Versioned } from './selection.ts';
 import { ServiceEntry } from './service-entry.ts';
@@ -46,7 +47,7 @@ export type Need =
 /** The entry in the catalog for a stored key. */
 type Held =
   | { readonly layout: KeyLayout; readonly kind: 'instance'; readonly entry: ServiceEntry; readonly member: Member }
-  | { readonly layout: KeyLayout; readonly kind: 'node'; readonly label: string; readonly node: RecordedNode }
+  | { readonly layout: KeyLayout; readonly kind: 'node'; readonly node: RecordedNode }
   | { readonly layout: KeyLayout; readonly kind: 'problem' };
 
 const deleteEvent = 1;
@@ -69,9 +70,7 @@ export class Catalog implements Versioned {
   /** By key. Keys are bytes, so the map uses their latin1 form, which is exact; texts use UTF-8. */
   readonly #held = new Map<string, Held>();
   readonly #services = new Map<string, ServiceEntry>();
-  readonly #nodes = new Map<string, RecordedNode>();
-  /** Numbers of nodes with dots in their names, by the names above theirs: `.example.com`. */
-  readonly #aboveNodes = new Map<string, number>();
+  readonly #nodes = new NodeIndex<RecordedNode>();
   readonly #unreadable = new Map<string, UnreadableEntry>();
   #addresses: AddressIndex | undefined;
   readonly #prepared = new WeakMap<KeyValue, Reading>();
@@ -140,28 +139,27 @@ export class Catalog implements Versioned {
     return this.#services.get(label)?.definitionRevision ?? this.changes.ofAbsentService(label);
   }
 
-  /** Looks up a node by its DNS label. */
-  node(label: string): RecordedNode | undefined {
+  /** Looks up a node by its name, in any case. */
+  node(name: string): RecordedNode | undefined {
     this.#needs?.push('nodes');
-    return this.#nodes.get(label);
+    return this.#nodes.named(name);
   }
 
   /** Looks up a node by its DNS label, or by its own name if that has dots. */
   nodeNamed(name: string): RecordedNode | undefined {
     this.#needs?.push('nodes');
-    const node = this.#nodes.get(dnsLabel(name));
-    return node !== undefined && namesBelow(node.name).includes(name) ? node : undefined;
+    return this.#nodes.inDns(name);
   }
 
   /** Whether the names of any nodes end with `.name`. */
   hasNodeBelow(name: string): boolean {
     this.#needs?.push('nodes');
-    return (this.#aboveNodes.get(`.${name}`) ?? 0) > 0;
+    return this.#nodes.hasBelow(name);
   }
 
   nodes(): Iterable<RecordedNode> {
     this.#needs?.push('nodes');
-    return this.#nodes.values();
+    return this.#nodes.all();
   }
 
   /** The nodes and instances at an IP address, given as 4 or 16 octets. */
@@ -367,11 +365,8 @@ export class Catalog implements Versioned {
         return { layout, kind: 'instance', entry, member: entry.put(replaced, reading.instance, revisions) };
       }
       case 'node': {
-        const label = dnsLabel(reading.node.name);
         const { createRevision, modRevision } = revisions;
-        const node: RecordedNode = { ...reading.node, createRevision, modRevision };
-        this.#nodes.set(label, node);
-        return { layout, kind: 'node', label, node };
+        return { layout, kind: 'node', node: { ...reading.node, createRevision, modRevision } };
       }
       case 'problem':
         return { layout, kind: 'problem' };
@@ -418,19 +413,11 @@ export class Catalog implements Versioned {
     else this.#addresses?.remove(held);
     if (held.kind === 'node') {
       this.hostNames.count(held.node.address, by);
-      this.#countAbove(held.node.name, by);
+      if (by === 1) this.#nodes.add(held.node);
+      else this.#nodes.remove(held.node);
       return;
     }
     this.hostNames.count(held.member.instance.address, by);
-  }
-
-  #countAbove(node: string, by: 1 | -1): void {
-    for (const name of namesBelow(node)) {
-      if (!name.startsWith('.')) continue;
-      const count = (this.#aboveNodes.get(name) ?? 0) + by;
-      if (count === 0) this.#aboveNodes.delete(name);
-      else this.#aboveNodes.set(name, count);
-    }
   }
 
   #release(key: string, held: Held, revision: number): void {
@@ -444,8 +431,6 @@ export class Catalog implements Versioned {
       this.changes.serviceLeft(entry.label, entry.revision);
     } else if (held.kind === 'node') {
       this.changes.touchPart('nodes', revision);
-      // Unless another key with the same label has replaced it.
-      if (this.#nodes.get(held.label) === held.node) this.#nodes.delete(held.label);
     } else {
       this.#unreadable.delete(key);
     }
@@ -464,8 +449,7 @@ function* entriesOf(all: readonly (readonly [string, Held])[]): Generator<Catalo
 
 function isSamePlace(before: Held, next: Held | undefined): boolean {
   if (next === undefined || before.kind !== next.kind) return false;
-  if (before.kind === 'instance') return next.kind === 'instance' && before.entry === next.entry;
-  return before.kind === 'problem' || (next.kind === 'node' && before.label === next.label);
+  return before.kind !== 'instance' || (next.kind === 'instance' && before.entry === next.entry);
 }
 
 function isSameDefinition(before: Held | undefined, next: Held & { readonly kind: 'instance' }): boolean {

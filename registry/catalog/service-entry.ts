@@ -71,7 +71,7 @@ export class ServiceEntry implements Versioned {
 
   /** `name`: a tag as a single label (`v1-2`) or in its original form (`v1.2`). */
   byTag(name: string): Selection {
-    this.#byTag ??= new GroupIndex(this.#whole.members(), ({ tags }) => tags.flatMap(namesBelow));
+    this.#byTag ??= new GroupIndex(this.#whole.members(), ({ tags }) => tags.flatMap((tag) => namesBelow(tag)));
     return this.#byTag.get(name);
   }
 

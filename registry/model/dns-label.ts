@@ -36,15 +36,14 @@ export function instanceLabel({ id, slot }: { readonly id: string; readonly slot
   return `${dnsLabel(id, labelOctetsMax - markChars - 1)}-${nameMark(slot)}`;
 }
 
-/** A text with more labels than this gets only the name that is a single label. */
-const labelsMax = 8;
+const tagLabelsMax = 8;
 
 /**
  * The names of a tag below its service, or of a node below `node`. One with dots has two names, and
  * the names above the second one exist as well; those start with a dot here: `V1.2` -> `v1-2`,
- * `v1.2`, `.2`.
+ * `v1.2`, `.2`. A text with more than `labelsMax` labels gets only the first name.
  */
-export function namesBelow(text: string): string[] {
+export function namesBelow(text: string, labelsMax: number = tagLabelsMax): string[] {
   const label = dnsLabel(text);
   if (!text.includes('.')) return [label];
   const parts = text.split('.');

@@ -7,6 +7,7 @@
 // `/rollcall/services/web/host-a~`.
 
 import { nameMark } from './dns-label.ts';
+import { nameCharsMax } from './instance.ts';
 import { servicePrefix } from './key-layout.ts';
 
 export interface InstancePlace {
@@ -16,15 +17,14 @@ export interface InstancePlace {
   readonly port: number;
 }
 
-/**
- * Longer ids are truncated here; the hash covers the whole id. Version 0.1 reads slots of up to 255
- * characters.
- */
+/** Longer ids are truncated here; the hash covers the whole id. */
 const idCharsMax = 100;
 
 export function instanceSlot({ node, id, address, port }: InstancePlace): string {
-  const readableId = id.slice(0, idCharsMax).replaceAll('/', '-');
-  return `${node}~${readableId}~${nameMark(JSON.stringify([id, address, port]))}`;
+  const mark = nameMark(JSON.stringify([id, address, port]));
+  // Readers refuse a longer slot, so a long node name leaves less room for the id.
+  const room = Math.max(0, nameCharsMax - `${node}~~${mark}`.length);
+  return `${node}~${id.slice(0, Math.min(idCharsMax, room)).replaceAll('/', '-')}~${mark}`;
 }
 
 /**

@@ -26,6 +26,7 @@ import {
   tagsMax,
 } from './instance.ts';
 import { type Locality, locality, zoneProblem } from './locality.ts';
+import { nodeNameProblem } from './node-name.ts';
 
 export type ParsedInstance = { readonly instance: Instance } | { readonly problem: string };
 
@@ -44,7 +45,7 @@ export function registrationProblem(instance: Instance): string | undefined {
   const names =
     labelProblem('service', instance.service, serviceOctetsMax) ??
     labelProblem('id', instance.id) ??
-    (instance.node === '' ? undefined : labelProblem('node', instance.node));
+    (instance.node === '' ? undefined : nodeNameProblem('node', instance.node));
   if (names !== undefined) return names;
   const parsed = parseInstanceValue(formatInstance(instance), { service: instance.service, id: instance.slot });
   return 'problem' in parsed ? parsed.problem : undefined;

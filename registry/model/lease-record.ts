@@ -7,7 +7,17 @@
 import { leasesPrefix } from './keeper-keys.ts';
 import { defaultPrefix } from './key-layout.ts';
 
-export interface LeaseRecord {
+/** Where the holder of a lease runs. Only agents say so, and none before version 0.3. */
+export interface HolderPlace {
+  /** The address of its node. */
+  readonly address?: string | undefined;
+  /** The whole name of the machine, of which the node may have only the first label. */
+  readonly hostName?: string | undefined;
+  /** Identifies the process to others on the same machine. */
+  readonly process?: string | undefined;
+}
+
+export interface LeaseRecord extends HolderPlace {
   readonly node: string;
   /** `agent`, `run` or `register`. */
   readonly holder: string;
@@ -28,14 +38,25 @@ export function leaseRecordsOf(node: string, prefix: string = defaultPrefix): st
   return `${leasesPrefix(prefix)}${node}~`;
 }
 
-export function formatLeaseRecord({ node, holder, ttlSeconds, since, dropExpired }: LeaseRecord): string {
-  return JSON.stringify({ node, holder, ttlSeconds, since, ...(dropExpired ? { dropExpired } : {}) });
+export function formatLeaseRecord({ node, holder, ttlSeconds, since, dropExpired, ...place }: LeaseRecord): string {
+  return JSON.stringify({
+    node,
+    holder,
+    ttlSeconds,
+    since,
+    ...(dropExpired ? { dropExpired } : {}),
+    ...placeIn(place),
+  });
+}
+
+function placeIn({ address, hostName, process }: Partial<Record<keyof HolderPlace, unknown>>): HolderPlace {
+  return Object.fromEntries(Object.entries({ address, hostName, process }).filter(([, it]) => typeof it === 'string'));
 }
 
 /** Undefined if the value is not a record. */
 export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
   try {
-    const { node, holder, ttlSeconds, since, dropExpired } = JSON.parse(value.toString()) as Partial<
+    const { node, holder, ttlSeconds, since, dropExpired, ...place } = JSON.parse(value.toString()) as Partial<
       Record<string, unknown>
     >;
     if (typeof node !== 'string' || typeof ttlSeconds !== 'number' || !(ttlSeconds > 0)) return undefined;
@@ -45,6 +66,7 @@ export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
       holder: typeof holder === 'string' ? holder : '',
       since: typeof since === 'number' ? since : 0,
       ...(dropExpired === true ? { dropExpired } : {}),
+      ...placeIn(place),
     };
   } catch {
     return undefined;

@@ -16,7 +16,10 @@ test('the default name is the first host label; the default address is found lat
 });
 
 for (const [given, message] of [
-  [{ node: 'a.b', address: '' }, /^--node: name "a\.b" cannot be a DNS label .*; use "a-b" instead$/],
+  [{ node: 'a~b', address: '' }, /^--node: name "a~b" cannot be a DNS label .*; use "a-b" instead$/],
+  [{ node: 'a.b/c', address: '' }, /^--node: name "a\.b\/c" must be DNS labels joined by dots: a part "b\/c" cannot/],
+  [{ node: 'a.b.', address: '' }, /^--node: name "a\.b\." must be DNS labels joined by dots: a part is empty$/],
+  [{ node: `${'a.'.repeat(115)}a`, address: '' }, /is longer than 230 characters$/],
   [{ node: '', address: '300.1.1.1' }, /^--address: "300\.1\.1\.1" is neither an IP address nor a host name$/],
   [{ node: '', address: '::' }, /^--address: "::" means all interfaces, so no client can connect to it$/],
 ] as const) {

@@ -1,0 +1,46 @@
+// Machines that use one node name: clones, or hosts whose names differ only after the first dot.
+// Each agent has a record of its lease, also if another one owns the record of the node. Pure.
+
+import type { LeaseRecord } from '../../registry/model/lease-record.ts';
+import { type Finding, problem, shortened } from './finding.ts';
+
+/** For the clocks of hosts, and for an election, which extends all leases. */
+const toleranceMs = 5_000;
+const placesShownMax = 5;
+
+export function namesakeFindings(leases: readonly LeaseRecord[], nowMs: number): Finding[] {
+  const byName = new Map<string, LeaseRecord[]>();
+  for (const lease of leases.filter(({ holder }) => holder === 'agent')) {
+    const name = lease.node.toLowerCase();
+    byName.set(name, [...(byName.get(name) ?? []), lease]);
+  }
+  const findings = [...byName.values()].flatMap((all) => {
+    const agents = runningAgents(all, nowMs);
+    if (agents.length < 2) return [];
+    const places = agents.slice(0, placesShownMax).map(placeText).sort().join(', ');
+    const text = `${agents.length} agents use the node name ${agents[0]!.node}: ${places}`;
+    return problem('nodes', text, 'give each one a --node of its own, such as its whole host name, and restart it');
+  });
+  return shortened(findings);
+}
+
+/**
+ * A restarted agent may leave its last lease to expire. So an older lease counts only if it is of
+ * another machine, or has lived for so long since the restart that somebody must have renewed it.
+ */
+function runningAgents(leases: readonly LeaseRecord[], nowMs: number): readonly LeaseRecord[] {
+  const isReplacedBy = (older: LeaseRecord, newer: LeaseRecord): boolean =>
+    !isElsewhere(older, newer) && nowMs - newer.since <= older.ttlSeconds * 1000 + toleranceMs;
+  const inOrder = leases.toSorted((a, b) => a.since - b.since);
+  return inOrder.filter((lease, index) => !inOrder.slice(index + 1).some((newer) => isReplacedBy(lease, newer)));
+}
+
+function isElsewhere(one: LeaseRecord, other: LeaseRecord): boolean {
+  return (['address', 'hostName'] as const).some(
+    (field) => one[field] !== undefined && other[field] !== undefined && one[field] !== other[field],
+  );
+}
+
+function placeText({ address, hostName }: LeaseRecord): string {
+  return [hostName, address].filter((text) => text !== undefined).join(' at ') || 'an agent of an older version';
+}
