@@ -54,7 +54,8 @@ test('each node has its own names, services and drains', async (t) => {
   t.deepEqual((await resolver.resolve4(`db.service.${domain}`)).sort(), ['192.0.2.2', '192.0.2.3']);
   const flags = ['--node=db1.east', '--address=192.0.2.1', '--port=80'];
   spawnRollcall(t, ['service', 'register', 'web', endpoints, ...flags]);
-  spawnRollcall(t, ['run', endpoints, '--service=job', '--check=none', ...flags, '--', 'sleep', '600']);
+  const job = spawnRollcall(t, ['run', endpoints, '--service=job', '--check=none', ...flags, '--', 'sleep', '600']);
+  t.teardown(() => job.end('SIGTERM').then(() => {}));
   for (const service of ['web', 'job']) {
     const name = `db1-east-${service}-80.${service}.instance.${domain}`;
     await eventually(name, () => resolver.resolve4(name).catch(() => false));
