@@ -19,7 +19,7 @@ export interface AgentSettings {
   readonly details: NodeDetails;
   readonly hooks: WebhookSettings;
   readonly engineSocket: string | undefined;
-  readonly httpPlace: ListenAddress;
+  readonly httpPlaces: readonly ListenAddress[];
   /** The caller closes it. */
   readonly tokens: TokenSource;
 }
@@ -43,7 +43,7 @@ export function readSettings(values: AgentValues, environment: RoleEnvironment):
     details: readNodeDetails(values),
     hooks: webhookSettings(values),
     engineSocket: dockerSocket(values),
-    httpPlace: { ...values.httpAddr, ...tls },
+    httpPlaces: values.httpAddr.map((place) => ({ ...place, ...tls })),
     tokens: openTokenSource(
       {
         token: { flag: '--http-token', text: values.httpToken },

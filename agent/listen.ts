@@ -1,4 +1,4 @@
-// Adapter: the HTTP listener of the agent.
+// Adapter: one HTTP listener of the agent.
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
@@ -34,11 +34,15 @@ export interface HttpListener {
   close(): Promise<void>;
 }
 
-/** Rejects with a StartError that names `flag` if it cannot listen on the address. */
+/**
+ * Rejects with a StartError that names `flag` if it cannot listen on the address. `ports`: how many
+ * such listeners share the file descriptors of the process.
+ */
 export async function listenHttp(
   place: ListenAddress,
   flag: string,
   { clock, log }: { readonly clock: Clock; readonly log: Logger },
+  ports = 1,
 ): Promise<HttpListener> {
   const server = createServer({ keepAliveTimeout: idleMs });
   answerHalfOpen(server, clock);
@@ -48,7 +52,7 @@ export async function listenHttp(
   const wait = (request: IncomingMessage, response: ServerResponse): void => void early.push([request, response]);
   server.on('request', wait);
   const connections = limitConnections(server, {
-    connectionsMax: withinDescriptors(connectionsMax),
+    connectionsMax: Math.floor(withinDescriptors(connectionsMax * ports) / ports),
     option: flag,
     clock,
     log,

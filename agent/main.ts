@@ -87,26 +87,29 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
 }
 
 async function serve(setup: Setup): Promise<RunningRole> {
-  const { closers, values } = setup;
+  const { closers, httpPlaces, values } = setup;
   let stopSignal: StopSignal | undefined;
   // A service manager sends SIGTERM for both a restart and a stop. Assuming a restart does no harm:
   // if there is none, the lease expires.
   const expectsRestart = (): boolean => stopSignal === 'SIGTERM';
   try {
-    const listener = closers.own(await listenHttp(setup.httpPlace, '--http-addr', setup));
-    const opened = openServices(setup, listener);
+    const listeners: HttpListener[] = [];
+    for (const place of httpPlaces) {
+      listeners.push(closers.own(await listenHttp(place, '--http-addr', setup, httpPlaces.length)));
+    }
+    const opened = openServices(setup, listeners.find(({ address }) => address.path === undefined) ?? listeners[0]!);
     closers.add(() =>
       opened.stop({ handsOver: expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate }),
     );
-    const api = openApi({ ...setup, agent: opened.agent, listener });
-    closers.add(() => api.close({ hasSuccessor: expectsRestart() && listener.isKept }));
+    const api = openApi({ ...setup, agent: opened.agent, listeners });
+    closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
     await followFiles(setup, opened);
     await collectGarbage();
     api.serve();
     await publish(setup, opened);
     startReports(setup, opened);
     return {
-      addresses: [`http ${urlOf(listener.address)}`],
+      addresses: listeners.map(({ address }) => `http ${urlOf(address)}`),
       routes: { '--http-addr': api.routes },
       // No error is a reason to end the agent; it keeps trying.
       failed: new Promise(() => {}),

@@ -32,7 +32,7 @@ export interface ApiParts extends RoleEnvironment, AgentSettings {
   readonly agent: Agent;
   readonly client: ClusterClient;
   readonly registry: RegistryReader;
-  readonly listener: HttpListener;
+  readonly listeners: readonly HttpListener[];
   /** See `SharedParts`. */
   readonly isStarting: () => boolean;
 }
@@ -46,7 +46,7 @@ export interface AgentApi {
 }
 
 export function openApi(parts: ApiParts): AgentApi {
-  const { agent, client, clock, datacenter, listener, log, random, registry, values } = parts;
+  const { agent, client, clock, datacenter, listeners, log, random, registry, values } = parts;
   const { node } = parts.identity;
   const access = openAccess(parts);
   const bodies = new BodyReader(clock, requestBytesMax);
@@ -77,14 +77,18 @@ export function openApi(parts: ApiParts): AgentApi {
     routes: routes.declarations,
     serve() {
       const serve = inTurns(routes, clock);
-      listener.handle((request, response) => {
-        unread.add(request.socket);
-        serve(request, response);
-      });
+      for (const listener of listeners) {
+        const isClosedPort = !isOpenToNetwork(listener.address);
+        listener.handle((request, response) => {
+          if (isClosedPort) access.cameThroughClosedPort(request);
+          unread.add(request.socket);
+          serve(request, response);
+        });
+      }
     },
     async close(options) {
       agent.polls.close(options);
-      await listener.close();
+      await Promise.all(listeners.map((listener) => listener.close()));
       // The next agent has a whole TTL to start before the sessions of this one end.
       await atMost(clock, renewTimeoutMs, kv.keeper.renew());
       for (const part of [kv, dashboard, bodies, unread]) part.close();
@@ -92,8 +96,8 @@ export function openApi(parts: ApiParts): AgentApi {
   };
 }
 
-function openAccess({ listener, log, tokens }: ApiParts): ApiAccess {
-  const isOpenPort = isOpenToNetwork(listener.address);
+function openAccess({ listeners, log, tokens }: ApiParts): ApiAccess {
+  const isOpenPort = listeners.some(({ address }) => isOpenToNetwork(address));
   if (tokens.current === undefined && isOpenPort) {
     log.warn(
       'the HTTP API refuses requests from other hosts until the agent has a token: ' +

@@ -28,10 +28,10 @@ export const options = defineOptions({
     help: 'run the script checks of the files in --config-dir',
   },
   'http-addr': {
-    kind: 'address',
+    kind: 'address-list',
     default: '127.0.0.1:8500',
     section,
-    help: 'listen address of the local HTTP API; also unix:///path',
+    help: 'listen addresses of the local HTTP API, separated by commas; also unix:///path',
   },
   'http-token-file': {
     kind: 'string',

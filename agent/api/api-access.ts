@@ -10,8 +10,8 @@ import type { TokenSource } from '../../common/serve/token-source.ts';
 export interface ApiAccessOptions {
   readonly tokens: Pick<TokenSource, 'current'>;
   /**
-   * Other hosts can connect without a certificate. Otherwise it is a loopback address, a Unix
-   * socket, or a port that asks for certificates.
+   * Other hosts can connect to one of the ports without a certificate. A closed port is a loopback
+   * address, a Unix socket, or a port that asks for certificates.
    */
   readonly isOpenPort: boolean;
 }
@@ -22,16 +22,23 @@ export class ApiAccess {
   readonly #options: ApiAccessOptions;
   /** Requests in progress, and how each one ends when it may no longer read. */
   readonly #readers = new Map<ApiClient, (refusal: string) => void>();
+  readonly #ofClosedPorts = new WeakSet<ApiClient['socket']>();
 
   constructor(options: ApiAccessOptions) {
     this.#options = options;
+  }
+
+  /** An open port beside it changes nothing for this connection. */
+  cameThroughClosedPort({ socket }: ApiClient): void {
+    if (this.#options.isOpenPort) this.#ofClosedPorts.add(socket);
   }
 
   /** The text that refuses the client; undefined if it has the right. */
   refusal(right: AccessScope, client: ApiClient): string | undefined {
     const tokens = this.#options.tokens.current;
     if (tokens === undefined) {
-      if (!this.#options.isOpenPort || isFromThisHost(client)) return undefined;
+      if (!this.#options.isOpenPort || this.#ofClosedPorts.has(client.socket) || isFromThisHost(client))
+        return undefined;
       return (
         'Permission denied: this agent has no tokens, so it answers only over loopback or a Unix socket; ' +
         'create one on its host with "rollcall token create FILE" and start the agent with --http-token-file FILE'

@@ -48,6 +48,7 @@ const placeholders: Readonly<Record<Option['kind'], string>> = {
   'url-list': 'URL,…',
   'endpoint-list': 'URL,…',
   address: 'ADDR:PORT',
+  'address-list': 'ADDR:PORT,…',
 };
 
 export function placeholderOf(option: Option): string {

@@ -1,7 +1,7 @@
 // Converts the text of one option to its typed value, or returns what was expected. The caller adds
 // where the text came from (flag, environment, file).
 
-import { type HostPort, parseHostPort, parseListenAddress } from './host-port.ts';
+import { formatHostPort, type HostPort, parseHostPort, parseListenAddress } from './host-port.ts';
 import type { Option, OptionValue } from './option.ts';
 import { formatDuration, formatSize, parseDuration, parseSize } from './units.ts';
 import { parseUnixUrl } from './unix-url.ts';
@@ -12,7 +12,9 @@ import { parseUnixUrl } from './unix-url.ts';
  */
 const listEntriesMax = 1000;
 
-export type ParsedValue = { readonly value: OptionValue } | { readonly expected: string };
+const addressesMax = 16;
+
+export type ParsedValue<Value = OptionValue> = { readonly value: Value } | { readonly expected: string };
 
 /**
  * `inFile`: the text comes from a configuration file, where etcd gives some durations in
@@ -47,6 +49,8 @@ export function parseOptionValue(option: Option, text: string, inFile = false): 
       return parseList(option.kind, text);
     case 'address':
       return parseAddress(text);
+    case 'address-list':
+      return parseAddresses(text);
   }
 }
 
@@ -80,11 +84,15 @@ function within(
   return { value };
 }
 
-function parseList(kind: 'list' | 'url-list' | 'endpoint-list', text: string): ParsedValue {
-  const entries = text
+function entriesOf(text: string): readonly string[] {
+  return text
     .split(',')
     .map((entry) => entry.trim())
     .filter((entry) => entry !== '');
+}
+
+function parseList(kind: 'list' | 'url-list' | 'endpoint-list', text: string): ParsedValue {
+  const entries = entriesOf(text);
   if (entries.length > listEntriesMax) return { expected: `at most ${listEntriesMax} entries` };
   for (const entry of entries) {
     const expected = kind === 'list' ? undefined : refuseUrl(entry, kind === 'endpoint-list');
@@ -115,7 +123,22 @@ function refuseUrl(text: string, bareAllowed: boolean): string | undefined {
   return undefined;
 }
 
-function parseAddress(text: string): ParsedValue {
+function parseAddresses(text: string): ParsedValue {
+  const entries = entriesOf(text);
+  if (entries.length > addressesMax) return { expected: `at most ${addressesMax} addresses` };
+  const addresses: HostPort[] = [];
+  for (const entry of entries.length === 0 ? [''] : entries) {
+    const parsed = parseAddress(entry);
+    if ('expected' in parsed) return entries.length > 1 ? { expected: `${parsed.expected} (not "${entry}")` } : parsed;
+    const shown = formatHostPort(parsed.value);
+    const isChosen = parsed.value.port !== 0 || parsed.value.path !== undefined;
+    if (isChosen && addresses.map(formatHostPort).includes(shown)) return { expected: `${shown} only once` };
+    addresses.push(parsed.value);
+  }
+  return { value: addresses };
+}
+
+function parseAddress(text: string): ParsedValue<HostPort> {
   const unix = parseUnixUrl(text);
   if (typeof unix === 'string') return { expected: unix };
   if (unix?.secure) return { expected: 'unix://, because the certificate options enable TLS' };

@@ -119,6 +119,12 @@ interface AddressOption extends OptionBase {
   readonly default: string | undefined;
 }
 
+interface AddressListOption extends OptionBase {
+  /** One or more such addresses, separated by commas. */
+  readonly kind: 'address-list';
+  readonly default: string;
+}
+
 export type Option =
   | StringOption
   | BooleanOption
@@ -127,13 +133,14 @@ export type Option =
   | SizeOption
   | EnumOption
   | ListOption
-  | AddressOption;
+  | AddressOption
+  | AddressListOption;
 
 /** Options by flag name, without leading dashes. --help has the same order. */
 export type OptionTable = Readonly<Record<string, Option>>;
 
 /** The typed value of an option. Durations are in milliseconds, sizes in bytes. */
-export type OptionValue = string | boolean | number | HostPort | readonly string[];
+export type OptionValue = string | boolean | number | HostPort | readonly HostPort[] | readonly string[];
 
 type PresentValue<O extends Option> = O extends EnumOption
   ? O['values'][number]
@@ -143,9 +150,11 @@ type PresentValue<O extends Option> = O extends EnumOption
       ? boolean
       : O extends AddressOption
         ? HostPort
-        : O extends ListOption
-          ? readonly string[]
-          : number;
+        : O extends AddressListOption
+          ? readonly HostPort[]
+          : O extends ListOption
+            ? readonly string[]
+            : number;
 
 type ValueOf<O extends Option> = O['default'] extends undefined ? PresentValue<O> | undefined : PresentValue<O>;
 

@@ -2,6 +2,7 @@
 // other than loopback come from that address, as if from another host.
 
 import { appendFile } from 'node:fs/promises';
+import { get } from 'node:http';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '../harness/eventually.ts';
@@ -42,4 +43,20 @@ test('a token that is added to the file opens the port for its owner', async (t)
   });
   t.is(await status(`http://127.0.0.1:${port}`, '/v1/agent/services'), 403);
   t.false(agent.output().includes(secret));
+});
+
+test('each of several addresses has the rules of its own kind', async (t) => {
+  const socketPath = join(temporaryDirectory(t), 'api.sock');
+  const agent = spawnRollcall(t, [...started, '--http-addr', `127.0.0.1:0, ${outside}:0,unix://${socketPath}`]);
+  const ready = await eventually('the ready line', () => /^ready: .*\n/m.exec(agent.stdout)?.[0]);
+  const [local = '', open = ''] = ready.match(/http:\/\/[\d.:]+/g) ?? [];
+  t.deepEqual([await status(local, '/v1/agent/self'), await status(open, '/v1/agent/self')], [200, 403]);
+  const overSocket = await new Promise((resolve, reject) => {
+    get({ socketPath, path: '/v1/agent/self', agent: false }, (response) => resolve(response.resume().statusCode)).on(
+      'error',
+      reject,
+    );
+  });
+  t.is(overSocket, 200);
+  t.regex(agent.stderr, /refuses requests from other hosts until the agent has a token/);
 });

@@ -312,3 +312,15 @@ test('a configuration file that cannot be read is named with the reason', (t) =>
   });
   t.is(error?.message, 'ETCD_CONFIG_FILE: cannot read /nowhere.yml: ENOENT: no such file or directory');
 });
+
+test('a list of addresses has at least one, and none twice', (t) => {
+  const lists = defineOptions({ at: { kind: 'address-list', default: '80', section, help: 'addresses' } });
+  const read = (text: string) => loadOptions(lists, { argv: [`--at=${text}`], env: {}, prefixes: [] }).values.at;
+  t.deepEqual(read('8500, [::1]:8500'), [
+    { host: '127.0.0.1', port: 8500 },
+    { host: '::1', port: 8500 },
+  ]);
+  t.throws(() => read(','), { message: /expected an address such as/ });
+  t.throws(() => read('8500,nope'), { message: /\(not "nope"\)$/ });
+  t.throws(() => read('8500,127.0.0.1:8500'), { message: /expected 127\.0\.0\.1:8500 only once$/ });
+});
