@@ -27,7 +27,7 @@ import { probeLookup } from './checks/probe-lookup.ts';
 import { watchClock } from './clock-watch.ts';
 import { openDefinitionDirectory } from './definitions/definition-directory.ts';
 import { startContainers } from './docker/docker-options.ts';
-import { endOrphans, ownProcess } from './exec/end-orphans.ts';
+import { endOrphans, isRunning, ownProcess } from './exec/end-orphans.ts';
 import { type HttpListener, listenHttp } from './listen.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
 import { openApi } from './open-api.ts';
@@ -151,6 +151,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     random,
     udpPorts,
     machine: { hostName: hostname(), process: ownProcess() },
+    isRunning,
     service: client,
     leaseTtlMs: values.leaseTtl,
     dropExpired: values.dropExpired,

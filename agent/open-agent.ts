@@ -32,6 +32,8 @@ export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' 
   readonly udpPorts: () => ReadonlySet<number>;
   /** For the record of its lease. */
   readonly machine?: Omit<HolderPlace, 'address'>;
+  /** Whether the `process` of such a record runs on this machine. */
+  readonly isRunning?: (process: string) => boolean;
 }
 
 export interface OpenedAgent {

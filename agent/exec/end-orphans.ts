@@ -14,6 +14,13 @@ export function ownProcess(): string {
   return `${process.pid}:${startOf(process.pid)}:${namespace()}`;
 }
 
+/** Whether the process with this result of `ownProcess` runs here, as far as this one can see. */
+export function isRunning(mark: string): boolean {
+  const [pid, start, itsNamespace] = mark.split(':');
+  const stat = statOf(Number(pid));
+  return itsNamespace === namespace() && stat[startField] === start && stat[stateField] !== 'Z';
+}
+
 /** Returns the number of processes that were found. Call it before the first check starts. */
 export function endOrphans(): number {
   const orphans = markedProcesses({ name: ownerVariable }).filter(
@@ -39,6 +46,7 @@ function hasEnded(owner: string): boolean {
 }
 
 /** Indexes in /proc/PID/stat after the name, see proc(5). */
+const stateField = 0;
 const groupField = 2;
 const startField = 19;
 

@@ -1,8 +1,8 @@
 // What an agent learns from the registry before it publishes anything, because that ends the lease
 // of the last agent. The data directory may be out of date: the disk was full or read-only, and the
 // registry says which changes it refused (sync/agent-memory.ts). Or it may lack
-// registrations: it is damaged, or belongs to another user. The registry still has those, under the
-// lease of the last agent.
+// registrations: it is damaged or new, or belongs to another user. The registry still has those,
+// under the lease of the last agent.
 
 import { isApiError } from '../../common/api/errors.ts';
 import type { Service } from '../../common/api/generated/service.ts';
@@ -15,7 +15,7 @@ import { recoveredEntries, restore } from '../state/restore.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';
 import type { AgentMemory } from '../sync/agent-memory.ts';
-import { heldInstances, type LastAgent, previousInstances } from '../sync/previous-records.ts';
+import { heldInstances, inheritedInstances, type LastAgent, previousInstances } from '../sync/previous-records.ts';
 import type { FileSource } from './file-source.ts';
 
 const retryMs = 500;
@@ -38,6 +38,8 @@ export interface RecoveryOptions {
   /** The lease of this agent. Without one, the cluster does not answer, and nothing is put. */
   readonly leaseId: () => bigint | undefined;
   readonly isStopped: () => boolean;
+  /** Whether the `process` of a lease record runs on this machine. */
+  readonly isRunning?: (process: string) => boolean;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -45,10 +47,13 @@ export interface RecoveryOptions {
 /** Never rejects. */
 export async function recoverRegistrations(options: RecoveryOptions): Promise<void> {
   const { files, hostAddress, last, leaseTtlMs, log, memory, service, store, table } = options;
+  const { isRunning = () => false } = options;
   const facts = (await answered(options, () => memory.read())) ?? {};
   files.recallOwners(facts.owners ?? {});
   const changed = await store.recall(facts.unsaved);
   const isDamaged = store.mayLack(last.leaseIds !== undefined);
+  // A new directory does not show whether there was an agent before.
+  const isNew = !isDamaged && store.mayLack(true);
   const seen = new Set<string>();
   const recover = (instances: readonly Instance[]): void => {
     const address = hostAddress.current;
@@ -58,7 +63,7 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<vo
     const found = instances.filter((it) => !seen.has(it.id) && !isElsewhere(it) && !files.had(it.id));
     if (found.length === 0) return;
     for (const { id } of found) seen.add(id);
-    const losses = { changed, isDamaged, leaseTtlMs, udpPorts: options.udpPorts() };
+    const losses = { changed, isDamaged: isDamaged || isNew, leaseTtlMs, udpPorts: options.udpPorts() };
     const entries = found
       .flatMap((instance) => recoveredEntries(instance, table.row(instance.id), losses))
       .filter(([key, text]) => store.recover(key, text));
@@ -73,9 +78,20 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<vo
     const leaseIds = leaseId === undefined ? last.leaseIds : [...new Set([...(last.leaseIds ?? []), leaseId])];
     recover((await answered(options, () => previousInstances(service, { ...last, leaseIds }))) ?? []);
     void followHeld(options, recover);
+  } else if (isNew) {
+    const successor = { node: last.node, address: () => knownAddress(hostAddress), isRunning };
+    recover((await answered(options, () => inheritedInstances(service, successor))) ?? []);
+    void followHeld(options, (held) =>
+      recover(held.filter(({ address, onHostAddress }) => onHostAddress && address === hostAddress.current)),
+    );
   }
   store.onUnsaved = () => memory.changed();
   memory.begin(() => ({ unsaved: store.unsaved, leaseId: options.leaseId(), owners: files.contestedOwners }));
+}
+
+function knownAddress({ current, problem }: HostAddress): string {
+  if (current === undefined) throw new Error(problem ?? 'the address of this host is not known yet');
+  return current;
 }
 
 /**

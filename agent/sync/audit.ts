@@ -4,7 +4,7 @@
 import type { Service } from '../../common/api/generated/service.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { judge, type Observation, type Publications } from './reconcile.ts';
-import { observeKeys } from './record-calls.ts';
+import { readKeys } from './record-calls.ts';
 
 /**
  * An audit runs once per lease TTL, so that no damage lasts longer than the effect of a crashed
@@ -30,7 +30,7 @@ export async function auditKeys(
   published: Publications,
   ours: () => ReadonlySet<bigint>,
 ): Promise<Findings> {
-  const seen = await observeKeys(service, [...published.keys()]);
+  const seen = await readKeys(service, [...published.keys()]);
   return findingsOf(published, seen, ours());
 }
 

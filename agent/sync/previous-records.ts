@@ -2,19 +2,18 @@
 // expired, there are only those that the keeper of the registry holds, because they accept
 // connections. They show what the API had registered if the data directory does not.
 
-import { RangeRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
+import { RangeRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../registry/model/held-record.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { parseInstance, servicesPrefix } from '../../registry/model/key-layout.ts';
-import { leaseRecordsOf, parseLeaseRecord } from '../../registry/model/lease-record.ts';
-import { keysOfLease } from './record-calls.ts';
+import { nodeKey, parseInstance, servicesPrefix } from '../../registry/model/key-layout.ts';
+import { type LeaseRecord, leaseRecordsOf, parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { parseNodeValue } from '../../registry/model/node.ts';
+import { keysOfLease, readKeys } from './record-calls.ts';
 
 const timeoutMs = 5_000;
-/** As for audits. */
-const keysPerCall = 100;
 const heldPerCall = 1_000;
 
 export interface LastAgent {
@@ -28,8 +27,9 @@ export async function previousInstances(service: Service, { leaseIds, node }: La
   const instances: Instance[] = [];
   for (const id of leaseIds ?? (await agentLeases(service, node)).leaseIds) {
     const own = (await keysOfLease(service, id)).filter((key) => key.startsWith(servicesPrefix()));
-    for (let start = 0; start < own.length; start += keysPerCall) {
-      instances.push(...(await readInstances(service, own.slice(start, start + keysPerCall))));
+    for (const [key, { value }] of await readKeys(service, own)) {
+      const parsed = parseInstance(key, value);
+      if ('instance' in parsed) instances.push(parsed.instance);
     }
   }
   return instances;
@@ -55,24 +55,62 @@ export async function heldInstances(service: Service, node: string): Promise<rea
   }
 }
 
+export interface Successor {
+  readonly node: string;
+  /** Throws while the address of the host is not known. */
+  readonly address: () => string;
+  /** Whether the `process` of a lease record runs on this machine. */
+  readonly isRunning: (process: string) => boolean;
+}
+
+/**
+ * For an agent that knows nothing of a last one: the instances of agents with its name and its
+ * address. A clone has another address, and an agent that still runs beside it keeps what it has.
+ */
+export async function inheritedInstances(service: Service, successor: Successor): Promise<readonly Instance[]> {
+  const { node } = successor;
+  const instances: Instance[] = [];
+  for (const { leaseId, record } of (await agentRecords(service, node)).leases) {
+    if (record.process !== undefined && successor.isRunning(record.process)) continue;
+    const found = await previousInstances(service, { node, leaseIds: [leaseId] });
+    if (found.length === 0) continue;
+    // The lease records of version 0.2 have no address.
+    const address =
+      found.find(({ onHostAddress }) => onHostAddress)?.address ??
+      (await nodeAddress(service, node, leaseId)) ??
+      record.address;
+    if (address === successor.address()) instances.push(...found);
+  }
+  return instances;
+}
+
+/** Undefined if the record of the node does not belong to this lease. */
+async function nodeAddress(service: Service, node: string, leaseId: bigint): Promise<string | undefined> {
+  const stored = (await readKeys(service, [nodeKey(node)])).get(nodeKey(node));
+  const parsed = stored?.leaseId === leaseId ? parseNodeValue(stored.value, node) : undefined;
+  return parsed !== undefined && 'node' in parsed ? parsed.node.address : undefined;
+}
+
 /** The leases of agents with this node name, which may be several. */
 export async function agentLeases(
   service: Service,
   node: string,
 ): Promise<{ readonly clusterId: bigint; readonly leaseIds: readonly bigint[] }> {
-  const request = RangeRequest.create(prefixRange(leaseRecordsOf(node)));
-  const { header, kvs } = await service.range(request, outgoingCall({ timeoutMs }));
-  const own = kvs.filter(({ value }) => parseLeaseRecord(value)?.holder === 'agent');
-  return { clusterId: header?.clusterId ?? 0n, leaseIds: own.map(({ lease }) => lease) };
+  const { clusterId, leases } = await agentRecords(service, node);
+  return { clusterId, leaseIds: leases.map(({ leaseId }) => leaseId) };
 }
 
-async function readInstances(service: Service, keys: readonly string[]): Promise<readonly Instance[]> {
-  const success = keys.map((key) => RequestOp.create({ requestRange: RangeRequest.create({ key: Buffer.from(key) }) }));
-  const { responses } = await service.txn(TxnRequest.create({ success }), outgoingCall({ timeoutMs }));
-  return responses.flatMap(({ responseRange }) =>
-    (responseRange?.kvs ?? []).flatMap(({ key, value }) => {
-      const parsed = parseInstance(key, value);
-      return 'problem' in parsed ? [] : parsed.instance;
-    }),
-  );
+interface AgentRecords {
+  readonly clusterId: bigint;
+  readonly leases: readonly { readonly leaseId: bigint; readonly record: LeaseRecord }[];
+}
+
+async function agentRecords(service: Service, node: string): Promise<AgentRecords> {
+  const request = RangeRequest.create(prefixRange(leaseRecordsOf(node)));
+  const { header, kvs } = await service.range(request, outgoingCall({ timeoutMs }));
+  const leases = kvs.flatMap(({ lease, value }) => {
+    const record = parseLeaseRecord(value);
+    return record?.holder === 'agent' ? { leaseId: lease, record } : [];
+  });
+  return { clusterId: header?.clusterId ?? 0n, leases };
 }

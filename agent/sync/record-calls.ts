@@ -78,16 +78,16 @@ export async function deleteOwned(
   }
 }
 
+export interface StoredKey extends Observation {
+  readonly value: Buffer;
+}
+
 /**
- * Reads revision and lease of each existing key, with one call per keysPerObservation keys. The
- * values are read as well, because etcd 3.7 leaves the lease out of keys-only reads
- * (etcd-io/etcd#22209).
+ * Reads each existing key, with one call per keysPerObservation keys. An audit reads the values as
+ * well, because etcd 3.7 leaves the lease out of keys-only reads (etcd-io/etcd#22209).
  */
-export async function observeKeys(
-  service: Service,
-  keys: readonly string[],
-): Promise<ReadonlyMap<string, Observation>> {
-  const seen = new Map<string, Observation>();
+export async function readKeys(service: Service, keys: readonly string[]): Promise<ReadonlyMap<string, StoredKey>> {
+  const seen = new Map<string, StoredKey>();
   for (let start = 0; start < keys.length; start += keysPerObservation) {
     const success = keys
       .slice(start, start + keysPerObservation)
@@ -95,7 +95,8 @@ export async function observeKeys(
     const { responses } = await service.txn(TxnRequest.create({ success }), outgoingCall({ timeoutMs: callTimeoutMs }));
     for (const { responseRange } of responses) {
       const kv = responseRange?.kvs[0];
-      if (kv !== undefined) seen.set(kv.key.toString(), { modRevision: kv.modRevision, leaseId: kv.lease });
+      if (kv !== undefined)
+        seen.set(kv.key.toString(), { modRevision: kv.modRevision, leaseId: kv.lease, value: kv.value });
     }
   }
   return seen;

@@ -177,6 +177,29 @@ test('registrations that the data directory has lost are taken over from the reg
   await holds(all);
 });
 
+test('an agent with an empty data directory takes over the records of its node and address', async (t) => {
+  const { etcd, start, holds, heldSince } = await host(t);
+  const withEmptyDirectory = async (...args: readonly string[]) => {
+    const agent = await start('--data-dir', await temporaryDirectory(t), ...args);
+    await settled(agent);
+    const ids = Object.keys((await (await fetch(`${agent.http}/v1/agent/services`)).json()) as object);
+    return { agent, ids };
+  };
+  const first = await start();
+  const Check = { TTL: '90s', Status: 'passing' };
+  await put(`${first.http}/v1/agent/service/register`, { Name: 'db', Address: '127.0.0.3', Check });
+  await holds(['db/db passing']);
+  const before = await etcd.revision();
+  t.deepEqual((await withEmptyDirectory()).ids, [], 'its agent still runs');
+  await ended(first, 'SIGKILL');
+  t.deepEqual((await withEmptyDirectory('--advertise', '127.0.0.2')).ids, [], 'a clone');
+  const { agent, ids } = await withEmptyDirectory();
+  t.deepEqual(ids, ['db']);
+  await heldSince(before, ['db/db passing']);
+  await put(`${agent.http}/v1/agent/service/deregister/db`);
+  await holds([]);
+});
+
 test('registrations that did not fit on the disk survive a restart', async (t) => {
   const { dataDir, etcd, start, holds, heldSince } = await host(t);
   const path = join(dataDir, 'registrations.log');
