@@ -98,6 +98,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
         journal,
         holder,
         onDenied,
+        merge: (key, stored) => agent.table.adoptTags(key, stored),
       });
       registrar = started;
       void sourcesRead.then(() => publish(started));

@@ -15,6 +15,7 @@ import { agentDashboard, commandAccess } from './agent-dashboard.ts';
 import type { AgentSettings } from './agent-settings.ts';
 import { agentRequestListener } from './api/agent-routes.ts';
 import { ApiAccess } from './api/api-access.ts';
+import { IgnoredFields } from './api/ignored-fields.ts';
 import { requestBytesMax } from './api/json-body.ts';
 import { ExternalNodes } from './external/external-nodes.ts';
 import { Transactions } from './external/transactions.ts';
@@ -54,6 +55,7 @@ export function openApi(parts: ApiParts): AgentApi {
   const kv = new ConsulKv({ service: client, clock, random, log, node, checks: () => ownChecks(agent) });
   agent.publisher.onChange = () => kv.keeper.checksChanged();
   const dashboard = agentDashboard({ ...parts, node, cluster: client, access, commandAccess: commandAccess(values) });
+  const ignored = new IgnoredFields(log);
   const routes = agentRequestListener({
     access,
     bodies,
@@ -68,8 +70,8 @@ export function openApi(parts: ApiParts): AgentApi {
     // Written one after another, most answers find their client awake, which makes them cheaper.
     scheduleHotAnswer: (send) => clock.atTurnEnd(send),
     cluster: client,
-    external: new ExternalNodes({ node, service: client, clock, registry }),
-    transactions: new Transactions({ node, datacenter, store: kv.store, registry, clock }),
+    external: new ExternalNodes({ node, service: client, clock, registry, ignored }),
+    transactions: new Transactions({ node, datacenter, store: kv.store, service: client, registry, clock, ignored }),
     browsers: new BrowserPolicy({ corsOrigins: values.cors, hostWhitelist: values.hostWhitelist }),
     sessionChecks: sessionChecks(node, agent, registry),
   });

@@ -67,8 +67,10 @@ export interface ServiceDefinition {
   readonly warningWeight: number;
   /** Further addresses by name (`wan`), for Consul's clients. */
   readonly taggedAddresses?: TaggedAddresses;
-  /** Stored only because Consul's clients expect it back. */
+  /** Clients may change the tags through the catalog (state/catalog-tags.ts). */
   readonly enableTagOverride?: true;
+  /** They have done so: a mark of the tags that the source has. */
+  readonly replacedTags?: string;
   readonly priority: number;
   /** Default: that of the agent. */
   readonly zone?: string;

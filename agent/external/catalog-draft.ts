@@ -2,15 +2,16 @@
 // writes the changes, together with those of keys. Each operation sees the changes of those before
 // it.
 
-import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Revisions } from '../../registry/catalog/selection.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { nodeChecks, nodeEntry, serviceChecks, serviceEntry } from '../api/catalog-shapes.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
+import type { Problem } from '../definitions/field-reader.ts';
 import type { TxnParts } from '../kv/txn-parts.ts';
-import { type ExternalNode, withoutRemoved, withRegistration } from './external-node.ts';
-import { changeOf, readBody, type StoredNode, storedNode } from './external-nodes.ts';
+import { type ExternalNode, type ExternalRemoval, withoutRemoved, withRegistration } from './external-node.ts';
+import { readBody, setByAgent } from './external-nodes.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';
+import { changeOf, type StoredNode } from './stored-node.ts';
 
 export const catalogKinds = ['Node', 'Service', 'Check'] as const;
 
@@ -27,15 +28,39 @@ interface DraftNode {
   after: ExternalNode;
 }
 
+/** The name of the node that an operation is about. */
+export function nodeNameIn({ kind, fields }: CatalogOperation): string {
+  return String((kind === 'Service' ? fields : new ConsulFields(fields.get(kind))).get('Node') ?? '');
+}
+
+/** What an operation removes; undefined if it has another verb. Throws a Refusal. */
+export function removalIn(operation: CatalogOperation): ExternalRemoval | undefined {
+  const { kind, fields } = operation;
+  if (fields.get('Verb') !== 'delete' && fields.get('Verb') !== 'delete-cas') return undefined;
+  const part = kind === 'Node' ? {} : { [`${kind}ID`]: idIn(operation) };
+  return readBody({ Node: nodeNameIn(operation), ...part }, readExternalRemoval);
+}
+
+/** The default is the name. */
+function idIn(operation: CatalogOperation): string {
+  const { kind, fields } = operation;
+  if (kind === 'Node') return nodeNameIn(operation);
+  const target = new ConsulFields(fields.get(kind));
+  const [idField, nameField] = kind === 'Check' ? ['CheckID', 'Name'] : ['ID', 'Service'];
+  return String(target.get(idField) ?? target.get(nameField) ?? '');
+}
+
 export class CatalogDraft {
-  readonly #catalog: Catalog;
+  /** The fields that have no effect. */
+  readonly ignored: Problem[] = [];
   readonly #wallMs: number;
   readonly #datacenter: string;
   /** By name in lower case. */
-  readonly #nodes = new Map<string, DraftNode>();
+  readonly #nodes: ReadonlyMap<string, DraftNode>;
 
-  constructor(catalog: Catalog, wallMs: number, datacenter: string) {
-    this.#catalog = catalog;
+  /** `stored`: every node that the operations name, by its name in lower case. */
+  constructor(stored: ReadonlyMap<string, StoredNode>, wallMs: number, datacenter: string) {
+    this.#nodes = new Map([...stored].map(([name, before]) => [name, { before, after: before }]));
     this.#wallMs = wallMs;
     this.#datacenter = datacenter;
   }
@@ -44,15 +69,14 @@ export class CatalogDraft {
    * Returns why the operation fails, or its result, which depends on the revision at which the
    * changes are written. Throws a Refusal for fields that are wrong in themselves.
    */
-  run({ kind, fields }: CatalogOperation): string | ((revision: number) => Entry | undefined) {
+  run(operation: CatalogOperation): string | ((revision: number) => Entry | undefined) {
+    const { kind, fields } = operation;
     const datacenter = this.#datacenter;
     const target = new ConsulFields(fields.get(kind));
-    const name = String((kind === 'Service' ? fields : target).get('Node') ?? '');
-    // The default is the name.
-    const [idField, nameField] = kind === 'Check' ? ['CheckID', 'Name'] : ['ID', 'Service'];
-    const id = kind === 'Node' ? name : String(target.get(idField) ?? target.get(nameField) ?? '');
+    const [name, id] = [nodeNameIn(operation), idIn(operation)];
     const verb = String(fields.get('Verb') ?? '');
-    const node = this.#node(name);
+    const node = this.#nodes.get(name.toLowerCase())!;
+    const removal = removalIn(operation);
     const what = `${kind.toLowerCase()} ${JSON.stringify(id)}`;
     const found = entryIn(node, { kind, id, revision: 0, datacenter });
     if (/cas$/.test(verb) && Number(found?.ModifyIndex ?? 0) !== Number(target.get('ModifyIndex') ?? 0)) {
@@ -62,19 +86,19 @@ export class CatalogDraft {
       if (found === undefined)
         return `${what}${kind === 'Node' ? '' : ` on node ${JSON.stringify(name)}`} doesn't exist`;
     } else if (verb === 'set' || verb === 'cas') {
-      if (node.before.node !== undefined && node.before.node.external === undefined) {
-        return `failed to set ${what}: an agent registers what is on node ${JSON.stringify(name)}`;
-      }
       if (kind !== 'Node' && node.after.node === undefined) {
         return `failed to set ${what}: Node: there is no node ${JSON.stringify(name)}`;
       }
       const registration = readBody(registrationOf(kind, name, fields, target), readExternalRegistration);
-      const { after, problem } = withRegistration(node.after, registration, this.#wallMs);
-      if (after === undefined) return `failed to set ${what}: ${problem}`;
-      node.after = after;
-    } else if (verb === 'delete' || verb === 'delete-cas') {
-      const part = kind === 'Node' ? {} : { [`${kind}ID`]: id };
-      node.after = withoutRemoved(node.after, readBody({ Node: name, ...part }, readExternalRemoval), this.#wallMs);
+      const outcome = withRegistration(node.after, registration, this.#wallMs);
+      if ('problem' in outcome) {
+        const why = outcome.isOfAgent ? `an agent registers what is on node ${JSON.stringify(name)}` : outcome.problem;
+        return `failed to set ${what}: ${why}`;
+      }
+      this.ignored.push(...outcome.ignored.map(setByAgent));
+      node.after = outcome.after;
+    } else if (removal !== undefined) {
+      node.after = withoutRemoved(node.after, removal, this.#wallMs);
       return () => undefined;
     } else {
       return `unknown ${kind} verb ${JSON.stringify(verb)}`;
@@ -87,17 +111,6 @@ export class CatalogDraft {
   get parts(): TxnParts {
     const changes = [...this.#nodes.values()].map(({ before, after }) => changeOf(before, after));
     return { compare: changes.flatMap((each) => each.compare), success: changes.flatMap((each) => each.success) };
-  }
-
-  #node(name: string): DraftNode {
-    const key = name.toLowerCase();
-    let node = this.#nodes.get(key);
-    if (node === undefined) {
-      const before = storedNode(this.#catalog, name);
-      node = { before, after: before };
-      this.#nodes.set(key, node);
-    }
-    return node;
   }
 }
 

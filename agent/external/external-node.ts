@@ -3,6 +3,7 @@
 // writes the difference. No agent looks after these entries, so they have no lease: they stay until
 // somebody deregisters them, as Consul's users expect.
 
+import { tagsMark } from '../../registry/model/consul-details.ts';
 import { formatInstance, type Instance, type InstanceCheck } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
@@ -10,12 +11,15 @@ import { inheritedLocality } from '../../registry/model/locality.ts';
 import { formatNode, type Node } from '../../registry/model/node.ts';
 import { wanOf } from '../../registry/model/remote-reading.ts';
 import { worstStatus } from '../checks/check-status.ts';
+import { nodeCheck } from '../kv/session.ts';
 
 export interface ExternalNode {
   /** Undefined if it is not registered, although instances may name it. */
   readonly node: Node | undefined;
   /** By id. */
   readonly instances: ReadonlyMap<string, Instance>;
+  /** Instances whose lease has expired, and which the keeper holds. */
+  readonly held: readonly Instance[];
 }
 
 export interface ExternalRegistration {
@@ -36,8 +40,19 @@ export interface ExternalRemoval {
   readonly checkId: string | undefined;
 }
 
+export function hasAgent({ node }: ExternalNode): boolean {
+  return node !== undefined && node.external === undefined;
+}
+
+export type Registered =
+  /** `ignored`: the fields of the request that have no effect on a node with an agent. */
+  | { readonly after: ExternalNode; readonly ignored: readonly string[] }
+  /** `isOfAgent`: only the agent of the node can make this change. */
+  | { readonly problem: string; readonly isOfAgent?: true };
+
 /** Returns a problem if the registration refers to something that does not exist. */
-export function withRegistration(before: ExternalNode, change: ExternalRegistration, wallMs: number) {
+export function withRegistration(before: ExternalNode, change: ExternalRegistration, wallMs: number): Registered {
+  if (hasAgent(before)) return withTags(before, change);
   const node = (change.keepsNode ? before.node : undefined) ?? change.node;
   if (node === undefined) return { problem: `Node: there is no node ${JSON.stringify(change.name)}` };
   const instances = new Map(before.instances);
@@ -54,10 +69,50 @@ export function withRegistration(before: ExternalNode, change: ExternalRegistrat
       return { problem: `Check.ServiceID: node ${node.name} has no service ${JSON.stringify(serviceId)}` };
     } else instances.set(serviceId, { ...instance, checks: withCheck(instance.checks, check, wallMs) });
   }
-  return { after: settled({ ...node, checks: nodeChecks }, instances, wallMs) };
+  return { after: { ...before, ...settled({ ...node, checks: nodeChecks }, instances, wallMs) }, ignored: [] };
 }
 
-/** For a node that an agent registered, only services can be removed. */
+/** The one change that an agent accepts from others: the tags of a service with `EnableTagOverride`. */
+function withTags(before: ExternalNode, { checks, keepsNode, node, service }: ExternalRegistration): Registered {
+  const own = service && before.instances.get(service.id);
+  const refusal = `Node: ${before.node?.name} has an agent, which registers its services`;
+  if (service === undefined || own === undefined) return { problem: refusal, isOfAgent: true };
+  if (!own.enableTagOverride)
+    return { problem: `${refusal}; this one has no EnableTagOverride there`, isOfAgent: true };
+  const isSame =
+    service.service === own.service &&
+    [0, own.port].includes(service.port) &&
+    ['', own.address].includes(service.address);
+  if (!isSame) return { problem: `${refusal}; the catalog can change only the tags of this one`, isOfAgent: true };
+  const differs = (given: object, present: Readonly<Record<string, unknown>> = {}): boolean =>
+    Object.entries(given).some(([name, value]) => JSON.stringify(value) !== JSON.stringify(present[name]));
+  const ignored = Object.entries({
+    Address: !keepsNode && node?.address !== before.node?.address,
+    NodeMeta: !keepsNode && differs(node?.meta ?? {}, before.node?.meta),
+    'Service.Meta': differs(service.meta, own.meta),
+    'Service.TaggedAddresses': differs(service.taggedAddresses ?? {}, own.taggedAddresses),
+    'Service.Weights': service.weight !== 1 && service.weight !== own.weight,
+    Checks: checks.length > 0,
+  }).flatMap(([field, isIgnored]) => (isIgnored ? field : []));
+  if (tagsMark(service.tags) === tagsMark(own.tags)) return { after: before, ignored };
+  const tagged = { ...own, tags: service.tags, replacedTags: own.replacedTags ?? tagsMark(own.tags) };
+  return { after: { ...before, instances: new Map(before.instances).set(own.id, tagged) }, ignored };
+}
+
+/** The keys that have what a removal names, that of the node first. */
+export function removedKeys({ node, instances }: ExternalNode, { checkId, serviceId }: ExternalRemoval): string[] {
+  const isWhole = serviceId === undefined && checkId === undefined;
+  const hasCheck = (checks: readonly InstanceCheck[] = []): boolean =>
+    serviceId === undefined && checks.some(({ id }) => id === checkId);
+  const ofNode = isWhole || hasCheck(node?.checks) || (serviceId === undefined && checkId === nodeCheck);
+  const named = [...instances.values()].filter(({ checks, id }) => isWhole || id === serviceId || hasCheck(checks));
+  return [
+    ...(node !== undefined && ofNode ? [nodeKey(node.name)] : []),
+    ...named.map(({ service, slot }) => instanceKey(service, slot)),
+  ];
+}
+
+/** For a node that an agent registered, checks cannot be removed: they end with its lease. */
 export function withoutRemoved(before: ExternalNode, removal: ExternalRemoval, wallMs: number): ExternalNode {
   const { checkId, serviceId } = removal;
   const { node } = before;
@@ -65,13 +120,13 @@ export function withoutRemoved(before: ExternalNode, removal: ExternalRemoval, w
   // As in Consul, a service with a check is the whole service.
   if (serviceId !== undefined) {
     instances.delete(serviceId);
-    return { node, instances };
+    return { node, instances, held: before.held.filter(({ id }) => id !== serviceId) };
   }
-  if (checkId === undefined) return { node: undefined, instances: new Map() };
+  if (checkId === undefined) return { node: undefined, instances: new Map(), held: [] };
   if (node?.external === undefined) return before;
   const others = (checks: readonly InstanceCheck[] = []) => checks.filter(({ id }) => id !== checkId);
   for (const [id, instance] of instances) instances.set(id, { ...instance, checks: others(instance.checks) });
-  return settled({ ...node, checks: others(node.checks) }, instances, wallMs);
+  return { ...before, ...settled({ ...node, checks: others(node.checks) }, instances, wallMs) };
 }
 
 /** Keys and values of the node and its instances. */
@@ -89,7 +144,7 @@ function withCheck(checks: readonly InstanceCheck[], check: InstanceCheck, wallM
 }
 
 /** Gives each instance what it has from its node: address, zone and checks. */
-function settled(node: Node, instances: ReadonlyMap<string, Instance>, wallMs: number): ExternalNode {
+function settled(node: Node, instances: ReadonlyMap<string, Instance>, wallMs: number): Omit<ExternalNode, 'held'> {
   const ofNode = (node.checks ?? []).map((check) => ({ ...check, ofNode: true as const }));
   const after = [...instances.values()].map((instance): Instance => {
     const address = instance.onHostAddress ? node.address : instance.address;

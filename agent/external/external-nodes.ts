@@ -1,7 +1,8 @@
 // Writes the nodes and services that clients register through Consul's catalog API. Another agent
 // may change the same node at the same time, so a transaction compares every key that it changes
-// with the catalog on which the change is based.
+// with the version on which the change is based.
 
+import type { MaybePromise } from '../../common/api/call.ts';
 import { isApiError } from '../../common/api/errors.ts';
 import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
@@ -9,16 +10,16 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
-import type { Revisions } from '../../registry/catalog/selection.ts';
 import { type ChangeNote, noteOperation } from '../../registry/model/change-note.ts';
-import { type Instance, instanceBytesMax } from '../../registry/model/instance.ts';
-import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { requestSource } from '../api/consul-registration.ts';
+import type { IgnoredFields } from '../api/ignored-fields.ts';
 import { Refusal } from '../api/refusal.ts';
-import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
-import { isUnchanged, put, remove, type TxnParts } from '../kv/txn-parts.ts';
-import { type ExternalNode, externalRecords, withoutRemoved, withRegistration } from './external-node.ts';
+import { FieldReader, formatProblem, noEffect, type Problem } from '../definitions/field-reader.ts';
+import type { TxnParts } from '../kv/txn-parts.ts';
+import { type ExternalNode, withoutRemoved, withRegistration } from './external-node.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';
+import { removalProblem } from './running-holder.ts';
+import { changeOf, readStoredNode, type StoredNode } from './stored-node.ts';
 
 /** etcd's default --max-txn-ops is 128. A node with more services takes several transactions. */
 const keysPerTransaction = 100;
@@ -34,6 +35,7 @@ export interface ExternalNodesOptions {
   readonly node: string;
   readonly service: Service;
   readonly clock: Clock;
+  readonly ignored: IgnoredFields;
   readonly registry: {
     current(): Promise<Catalog>;
     /** Resolves when the catalog has this revision of the store, or after `waitMs`. */
@@ -41,11 +43,6 @@ export interface ExternalNodesOptions {
     /** For how long the cluster has been unavailable; 0 while it is not. */
     readonly lostForMs: number;
   };
-}
-
-export interface StoredNode extends ExternalNode {
-  /** By key. */
-  readonly revisions: ReadonlyMap<string, Revisions>;
 }
 
 export class ExternalNodes {
@@ -62,27 +59,31 @@ export class ExternalNodes {
   async register(body: unknown, by: string): Promise<void> {
     const registration = readBody(body, readExternalRegistration);
     await this.#change(registration.name, noteBy(by, this.#options.node, false), (before) => {
-      if (before.node !== undefined && before.node.external === undefined) {
-        throw new Refusal(409, `Node: ${before.node.name} has an agent, which registers its services`);
-      }
-      const { after, problem } = withRegistration(before, registration, this.#options.clock.wallMs());
-      if (after === undefined) throw new Refusal(400, problem);
-      return after;
+      const outcome = withRegistration(before, registration, this.#options.clock.wallMs());
+      if ('problem' in outcome) throw new Refusal(outcome.isOfAgent ? 409 : 400, outcome.problem);
+      this.#options.ignored.log({ node: registration.name }, outcome.ignored.map(setByAgent));
+      return outcome.after;
     });
   }
 
   async deregister(body: unknown, by: string): Promise<void> {
     const removal = readBody(body, readExternalRemoval);
-    await this.#change(removal.name, noteBy(by, this.#options.node, true), (before) =>
-      withoutRemoved(before, removal, this.#options.clock.wallMs()),
-    );
+    await this.#change(removal.name, noteBy(by, this.#options.node, true), async (before) => {
+      const problem = await removalProblem(this.#options, before, removal).catch(refuse);
+      if (problem !== undefined) throw new Refusal(409, problem);
+      return withoutRemoved(before, removal, this.#options.clock.wallMs());
+    });
   }
 
-  async #change(name: string, note: ChangeNote, change: (before: ExternalNode) => ExternalNode): Promise<void> {
-    const { registry } = this.#options;
+  async #change(
+    name: string,
+    note: ChangeNote,
+    change: (before: StoredNode) => MaybePromise<ExternalNode>,
+  ): Promise<void> {
+    const { registry, service } = this.#options;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const before = storedNode(await registry.current(), name);
-      const parts = changeOf(before, change(before));
+      const before = await readStoredNode(service, await registry.current(), name).catch(refuse);
+      const parts = changeOf(before, await change(before));
       // Without the cluster, nobody knows whether it is still so.
       if (parts.success.length === 0 && registry.lostForMs > 0) refuse('it is not reachable');
       const { revision, succeeded } = await this.#write(parts, note);
@@ -127,18 +128,8 @@ export function noteBy(by: string, node: string, isRemoval: boolean): ChangeNote
   return { by, why: isRemoval ? `deregistered over the HTTP API of the agent on ${node}` : '' };
 }
 
-/** One condition and one operation for each key that changes. */
-export function changeOf(before: StoredNode, after: ExternalNode): TxnParts {
-  const [old, wanted] = [externalRecords(before), externalRecords(after)];
-  for (const value of wanted.values()) {
-    if (Buffer.byteLength(value) <= instanceBytesMax) continue;
-    throw new Refusal(413, `the node or one of its services has more than ${instanceBytesMax / 1024} KiB`);
-  }
-  const keys = [...new Set([...old.keys(), ...wanted.keys()])].filter((key) => old.get(key) !== wanted.get(key));
-  return {
-    compare: keys.map((key) => isUnchanged(latin1(key), before.revisions.get(key)?.modRevision ?? 0)),
-    success: keys.map((key) => operation(key, wanted.get(key))),
-  };
+export function setByAgent(field: string): Problem {
+  return noEffect({ source: requestSource, line: undefined, field }, 'the agent of the node sets it');
 }
 
 /** Throws a Refusal. */
@@ -149,32 +140,11 @@ export function readBody<T>(body: unknown, parse: (body: unknown, reader: FieldR
   return parsed;
 }
 
-export function storedNode(catalog: Catalog, name: string): StoredNode {
-  const node = catalog.node(name);
-  const revisions = new Map<string, Revisions>(node === undefined ? [] : [[nodeKey(node.name), node]]);
-  const instances = new Map<string, Instance>();
-  for (const service of catalog.services()) {
-    for (const member of service.whole().members()) {
-      const { instance } = member;
-      if (instance.node.toLowerCase() !== name.toLowerCase()) continue;
-      instances.set(instance.id, instance);
-      revisions.set(instanceKey(instance.service, instance.slot), member);
-    }
-  }
-  return { node, instances, revisions };
-}
-
-function operation(key: string, value: string | undefined): RequestOp {
-  return value === undefined ? remove(latin1(key)) : put(latin1(key), Buffer.from(value));
-}
-
-function latin1(key: string): string {
-  return Buffer.from(key).toString('latin1');
-}
-
 function refuse(error: unknown): never {
   const message = messageOf(error);
   const isDenied = /permission denied/.test(message);
-  const advice = isDenied ? '; the user of this agent needs permission to write the keys of the external node' : '';
+  const advice = isDenied
+    ? '; the user of this agent needs permission to write the keys of that node: rollcall auth setup --external-nodes'
+    : '';
   throw new Refusal(isDenied ? 403 : 500, `the cluster did not accept the change: ${message}${advice}`);
 }

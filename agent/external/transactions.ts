@@ -1,16 +1,20 @@
 // Consul's transactions. Those of keys alone are up to the key-value store. Nodes, services and
-// checks come from the catalog of this agent, and are written in one transaction with the keys,
-// which fails if either has changed since.
+// checks are read first, and are written in one transaction with the keys, which fails if either
+// has changed since.
 
 import { isApiError } from '../../common/api/errors.ts';
+import type { Service } from '../../common/api/generated/service.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { noteOperation } from '../../registry/model/change-note.ts';
+import type { IgnoredFields } from '../api/ignored-fields.ts';
 import { Refusal } from '../api/refusal.ts';
 import type { KvStore } from '../kv/kv-store.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../kv/run-operations.ts';
-import { CatalogDraft, type CatalogOperation } from './catalog-draft.ts';
+import { CatalogDraft, type CatalogOperation, nodeNameIn, removalIn } from './catalog-draft.ts';
 import { noteBy } from './external-nodes.ts';
+import { removalProblem } from './running-holder.ts';
+import { readStoredNode, type StoredNode } from './stored-node.ts';
 
 const attemptsMax = 5;
 /** How long to wait for the change of another client. */
@@ -49,6 +53,8 @@ export interface TransactionsOptions {
   /** The name of this agent's own node. */
   readonly node: string;
   readonly store: KvStore;
+  readonly service: Service;
+  readonly ignored: IgnoredFields;
   readonly registry: {
     current(): Promise<Catalog>;
     /** Resolves when the catalog has this revision of the store, or after `waitMs`. */
@@ -84,14 +90,16 @@ export class Transactions {
 
   /** Resolves with undefined if something was changed at the same time. */
   async #attempt(catalog: Catalog, operations: readonly TxnOperation[], keys: readonly KvOperation[], by: string) {
-    const { clock, datacenter, node, registry, store } = this.#options;
-    const draft = new CatalogDraft(catalog, clock.wallMs(), datacenter);
+    const { clock, datacenter, ignored, node, registry, store } = this.#options;
+    const stored = await this.#nodesOf(catalog, operations);
+    const draft = new CatalogDraft(stored, clock.wallMs(), datacenter);
     const entries = [...operations.entries()].flatMap(([operation, each]) =>
       'kind' in each ? [{ operation, kind: each.kind, outcome: draft.run(each) }] : [],
     );
     const failures = entries.flatMap(({ operation, outcome }) =>
       typeof outcome === 'string' ? [{ operation, problem: outcome }] : [],
     );
+    if (failures.length === 0) failures.push(...(await this.#undoneRemovals(stored, operations)));
     if (failures.length > 0) return { written: undefined, entries: [], failures };
     const { parts } = draft;
     const isRemoval = operations.every((each) => !('kind' in each) || /^delete/.test(String(each.fields.get('Verb'))));
@@ -104,6 +112,7 @@ export class Transactions {
       return store.attempt(keys, parts);
     });
     if (written === undefined) return undefined;
+    ignored.log({ request: 'txn' }, draft.ignored);
     const { revision = 0 } = written;
     await registry.reached(revision, shownWithinMs);
     const results = entries.flatMap(({ operation, kind, outcome }) => {
@@ -111,6 +120,28 @@ export class Transactions {
       return entry === undefined ? [] : [{ operation, kind, entry }];
     });
     return { written, entries: results, failures };
+  }
+
+  /** By name in lower case. */
+  async #nodesOf(catalog: Catalog, operations: readonly TxnOperation[]): Promise<ReadonlyMap<string, StoredNode>> {
+    const names = new Set(operations.flatMap((each) => ('kind' in each ? nodeNameIn(each).toLowerCase() : [])));
+    const nodes = new Map<string, StoredNode>();
+    for (const name of names) nodes.set(name, await readStoredNode(this.#options.service, catalog, name));
+    return nodes;
+  }
+
+  /** The operations that remove what a running process would register again. */
+  async #undoneRemovals(
+    stored: ReadonlyMap<string, StoredNode>,
+    operations: readonly TxnOperation[],
+  ): Promise<readonly TxnFailure[]> {
+    const found = operations.map(async (each, operation) => {
+      const removal = 'kind' in each ? removalIn(each) : undefined;
+      const problem =
+        removal && (await removalProblem(this.#options, stored.get(removal.name.toLowerCase())!, removal));
+      return problem === undefined ? [] : [{ operation, problem: `failed to delete: ${problem}` }];
+    });
+    return (await Promise.all(found)).flat();
   }
 }
 

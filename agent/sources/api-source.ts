@@ -40,7 +40,11 @@ export class ApiSource implements Registrations {
   async register(body: unknown, { replacesChecks }: { readonly replacesChecks: boolean }): Promise<void> {
     const earlierOf = (id: string) =>
       replacesChecks ? undefined : withoutRecoveredCheck(this.#table.row(id).api?.fields ?? {});
-    await this.#register(readConsulRegistration(body, this.#options.defaults, earlierOf));
+    const registration = readConsulRegistration(body, this.#options.defaults, earlierOf);
+    const saving = this.#register(registration);
+    // As in Consul, the tags of a new registration replace those from the catalog.
+    const ofTags = this.#table.submit(registration.definition!.id, { kind: 'tags', tags: undefined });
+    await Promise.all([saving, saved(ofTags)]);
   }
 
   async deregister(id: string, note: ChangeNote): Promise<void> {

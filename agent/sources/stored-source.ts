@@ -14,7 +14,7 @@ export interface StoredSourceOptions {
   readonly onProblems: (problems: readonly string[]) => void;
 }
 
-const nothing = { api: undefined, apiChecks: undefined, maintenance: undefined };
+const nothing = { api: undefined, apiChecks: undefined, catalogTags: undefined, maintenance: undefined };
 
 export function followStore({ log, node, onProblems, store, table }: StoredSourceOptions): void {
   let logged: readonly string[] = [];

@@ -10,6 +10,7 @@ import { readService } from '../definitions/read-service.ts';
 import { type Evidence, recoveredFields } from '../definitions/recovered-fields.ts';
 import type { DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
 import { entryKey, registrationsFile } from '../store/registration-store.ts';
+import { readCatalogTags } from './catalog-tags.ts';
 import { type Maintenance, maintenanceIn, nodeSubject } from './maintenance.ts';
 import { chosenService, type Row, type StoredPart } from './row.ts';
 
@@ -41,6 +42,8 @@ export function restore(entries: Iterable<readonly [string, string]>, defaults: 
           add(nodeSubject, { apiChecks: others.set(definition.id, { fields, definition }) });
       } else if (kind === 'maintenance') {
         add(id, { maintenance: fields as unknown as Maintenance });
+      } else if (kind === 'tags') {
+        add(id, { catalogTags: readCatalogTags(fields) });
       }
     } catch (error) {
       reader.fail([], `cannot be read: ${messageOf(error)}`);

@@ -8,6 +8,7 @@ import type { SourcedCheck, SourcedService } from '../definitions/definition-fil
 import { isRecovered } from '../definitions/recovered-fields.ts';
 import type { CheckDefinition, DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
 import type { ContainerService } from '../docker/containers.ts';
+import type { CatalogTags } from './catalog-tags.ts';
 import type { Maintenance } from './maintenance.ts';
 
 /** No definition file can have this name, because it has no extension. */
@@ -24,6 +25,7 @@ export interface StoredPart {
   /** May also be recovered from the registry (recovered-fields.ts). */
   readonly api?: Registered<ServiceDefinition> | undefined;
   readonly maintenance?: Maintenance | undefined;
+  readonly catalogTags?: CatalogTags | undefined;
   /** Only in the row of the node, by their ids. */
   readonly apiChecks?: ReadonlyMap<string, Registered<CheckDefinition>> | undefined;
 }
@@ -57,6 +59,6 @@ export function chosenChecks({ apiChecks = new Map(), fileChecks = new Map() }: 
   return [...fileChecks.values(), ...registered].map(({ definition }) => definition);
 }
 
-export function isEmpty({ api, apiChecks, container, file, fileChecks, maintenance }: Row): boolean {
-  return (api ?? apiChecks ?? container ?? file ?? fileChecks ?? maintenance) === undefined;
+export function isEmpty({ api, apiChecks, catalogTags, container, file, fileChecks, maintenance }: Row): boolean {
+  return (api ?? apiChecks ?? catalogTags ?? container ?? file ?? fileChecks ?? maintenance) === undefined;
 }

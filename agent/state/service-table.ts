@@ -4,12 +4,15 @@
 
 import { unreachable } from '../../common/runtime/assert.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
+import { parseInstance } from '../../registry/model/key-layout.ts';
 import type { Locality } from '../../registry/model/locality.ts';
 import type { RememberedService, RememberedStates } from '../checks/check-memory.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { definitionLimits } from '../definitions/service-definition.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';
 import type { CheckReport, DesiredRecord, RecordChanges } from '../sync/desired-records.ts';
+import type { StoredKey } from '../sync/record-calls.ts';
+import { catalogTagsIn, withCatalogTags } from './catalog-tags.ts';
 import { type LocalService, reportOf, Service, type Surroundings } from './local-service.ts';
 import { maintenanceReport, nodeSubject } from './maintenance.ts';
 import { chosenChecks, chosenService, isEmpty, type Row } from './row.ts';
@@ -97,6 +100,18 @@ export class ServiceTable {
     const listed = new Map(services.map((service) => [service.definition.id, service]));
     const gone = this.rows().flatMap((row) => (row[kind] === undefined || listed.has(row.id) ? [] : row.id));
     for (const id of [...gone, ...listed.keys()]) this.submit(id, { kind, service: listed.get(id) } as RowEvent);
+  }
+
+  /** Takes over the tags that a client has put into a record. Returns the record to write now. */
+  adoptTags(key: string, { leaseId, value }: StoredKey): DesiredRecord | undefined {
+    const parsed = parseInstance(key, value);
+    if ('problem' in parsed) return undefined;
+    const { id } = parsed.instance;
+    const chosen = chosenService(this.row(id));
+    if (chosen === undefined || this.get(id)?.key !== key) return undefined;
+    const tags = catalogTagsIn(parsed.instance, leaseId !== 0n, chosen.definition);
+    if (tags !== undefined) this.submit(id, { kind: 'tags', tags });
+    return this.#entries.get(id)?.running?.keyed?.record;
   }
 
   hostMoved(): void {
@@ -202,7 +217,7 @@ export class ServiceTable {
     if (chosen === undefined) return;
     const renewed = entry.running?.checks.filter(({ definition }) => renews?.has(definition.id)) ?? [];
     const states = new Map(renewed.map(({ definition, state }) => [definition.id, state]));
-    const wanted = new Service(chosen, this.#surroundings);
+    const wanted = new Service(withCatalogTags(chosen, entry.row.catalogTags), this.#surroundings);
     if (entry.running === undefined || !wanted.equals(entry.running)) this.#replace(entry, wanted);
     else this.#options.onService?.(entry.row.id);
     // As in Consul, a check that is registered again keeps its state, but its TTL restarts.

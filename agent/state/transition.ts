@@ -13,6 +13,7 @@ import { healthCheckId, healthReport } from '../docker/container-checks.ts';
 import type { ContainerService } from '../docker/containers.ts';
 import { checkName } from '../store/check-states.ts';
 import { type EntryKind, entryKey } from '../store/registration-store.ts';
+import { appliesTo, type CatalogTags } from './catalog-tags.ts';
 import { beginMaintenance, nodeSubject } from './maintenance.ts';
 import { apiSource, chosenChecks, chosenService, type Registered, type Row, type StoredPart } from './row.ts';
 
@@ -27,6 +28,8 @@ export type RowEvent =
   /** `renews`: the ids of the checks that the request names. */
   | { readonly kind: 'register'; readonly api: Registered<ServiceDefinition>; readonly renews: ReadonlySet<string> }
   | { readonly kind: 'deregister'; readonly note: ChangeNote }
+  /** A client has set them through the catalog. Undefined: those of the definition count again. */
+  | { readonly kind: 'tags'; readonly tags: CatalogTags | undefined }
   /** A check of the node. Undefined deregisters it. */
   | { readonly kind: 'check'; readonly id: string; readonly check: Registered<CheckDefinition> | undefined }
   /** Without a reason, it ends. */
@@ -59,6 +62,18 @@ export interface Outcome {
 
 /** Throws a Refusal for a client's request that the row does not allow. */
 export function transition(row: Row, event: RowEvent, now: Circumstances): Outcome {
+  const outcome = outcomeOf(row, event, now);
+  const { catalogTags } = outcome.row;
+  // At the start, the stored part comes before the files.
+  if (catalogTags === undefined || event.kind === 'stored') return outcome;
+  const chosen = chosenService(outcome.row);
+  const stays = chosen === undefined ? chosenService(row) === undefined : appliesTo(catalogTags, chosen.definition);
+  if (stays) return outcome;
+  const effects = [...outcome.effects, save('tags', row.id, undefined)];
+  return { row: { ...outcome.row, catalogTags: undefined }, effects };
+}
+
+function outcomeOf(row: Row, event: RowEvent, now: Circumstances): Outcome {
   switch (event.kind) {
     case 'file': {
       // Reading the files again gives a service that stayed critical another chance.
@@ -84,6 +99,13 @@ export function transition(row: Row, event: RowEvent, now: Circumstances): Outco
       };
     case 'deregister':
       return deregistered(row, event.note, now);
+    case 'tags': {
+      const { tags } = event;
+      const definition = chosenService(row)?.definition;
+      const isOutdated = tags !== undefined && (definition === undefined || !appliesTo(tags, definition));
+      if (isOutdated || JSON.stringify(tags) === JSON.stringify(row.catalogTags)) return { row, effects: [] };
+      return followed(row, { ...row, catalogTags: tags }, [save('tags', row.id, tags)]);
+    }
     case 'check':
       return nodeCheckChanged(row, event, now);
     case 'maintenance': {
@@ -109,7 +131,10 @@ function followed(before: Row, row: Row, saves: readonly Effect[] = [], note?: C
   const [was, is] = [chosenService(before), chosenService(row)];
   if (was !== undefined && is === undefined) return { row, effects: [...saves, { kind: 'stop', note }] };
   const isSame =
-    was?.definition === is?.definition && was?.source === is?.source && before.maintenance === row.maintenance;
+    was?.definition === is?.definition &&
+    was?.source === is?.source &&
+    before.maintenance === row.maintenance &&
+    before.catalogTags === row.catalogTags;
   return { row, effects: isSame && row.id !== nodeSubject ? saves : [...saves, { kind: 'run' }] };
 }
 

@@ -1,13 +1,13 @@
 // What clients have told the agent over its HTTP API, so that it survives a restart: services,
-// checks of the node, maintenance modes, and the statuses of TTL checks. saved-entries.ts keeps
-// them; state/restore.ts reads their values.
+// checks of the node, maintenance modes, the statuses of TTL checks, and tags from the catalog.
+// saved-entries.ts keeps them; state/restore.ts reads their values.
 
 import type { UnsavedChanges } from './unsaved-changes.ts';
 
 export const registrationsFile = 'registrations.log';
 
 /** The id of a `report` is the `checkName` of a TTL check. */
-export type EntryKind = 'service' | 'check' | 'maintenance' | 'report';
+export type EntryKind = 'service' | 'check' | 'maintenance' | 'report' | 'tags';
 
 export function entryKey(kind: EntryKind, id: string): string {
   return `${kind} ${id}`;

@@ -31,6 +31,8 @@ export interface DesiredRecord {
    * require an immediate write.
    */
   readonly essence: string;
+  /** Clients may change its tags in the cluster, so a put must not overwrite it unseen. */
+  readonly isShared?: true;
 }
 
 /** Records by key. */
@@ -109,7 +111,8 @@ export function instanceRecord({ definition, address, checks, node, ofNode = {},
   const value = isTooLarge ? formatInstance({ ...instance, checks: instance.checks.map(withoutWording) }) : whole;
   const hasWording = instance.checks.some(({ output }) => output !== '');
   const essence = hasWording ? formatInstance({ ...instance, checks: instance.checks.map(withoutWording) }) : value;
-  return { key: instanceKey(service, slot), record: { subject: `instance ${id}`, value, essence } };
+  const shared = definition.enableTagOverride ? { isShared: true as const } : {};
+  return { key: instanceKey(service, slot), record: { subject: `instance ${id}`, value, essence, ...shared } };
 }
 
 function storedCheck({ summary, ...check }: CheckReport): InstanceCheck {

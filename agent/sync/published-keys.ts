@@ -16,6 +16,7 @@ import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication, Publications } from './reconcile.ts';
 import { deleteOwned, keysOfLease, type PutOutcome, putRecord } from './record-calls.ts';
 import type { RetiredLeases } from './retired-leases.ts';
+import { type MergeRecord, SharedRecords } from './shared-records.ts';
 import type { WrittenChanges } from './written-changes.ts';
 
 const keysLoggedMax = 5;
@@ -27,6 +28,7 @@ export interface PublishedKeysOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly holder?: LeaseHolder;
+  readonly merge?: MergeRecord;
   readonly retired: RetiredLeases;
   readonly written: WrittenChanges;
   readonly counters: { puts: number; deletes: number; audits: number; repairs: number };
@@ -45,9 +47,11 @@ export class PublishedKeys {
   readonly #reasons = new Map<string, ChangeNote>();
   /** The wanted keys that the user of this process may not write. */
   readonly #denied = new Set<string>();
+  readonly #shared: SharedRecords;
 
   constructor(options: PublishedKeysOptions) {
     this.#options = options;
+    this.#shared = new SharedRecords(options.service, options.merge);
   }
 
   get all(): Publications {
@@ -61,7 +65,10 @@ export class PublishedKeys {
   }
 
   forget(keys: readonly string[]): void {
-    for (const key of keys) this.#known.delete(key);
+    for (const key of keys) {
+      this.#known.delete(key);
+      this.#shared.forget(key);
+    }
   }
 
   /** Says who causes the next deletion of this key, and why, for the journal of the registry. */
@@ -108,10 +115,12 @@ export class PublishedKeys {
     // be found and removed.
     const unknown = { ...record, value: '', essence: '' };
     this.#known.set(key, { kind: 'held', ...unknown, leaseId, modRevision: 0, putAtMs });
-    const outcome = await putRecord(service, { key, value: record.value, leaseId });
+    const outcome = record.isShared
+      ? await this.#shared.put(key, record, leaseId)
+      : { ...(await putRecord(service, { key, value: record.value, leaseId })), record };
     counters.puts++;
     const { clusterId, modRevision } = outcome;
-    this.#known.set(key, { kind: 'held', ...record, leaseId, modRevision, putAtMs });
+    this.#known.set(key, { kind: 'held', ...outcome.record, leaseId, modRevision, putAtMs });
     retired.clusterIs(clusterId);
     return outcome;
   }
@@ -131,7 +140,7 @@ export class PublishedKeys {
     written.at(await deleteOwned(service, key, { leaseId, note: this.#noteFor(key) }), key);
     this.#reasons.delete(key);
     counters.deletes++;
-    this.#known.delete(key);
+    this.forget([key]);
     log.info('deregistered', { key });
   }
 
@@ -148,9 +157,11 @@ export class PublishedKeys {
    */
   async audit(): Promise<boolean> {
     const { counters, log, retired, service } = this.#options;
-    const { damaged, taken } = await auditKeys(service, this.#known, () => retired.all());
+    const { damaged: changed, taken } = await auditKeys(service, this.#known, () => retired.all());
     counters.audits++;
-    this.forget(damaged);
+    // Others may change these, and the next put finds out how.
+    const damaged = changed.filter((key) => !this.#shared.has(key));
+    for (const key of changed) this.#known.delete(key);
     for (const [key, leaseId] of taken) {
       this.#known.set(key, { kind: 'yielded', leaseId });
       log.warn(`another agent or process registered this key; leaving it alone until it is deleted${adviceFor(key)}`, {

@@ -9,6 +9,7 @@ import {
   DeleteRangeRequest,
   LeaseTimeToLiveRequest,
   PutRequest,
+  type PutResponse,
   RangeRequest,
   RequestOp,
   TxnRequest,
@@ -35,13 +36,34 @@ export async function putRecord(
   { key, value, leaseId }: { readonly key: string; readonly value: string; readonly leaseId: bigint },
 ): Promise<PutOutcome> {
   const request = PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value), lease: leaseId, prevKv: true });
-  const { header, prevKv } = await service.put(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+  return outcomeOf(await service.put(request, outgoingCall({ timeoutMs: callTimeoutMs })));
+}
+
+function outcomeOf({ header, prevKv }: Pick<PutResponse, 'header' | 'prevKv'>): PutOutcome {
   return {
     modRevision: header?.revision ?? 0,
     clusterId: header?.clusterId ?? 0n,
     previousLeaseId: prevKv?.lease ?? 0n,
     previousValue: prevKv?.value.toString() ?? '',
   };
+}
+
+/** Puts only if the key has `modRevision`, which is 0 for a missing key. Undefined if it has not. */
+export async function putUnchanged(
+  service: Service,
+  { key, value, leaseId }: { readonly key: string; readonly value: string; readonly leaseId: bigint },
+  modRevision: number,
+): Promise<PutOutcome | undefined> {
+  const name = Buffer.from(key);
+  const requestPut = PutRequest.create({ key: name, value: Buffer.from(value), lease: leaseId, prevKv: true });
+  const request = TxnRequest.create({
+    compare: [
+      Compare.create({ key: name, target: CompareCompareTarget.MOD, result: CompareCompareResult.EQUAL, modRevision }),
+    ],
+    success: [RequestOp.create({ requestPut })],
+  });
+  const { header, responses, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+  return succeeded ? outcomeOf({ header, prevKv: responses[0]?.responsePut?.prevKv }) : undefined;
 }
 
 /**

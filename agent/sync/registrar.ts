@@ -25,6 +25,7 @@ import { PublishedKeys } from './published-keys.ts';
 import { reconcile } from './reconcile.ts';
 import { renewLeases } from './renew-leases.ts';
 import { RetiredLeases } from './retired-leases.ts';
+import type { MergeRecord } from './shared-records.ts';
 import { WantedRecords, within } from './wanted-records.ts';
 import { WrittenChanges } from './written-changes.ts';
 
@@ -51,6 +52,8 @@ export interface RegistrarOptions {
   readonly journal?: LeaseJournal;
   /** Who holds the lease. Without it, instances are dropped as soon as the lease expires. */
   readonly holder?: LeaseHolder;
+  /** Called with a shared record that somebody else has written. */
+  readonly merge?: MergeRecord;
   /** Called after each pass with the wanted keys that its user may not write. */
   readonly onDenied?: (keys: readonly string[]) => void;
 }

@@ -2,6 +2,8 @@
 // that cannot be read counts as absent and never keeps an instance out of the answers. Records of
 // services without them do not mention them.
 
+import { nameMark } from './dns-label.ts';
+
 /** By name: `lan`, `wan`. */
 export type TaggedAddresses = Readonly<Record<string, { readonly address: string; readonly port: number }>>;
 
@@ -12,30 +14,39 @@ export interface ConsulDetails {
   readonly warningWeight?: number;
   /** Further addresses. */
   readonly taggedAddresses?: TaggedAddresses;
+  /** Clients may change its tags through the catalog, although it has an agent. */
   readonly enableTagOverride?: true;
+  /** They have done so: the `tagsMark` of the tags in its definition. */
+  readonly replacedTags?: string;
   /** The service came without an address, so the one in the record is that of its host. */
   readonly onHostAddress?: true;
 }
 
 /** The same fields in the order in which they are stored. */
 export function consulDetails(from: ConsulDetails): ConsulDetails {
-  const { warningWeight, taggedAddresses, enableTagOverride, onHostAddress } = from;
+  const { warningWeight, taggedAddresses, enableTagOverride, replacedTags, onHostAddress } = from;
   return {
     ...(warningWeight === undefined || warningWeight === 1 ? {} : { warningWeight }),
     ...(taggedAddresses === undefined ? {} : { taggedAddresses }),
     ...(enableTagOverride === undefined ? {} : { enableTagOverride }),
+    ...(replacedTags === undefined ? {} : { replacedTags }),
     ...(onHostAddress === undefined ? {} : { onHostAddress }),
   };
 }
 
 export function parseConsulDetails(fields: Readonly<Record<string, unknown>>): ConsulDetails {
-  const { warningWeight, taggedAddresses, enableTagOverride, onHostAddress } = fields;
+  const { warningWeight, taggedAddresses, enableTagOverride, replacedTags, onHostAddress } = fields;
   return consulDetails({
     ...(isUint16(warningWeight) ? { warningWeight } : {}),
     ...(isTaggedAddresses(taggedAddresses) ? { taggedAddresses } : {}),
     ...(enableTagOverride === true ? { enableTagOverride } : {}),
+    ...(typeof replacedTags === 'string' ? { replacedTags } : {}),
     ...(onHostAddress === true ? { onHostAddress } : {}),
   });
+}
+
+export function tagsMark(tags: readonly string[]): string {
+  return nameMark(JSON.stringify(tags));
 }
 
 function isUint16(value: unknown): value is number {

@@ -200,6 +200,29 @@ test('an agent with an empty data directory takes over the records of its node a
   await holds([]);
 });
 
+test('tags from the catalog stay over restarts, also if the agent has not seen them yet', async (t) => {
+  const { etcd, start, holds } = await host(t);
+  const tagsOf = async (agent: Agent): Promise<unknown> => {
+    await settled(agent);
+    const [stored = '{}'] = Object.values(await etcd.keys('/rollcall/services/'));
+    return [
+      JSON.parse(stored).tags,
+      ((await (await fetch(`${agent.http}/v1/agent/service/db`)).json()) as { Tags: unknown }).Tags,
+    ];
+  };
+  const first = await start();
+  await put(`${first.http}/v1/agent/service/register`, { Name: 'db', Tags: ['replica'], EnableTagOverride: true });
+  await holds(['db/db passing']);
+  const Service = { Service: 'db', Tags: ['primary'] };
+  await put(`${first.http}/v1/catalog/register`, { Node: 'host-a', SkipNodeUpdate: true, Service });
+  await ended(first, 'SIGKILL');
+  const second = await start();
+  t.deepEqual(await tagsOf(second), [['primary'], ['primary']]);
+  await ended(second, 'SIGINT');
+  await holds([]);
+  t.deepEqual(await tagsOf(await start()), [['primary'], ['primary']]);
+});
+
 test('registrations that did not fit on the disk survive a restart', async (t) => {
   const { dataDir, etcd, start, holds, heldSince } = await host(t);
   const path = join(dataDir, 'registrations.log');

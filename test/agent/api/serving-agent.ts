@@ -6,6 +6,7 @@ import type { ExecutionContext } from 'ava';
 import { Agent } from '../../../agent/agent.ts';
 import { agentRequestListener } from '../../../agent/api/agent-routes.ts';
 import { ApiAccess, type ApiAccessOptions } from '../../../agent/api/api-access.ts';
+import { IgnoredFields } from '../../../agent/api/ignored-fields.ts';
 import { requestBytesMax } from '../../../agent/api/json-body.ts';
 import { type ProbeResult, probeResult } from '../../../agent/checks/probe.ts';
 import { ProbeGate } from '../../../agent/checks/probe-gate.ts';
@@ -24,6 +25,7 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { BrowserPolicy } from '../../../common/serve/browser-policy.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
+import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { DistantCluster } from '../sync/distant-cluster.ts';
 
@@ -48,8 +50,9 @@ export async function serving(
   const random = seededRandom(1);
   let probeAnswer: ProbeResult = probeResult('passing', '200 OK');
   let reloads = 0;
+  const log = new RecordingLogger();
   const agent = new Agent({
-    ...{ clock, random, log: silentLogger, gate: new ProbeGate({ clock }), node: 'host-a' },
+    ...{ clock, random, log, gate: new ProbeGate({ clock }), node: 'host-a' },
     hostAddress: chosenAddress('10.0.0.9'),
     store: { ...noRegistrationStore(), ...store },
     metrics: new MetricsRegistry(),
@@ -59,6 +62,7 @@ export async function serving(
   agent.reload = async () => void reloads++;
   const registrar = new Registrar({
     ...{ service: cluster.service, clock, random, log: silentLogger, leaseTtlSeconds: 15 },
+    merge: (key, stored) => agent.table.adoptTags(key, stored),
   });
   agent.publisher.begin(registrar);
   await clock.runFor(100);
@@ -77,6 +81,7 @@ export async function serving(
     ...{ service: cluster.service, clock, random, log: silentLogger, node: 'host-a' },
     checks: () => ownChecks(agent),
   });
+  const catalogParts = { node: 'host-a', service: cluster.service, clock, registry, ignored: new IgnoredFields(log) };
   const bodies = new BodyReader(clock, requestBytesMax);
   // As the agent: with Node's 5 s, a busy test process closes connections that a request is on.
   const server = createServer(
@@ -87,9 +92,9 @@ export async function serving(
         datacenter,
         registry,
         cluster: cluster.service,
-        external: new ExternalNodes({ node: 'host-a', service: cluster.service, clock, registry }),
+        external: new ExternalNodes(catalogParts),
         kv,
-        transactions: new Transactions({ node: 'host-a', datacenter, store: kv.store, registry, clock }),
+        transactions: new Transactions({ ...catalogParts, datacenter, store: kv.store }),
         sessionChecks: sessionChecks('host-a', agent, registry),
         dashboard: { addRoutes: () => {} },
         bodies,
@@ -116,7 +121,7 @@ export async function serving(
     return { status: response.status, text, json: isJson ? JSON.parse(text) : undefined };
   };
   return {
-    ...{ agent, base, clock, cluster, ask },
+    ...{ agent, base, clock, cluster, ask, log },
     register: (body: unknown) => ask('PUT', '/v1/agent/service/register', JSON.stringify(body)),
     file: (name: string, text: string) => agent.files.set(new Map([[name, { text }]])),
     probeAnswers: (answer: ProbeResult) => (probeAnswer = answer),
@@ -125,4 +130,24 @@ export async function serving(
     parsed: () => parsed,
     port: (server.address() as AddressInfo).port,
   };
+}
+
+export type Serving = Awaited<ReturnType<typeof serving>>;
+
+/** Makes a request below `/v1/` while the simulated time passes. */
+export async function whileTimePasses(
+  { ask, clock }: Serving,
+  method: string,
+  path: string,
+  body?: unknown,
+): Promise<Answer> {
+  let isOver = false;
+  const answer = ask(method, `/v1/${path}`, body === undefined ? undefined : JSON.stringify(body)).finally(() => {
+    isOver = true;
+  });
+  while (!isOver) {
+    await clock.runFor(10);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  return answer;
 }

@@ -1,7 +1,5 @@
 import test from 'ava';
-import { serving } from '../api/serving-agent.ts';
-
-type Serving = Awaited<ReturnType<typeof serving>>;
+import { type Serving, serving, whileTimePasses } from '../api/serving-agent.ts';
 
 const search = {
   Node: 'ext',
@@ -11,17 +9,8 @@ const search = {
   Check: { Name: 'alive', ServiceID: 's1', Status: 'passing' },
 };
 
-/** Makes a request while the simulated time passes. */
-async function put({ ask, clock }: Serving, path: string, body: unknown) {
-  let isOver = false;
-  const answer = ask('PUT', `/v1/catalog/${path}`, JSON.stringify(body)).finally(() => {
-    isOver = true;
-  });
-  while (!isOver) {
-    await clock.runFor(10);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-  return answer;
+function put(agent: Serving, path: string, body: unknown) {
+  return whileTimePasses(agent, 'PUT', `catalog/${path}`, body);
 }
 
 async function get<T>({ ask }: Serving, path: string): Promise<T> {

@@ -1,26 +1,11 @@
 // Nodes, services and checks in Consul's transactions, together with keys.
 
 import test from 'ava';
-import { type Answer, serving } from '../api/serving-agent.ts';
-
-type Serving = Awaited<ReturnType<typeof serving>>;
+import { whileTimePasses as ask, serving } from '../api/serving-agent.ts';
 
 interface Txn {
   readonly Results: readonly Readonly<Record<string, Readonly<Record<string, unknown>>>>[] | null;
   readonly Errors: readonly { readonly OpIndex: number; readonly What: string }[] | null;
-}
-
-/** Makes a request while the simulated time passes. */
-async function ask({ ask: send, clock }: Serving, method: string, path: string, body?: unknown): Promise<Answer> {
-  let isOver = false;
-  const answer = send(method, `/v1/${path}`, body === undefined ? undefined : JSON.stringify(body)).finally(() => {
-    isOver = true;
-  });
-  while (!isOver) {
-    await clock.runFor(10);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-  return answer;
 }
 
 const node = { Node: { Verb: 'set', Node: { Node: 'ext', Address: '192.0.2.9' } } };

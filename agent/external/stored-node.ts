@@ -1,0 +1,90 @@
+// A node with its instances as the cluster has them, and the transaction that changes them. The
+// catalog only says which keys there are: it has no leases, and shows drains and holds in place of
+// the stored records.
+
+import { PutRequest, RequestOp } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { Member, Revisions } from '../../registry/catalog/selection.ts';
+import { heldKey } from '../../registry/model/held-record.ts';
+import { type Instance, instanceBytesMax } from '../../registry/model/instance.ts';
+import { instanceKey, nodeKey, parseInstance } from '../../registry/model/key-layout.ts';
+import { parseNodeValue } from '../../registry/model/node.ts';
+import { Refusal } from '../api/refusal.ts';
+import { isUnchanged, remove, type TxnParts } from '../kv/txn-parts.ts';
+import { readKeys, type StoredKey } from '../sync/record-calls.ts';
+import { type ExternalNode, externalRecords, hasAgent } from './external-node.ts';
+
+export interface StoredNode extends ExternalNode {
+  readonly keys: ReadonlyMap<string, StoredKey>;
+  /** By key, as clients see them. */
+  readonly revisions: ReadonlyMap<string, Revisions>;
+}
+
+/** Rejects with the error of the cluster. */
+export async function readStoredNode(service: Service, catalog: Catalog, name: string): Promise<StoredNode> {
+  const known = catalog.node(name);
+  const members = membersOn(catalog, name);
+  const listed = new Map<string, Revisions>(known === undefined ? members : [...members, [nodeKey(known.name), known]]);
+  const keys = await readKeys(service, [...listed.keys()]);
+  const instances = new Map<string, Instance>();
+  const held: Instance[] = [];
+  for (const [key, { instance }] of members) {
+    const stored = keys.get(key);
+    const parsed = stored && parseInstance(key, stored.value);
+    if (parsed !== undefined && 'instance' in parsed) instances.set(instance.id, parsed.instance);
+    else if (instance.hold !== undefined) held.push(instance);
+  }
+  const ofNode = known && keys.get(nodeKey(known.name));
+  const parsed = ofNode && parseNodeValue(ofNode.value, known.name);
+  const revisions = [...listed].map(([key, { createRevision, modRevision }]): [string, Revisions] => [
+    key,
+    { createRevision, modRevision: Math.max(modRevision, keys.get(key)?.modRevision ?? 0) },
+  ]);
+  const node = parsed !== undefined && 'node' in parsed ? parsed.node : undefined;
+  return { node, instances, held, keys, revisions: new Map(revisions) };
+}
+
+/** By key. */
+function membersOn(catalog: Catalog, name: string): ReadonlyMap<string, Member> {
+  const members = new Map<string, Member>();
+  for (const service of name === '' ? [] : catalog.services()) {
+    for (const member of service.whole().members()) {
+      const { node, service: serviceName, slot } = member.instance;
+      if (node.toLowerCase() === name.toLowerCase()) members.set(instanceKey(serviceName, slot), member);
+    }
+  }
+  return members;
+}
+
+/** One condition and one operation for each key that changes. Throws a Refusal. */
+export function changeOf(before: StoredNode, after: ExternalNode): TxnParts {
+  const [old, wanted] = [externalRecords(before), externalRecords(after)];
+  for (const value of wanted.values()) {
+    if (Buffer.byteLength(value) <= instanceBytesMax) continue;
+    throw new Refusal(413, `the node or one of its services has more than ${instanceBytesMax / 1024} KiB`);
+  }
+  const changed = [...new Set([...old.keys(), ...wanted.keys()])].filter((key) => old.get(key) !== wanted.get(key));
+  const released = before.held.filter((instance) => !after.held.includes(instance));
+  const compared = [...changed, ...released.map(({ service, slot }) => instanceKey(service, slot))];
+  // The record of an agent stays under its lease.
+  const keepsLease = (key: string): boolean => hasAgent(after) && before.keys.has(key);
+  return {
+    compare: compared.map((key) => isUnchanged(latin1(key), before.keys.get(key)?.modRevision ?? 0)),
+    success: [
+      ...changed.map((key) => operation(key, wanted.get(key), keepsLease(key))),
+      ...released.map(({ service, slot }) => remove(latin1(heldKey(service, slot)))),
+    ],
+  };
+}
+
+function operation(key: string, value: string | undefined, ignoreLease: boolean): RequestOp {
+  if (value === undefined) return remove(latin1(key));
+  return RequestOp.create({
+    requestPut: PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value), ignoreLease }),
+  });
+}
+
+function latin1(key: string): string {
+  return Buffer.from(key).toString('latin1');
+}
