@@ -14,7 +14,7 @@ const serversHostWhitelist = 'ROLLCALL_HOST_WHITELIST';
 export function loadRoleSettings(
   name: RoleName,
   module: RoleModule,
-  sources: Pick<OptionSources, 'argv' | 'env'>,
+  sources: Pick<OptionSources, 'argv' | 'env' | 'invisible'>,
 ): LoadedOptions<OptionTable> {
   const loaded = loadOptions(roleTable(module), {
     ...sources,

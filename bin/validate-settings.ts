@@ -20,14 +20,16 @@ export async function settingsFindings(
 ): Promise<readonly FileFinding[]> {
   const findings: FileFinding[] = [];
   const env = new Map<string, string>();
+  const invisible = new Map<string, string>();
   /** By variable, and by flag. */
   const places = new Map<string, Place>();
   for (const file of envFiles) {
     try {
-      const { variables, lines, warnings } = readEnvironmentFile(readUserText(file));
+      const { variables, lines, warnings, invisible: notes } = readEnvironmentFile(readUserText(file));
       for (const [name, line] of lines) {
         env.set(name, variables[name]!);
         places.set(name, { file, line });
+        if (notes.has(name)) invisible.set(name, notes.get(name)!);
       }
       for (const { line, message } of warnings) {
         findings.push({ file, line, severity: 'warning', field: '', message });
@@ -44,7 +46,11 @@ export async function settingsFindings(
   };
   try {
     const argv = configFile === '' ? [] : [`--config-file=${configFile}`];
-    const { values, origins, warnings } = loadRoleSettings(role, module, { argv, env: Object.fromEntries(env) });
+    const { values, origins, warnings } = loadRoleSettings(role, module, {
+      argv,
+      env: Object.fromEntries(env),
+      invisible,
+    });
     for (const [name, origin] of origins) {
       const place = origin.kind === 'file' ? { file: origin.path, line: origin.line } : places.get(origin.name);
       if (place !== undefined) places.set(`--${name}`, place);

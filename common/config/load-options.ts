@@ -3,6 +3,7 @@
 // for `readFile`.
 
 import { FileProblem } from '../files/file-problem.ts';
+import { invisibleName, withNote } from '../files/invisible-characters.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
 import { type Assignment, describeOrigin, type Origin, usageErrorAt } from './assignment.ts';
@@ -16,6 +17,8 @@ export interface OptionSources {
   /** The arguments after the command's name. */
   readonly argv: readonly string[];
   readonly env: Environment;
+  /** If `env` is from a file: by variable, where its line has invisible characters. */
+  readonly invisible?: ReadonlyMap<string, string>;
   /** Prefixes of environment variables, in order of precedence: `['ROLLCALL_', 'ETCD_']`. */
   readonly prefixes: readonly string[];
   /**
@@ -63,12 +66,17 @@ export function loadOptions<const T extends OptionTable>(table: T, sources: Opti
     const option = table[assignment.name]!;
     // Check values that another source overrides, too, so that a typing error does not stay hidden
     // until the flag is removed.
-    const value = parseAssignment(option, assignment);
+    const invisible = invisibleIn(assignment, sources);
+    const value = parseAssignment(option, assignment, invisible);
     if (origins.has(assignment.name)) continue;
     origins.set(assignment.name, assignment.origin);
     values[propertyName(assignment.name)] = value;
     const warning = judge(option, assignment, value);
     if (warning !== undefined) warnings.push(warning);
+    // Any text is valid here, and what fails later does not know the file.
+    if (invisible !== undefined && assignment.origin.kind !== 'flag') {
+      warnings.push(`${describeOrigin(assignment.origin)}: ${invisible}`);
+    }
   }
   return { values: values as OptionValues<T>, origins, warnings, ...rest };
 }
@@ -107,10 +115,16 @@ function loadFile(table: OptionTable, stronger: readonly Assignment[], sources: 
   return readConfigFile(table, path.text, text);
 }
 
-function parseAssignment(option: Option, { text, origin }: Assignment): OptionValue {
+function invisibleIn({ invisible, origin, text }: Assignment, sources: OptionSources): string | undefined {
+  const name = invisibleName(text);
+  const place = origin.kind === 'environment' ? sources.invisible?.get(origin.name) : invisible;
+  return name && (place ?? `the value has ${name}`);
+}
+
+function parseAssignment(option: Option, { text, origin }: Assignment, invisible: string | undefined): OptionValue {
   const parsed = parseOptionValue(option, text, origin.kind === 'file');
   if ('value' in parsed) return parsed.value;
-  throw usageErrorAt(origin, `"${text}" is not valid: expected ${parsed.expected}`);
+  throw usageErrorAt(origin, withNote(`"${text}" is not valid: expected ${parsed.expected}`, invisible));
 }
 
 /**

@@ -1,19 +1,30 @@
 // Reads an environment file by the rules of systemd's EnvironmentFile= (systemd.exec(5)), so that
 // commands see what the units see. A `#` after a value is part of it, and `export` is not known.
 
+import { invisibleNotes, withNote } from './invisible-characters.ts';
+
+export interface LineWarning {
+  readonly line: number;
+  readonly message: string;
+  /** The line has its effect here, but not in a unit. */
+  readonly isOfSystemd?: true;
+}
+
 export interface EnvironmentFile {
   readonly variables: Readonly<Record<string, string>>;
   /** Where each variable was set last. */
   readonly lines: ReadonlyMap<string, number>;
   /** Lines that do not do what they seem to. */
-  readonly warnings: readonly { readonly line: number; readonly message: string }[];
+  readonly warnings: readonly LineWarning[];
+  /** By variable: where its line has invisible characters. */
+  readonly invisible: ReadonlyMap<string, string>;
 }
 
 /** `text` has LF as its line end. */
 export function readEnvironmentFile(text: string): EnvironmentFile {
   const variables = new Map<string, string>();
   const lines = new Map<string, number>();
-  const warnings: { line: number; message: string }[] = [];
+  const warnings: LineWarning[] = [];
   const noEffect = (line: number, why: string) => warnings.push({ line, message: `has no effect: ${why}` });
   for (let at = 0, line = 1; at < text.length; ) {
     const lineEnd = text.indexOf('\n', at);
@@ -33,6 +44,9 @@ export function readEnvironmentFile(text: string): EnvironmentFile {
         if (earlier !== undefined) noEffect(earlier, `${name} is set again in line ${line}`);
         variables.set(name, read.value);
         lines.set(name, line);
+        if (/[^\w \t]/.test(content.slice(0, equals))) {
+          warnings.push({ line, message: `systemd does not know the name ${name} here`, isOfSystemd: true });
+        }
         if ((/[ \t]#/.test(read.value) && !/["']$/.test(content.trimEnd())) || /["'][ \t]#/.test(content)) {
           warnings.push({ line, message: `"#" begins no comment here: it is part of the value of ${name}` });
         }
@@ -45,7 +59,13 @@ export function readEnvironmentFile(text: string): EnvironmentFile {
     }
     for (; at <= end; at++) if (text[at] === '\n') line++;
   }
-  return { variables: Object.fromEntries(variables), lines, warnings };
+  const notes = invisibleNotes(text);
+  return {
+    variables: Object.fromEntries(variables),
+    lines,
+    warnings: warnings.map((each) => ({ ...each, message: withNote(each.message, notes.get(each.line)) })),
+    invisible: new Map([...lines].flatMap(([name, line]) => (notes.has(line) ? [[name, notes.get(line)!]] : []))),
+  };
 }
 
 /** Quotes count at the start of the value and after other quotes; elsewhere they are text. */

@@ -4,6 +4,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { FileProblem } from './file-problem.ts';
+import { invisibleNotes } from './invisible-characters.ts';
 
 /**
  * Returns text whose lines end with LF. Throws a FileProblem. In formats with `#` comments, a
@@ -29,14 +30,29 @@ export function lineAt(text: string, offset: number): number {
 
 /**
  * PEM as OpenSSL reads it. The text between the blocks may have any encoding, and other formats
- * (DER) stay as they are.
+ * (DER) stay as they are. Throws a FileProblem.
  */
 export function decodePem(bytes: Buffer): Buffer {
   const isWide = bytes.includes(Buffer.from('--BEGIN ', 'utf16le'));
   const text = (isWide ? fromUtf16(bytes) : undefined) ?? bytes.toString('latin1').replaceAll('\xef\xbb\xbf', '');
+  if (text.includes('-----BEGIN')) refuseInvisible(isWide ? text : Buffer.from(text, 'latin1').toString());
   if (!text.includes('-----BEGIN ')) return bytes;
   const lines = withPlainLines(text).replaceAll('----------BEGIN ', '-----\n-----BEGIN ').split('\n');
   return Buffer.from(`${lines.flatMap((line) => line.trim() || []).join('\n')}\n`, 'latin1');
+}
+
+/** Within a block, OpenSSL skips such characters only at the end of a line, and does not name them. */
+function refuseInvisible(text: string): void {
+  const lines = withPlainLines(text).split('\n');
+  const notes = invisibleNotes(lines.map((line) => line.trimEnd()).join('\n'));
+  let isInBlock = false;
+  for (const [index, line] of notes.size === 0 ? [] : lines.entries()) {
+    isInBlock ||= line.includes('-----BEGIN');
+    const note = notes.get(index + 1);
+    if (isInBlock && note !== undefined && /[^ -~\t][ -~]/.test(line.trimEnd()))
+      throw new FileProblem(`is not valid PEM: ${note}`);
+    if (line.lastIndexOf('-----END') > line.lastIndexOf('-----BEGIN')) isInBlock = false;
+  }
 }
 
 /** The bytes with which `text` can be appended to a file that has the bytes `present`. */

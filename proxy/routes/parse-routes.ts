@@ -2,10 +2,13 @@
 // Pure; routes-file.ts reads the file.
 
 import { formatHostPort } from '../../common/config/host-port.ts';
+import { invisibleNotes, withNote } from '../../common/files/invisible-characters.ts';
 import { parseRoute, type Route } from './route.ts';
 
 /** Each route has a listening socket. */
 const routesMax = 1_000;
+/** The two numbers of a route, as templates write them: its port, and `max-connections`. */
+const quotedNumber = /(^|:|max-connections=)(["'])(\d{1,9})\2/g;
 
 export type ParsedRoutes = { readonly routes: readonly Route[] } | { readonly problem: string };
 
@@ -16,8 +19,10 @@ export function parseRoutesFile(text: string, taken: readonly Route[] = []): Par
   for (const [index, line] of text.split(/\r?\n/).entries()) {
     const content = line.replace(/(^|\s)#.*/, '').trim();
     if (content === '') continue;
-    const parsed = parseRoute(content);
-    if ('problem' in parsed) return { problem: `line ${index + 1}: ${parsed.problem}` };
+    const parsed = parseRoute(content.replace(quotedNumber, '$1$3'));
+    if ('problem' in parsed) {
+      return { problem: withNote(`line ${index + 1}: ${parsed.problem}`, invisibleNotes(text).get(index + 1)) };
+    }
     const { route } = parsed;
     const address = formatHostPort(route.listen);
     if (route.listen.port !== 0 && addresses.has(address))
