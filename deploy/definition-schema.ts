@@ -20,9 +20,15 @@ type Schema = Readonly<Record<string, unknown>>;
 const allCheckKeys = { ...checkTargetKeys, ...checkKeys, ...probeKeys, ...httpKeys, ...tlsKeys };
 
 const text = { type: 'string' };
-const flag = { anyOf: [{ type: 'boolean' }, { enum: ['yes', 'no', 'on', 'off'] }] };
+const flag = { anyOf: [{ type: 'boolean' }, { enum: ['true', 'false', 'yes', 'no', 'on', 'off'] }] };
 const duration = { type: 'string', pattern: '^(0|([0-9.]+(ns|us|µs|ms|s|m|h))+)$' };
-const integer = (minimum: number, maximum: number): Schema => ({ type: 'integer', minimum, maximum });
+/** The range applies to a number, and the pattern to one in quotes. */
+const integer = (minimum: number, maximum: number): Schema => ({
+  type: ['integer', 'string'],
+  minimum,
+  maximum,
+  pattern: '^[0-9]+$',
+});
 const list = (items: Schema, maxItems: number): Schema => ({ type: 'array', items, maxItems });
 const threshold = integer(checkRules.threshold.min, checkRules.threshold.max);
 const textOrNothing = { type: ['string', 'null'] };

@@ -15,7 +15,7 @@ export interface ConsulRegistration {
   /** Ids of the checks in the request, without those kept from the earlier registration. */
   readonly requestedChecks: ReadonlySet<string>;
   /** Accepted fields without effect, for the log. */
-  readonly ignored: readonly string[];
+  readonly ignored: readonly Problem[];
   /** Fields that Consul does not have either. Accepted, because clients of 0.1 may send them. */
   readonly unknown?: readonly Problem[];
 }
@@ -32,7 +32,9 @@ export function readConsulRegistration(
   earlierOf: (id: string) => DefinitionFields | undefined = () => undefined,
 ): ConsulRegistration {
   const unknown: Problem[] = [];
-  const read = readFields(body, new FieldReader(requestSource, { unknownFields: unknown }), defaults, earlierOf);
+  const ignored: Problem[] = [];
+  const reader = new FieldReader(requestSource, { unknownFields: unknown, ignored });
+  const read = { ...readFields(body, reader, defaults, earlierOf), ignored };
   // A misspelled field often explains the other problems.
   return read.problems.length > 0 ? { ...read, problems: [...unknown, ...read.problems] } : { ...read, unknown };
 }
@@ -42,7 +44,7 @@ function readFields(
   reader: FieldReader,
   defaults: DefinitionDefaults,
   earlierOf: (id: string) => DefinitionFields | undefined,
-): ConsulRegistration {
+): Omit<ConsulRegistration, 'ignored'> {
   const service = translateService(body, [], reader);
   if (service === undefined || reader.problems.length > 0) return result(reader, {}, undefined, []);
   const { checks, originOf } = service;
@@ -67,12 +69,11 @@ function result(
   fields: DefinitionFields,
   definition: ServiceDefinition | undefined,
   checks: readonly TranslatedCheck[],
-): ConsulRegistration {
+): Omit<ConsulRegistration, 'ignored'> {
   return {
     fields,
     definition: problems.length > 0 ? undefined : definition,
     problems,
     requestedChecks: new Set(checks.map((check) => String(check.fields.id))),
-    ignored: [...new Set(checks.flatMap(({ ignored }) => ignored))],
   };
 }

@@ -2,6 +2,7 @@
 
 import { translateCheck } from '../definitions/consul-check.ts';
 import { FieldReader, type Problem } from '../definitions/field-reader.ts';
+import { warnOfSeparateCheck } from '../definitions/idle-fields.ts';
 import { separateField } from '../definitions/read-check.ts';
 import { readNodeCheck } from '../definitions/read-node-check.ts';
 import { readService } from '../definitions/read-service.ts';
@@ -14,15 +15,19 @@ export interface RegisteredCheck {
   readonly serviceId: string;
   /** Grows when one of the functions finds further problems. */
   readonly problems: readonly Problem[];
+  /** The fields without effect; grows in the same way. */
+  readonly ignored: readonly Problem[];
   definitionForNode(): CheckDefinition | undefined;
   /** Reads the service with this check, which must be the last in its fields. */
   inService(fields: DefinitionFields, defaults: DefinitionDefaults): ConsulRegistration;
 }
 
 export function readRegisteredCheck(body: unknown): RegisteredCheck {
-  const reader = new FieldReader(requestSource);
+  const ignored: Problem[] = [];
+  const reader = new FieldReader(requestSource, { ignored });
   const check = translateCheck(body, [], reader, '');
-  const { fields = {}, serviceId = '', ignored = [], originOf = () => [] } = check ?? {};
+  const { fields = {}, serviceId = '', originOf = () => [] } = check ?? {};
+  if (check !== undefined) warnOfSeparateCheck(check, reader);
   if (check !== undefined && fields.name === undefined) reader.fail(['Name'], 'is required');
   // As in Consul, the id is the name by default.
   const id = fields.id === '' ? fields.name : fields.id;
@@ -32,6 +37,7 @@ export function readRegisteredCheck(body: unknown): RegisteredCheck {
     fields: named,
     serviceId,
     problems: reader.problems,
+    ignored,
     definitionForNode: () => readNodeCheck(named, inner),
     inService(service, defaults) {
       const count = Array.isArray(service.checks) ? service.checks.length : 0;

@@ -6,6 +6,7 @@ import { parseDuration } from '../../common/config/units.ts';
 import { yamlBoolean } from '../../common/files/yaml-documents.ts';
 import { ConsulFields, saysNothing, type Translation, withoutUndefined } from './consul-fields.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
+import { warnOfCheck } from './idle-fields.ts';
 import { checkRules } from './service-definition.ts';
 
 /** Our field names and Consul's. */
@@ -40,14 +41,13 @@ const names = {
 const unsupported = ['Script', 'DockerContainerID', 'Shell', 'ProxyHTTP', 'ProxyGRPC', 'Namespace', 'Partition'];
 /** They refine something else, or have a second name. */
 const others = ['ID', 'ServiceID', 'Token', 'ScriptArgs', 'AliasNode', 'GRPCUseTLS', 'H2PingUseTLS', 'TCPUseTLS'];
-/** Accepted without effect; the log mentions them. */
+/** Accepted without effect; idle-fields.ts warns of them. */
 const ignored = ['OutputMaxSize'];
 const known = [...Object.values(names), ...others, ...ignored];
 
 export interface TranslatedCheck extends Translation {
   /** Empty for a check of the node, or of the service in which it is defined. */
   readonly serviceId: string;
-  readonly ignored: readonly string[];
 }
 
 /** `path` is the position of `value`. Problems are reported to `reader`. */
@@ -60,6 +60,7 @@ export function translateCheck(
   if (!isMapping(value)) return reader.fail(path, `expected an object, got ${shown(value)}`);
   const check = new ConsulFields(value);
   check.refuse(path, reader, known, unsupported);
+  warnOfCheck({ fields: check, path, reader });
   const idName = check.get('CheckID') === undefined && check.get('ID') !== undefined ? 'ID' : 'CheckID';
   return {
     fields: withoutUndefined({
@@ -86,7 +87,6 @@ export function translateCheck(
       return field === undefined ? path : [...path, check.written(name), ...rest];
     },
     serviceId: String(check.get('ServiceID') ?? ''),
-    ignored: ignored.filter((name) => !saysNothing(check.get(name))),
   };
 }
 
@@ -109,19 +109,19 @@ function probeFields(check: ConsulFields, path: FieldPath, reader: FieldReader):
     return {};
   }
   if (aliasOf(check) !== undefined) return {};
-  const fallWarning = check.get('FailuresBeforeWarning');
+  const fallWarning = check.typed('FailuresBeforeWarning');
   return {
     interval: duration(check.get('Interval'), checkRules.interval.min),
     timeout: duration(check.get('Timeout'), checkRules.timeout.min),
-    rise: atLeastOne(check.get('SuccessBeforePassing')),
-    fall: atLeastOne(check.get('FailuresBeforeCritical')),
+    rise: atLeastOne(check.typed('SuccessBeforePassing')),
+    fall: atLeastOne(check.typed('FailuresBeforeCritical')),
     fall_warning: fallWarning === 0 ? undefined : fallWarning,
   };
 }
 
 function httpFields(check: ConsulFields, reader: FieldReader): Record<string, unknown> {
   if (check.get('HTTP') === undefined) return {};
-  const given = check.get('DisableRedirects');
+  const given = check.typed('DisableRedirects');
   const disableRedirects = reader.isFile && typeof given === 'string' ? (yamlBoolean(given) ?? given) : given;
   return {
     method: check.get('Method'),
@@ -138,9 +138,9 @@ function tlsFields(check: ConsulFields): Record<string, unknown> {
   const flags = { TCP: 'TCPUseTLS', GRPC: 'GRPCUseTLS', H2PING: 'H2PingUseTLS' };
   const flag = Object.entries(flags).find(([name]) => check.get(name) !== undefined)?.[1];
   return {
-    tls: flag === undefined ? undefined : check.get(flag),
+    tls: flag === undefined ? undefined : check.typed(flag),
     tls_server_name: check.get('TLSServerName'),
-    tls_skip_verify: check.get('TLSSkipVerify'),
+    tls_skip_verify: check.typed('TLSSkipVerify'),
   };
 }
 

@@ -2,7 +2,7 @@
 // Like Consul, it ignores case, and reports fields that it does not know. Underscores are ignored
 // too, because files write `service_id` where the API has `ServiceID`.
 
-import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
+import { type FieldPath, type FieldReader, isMapping, unquoted } from './field-reader.ts';
 
 /** A part of a definition in our own format. */
 export interface Translation {
@@ -14,10 +14,17 @@ export interface Translation {
 /** Null and the empty string count as absent. */
 export class ConsulFields {
   readonly #fields = new Map<string, { readonly written: string; readonly content: unknown }>();
+  /** Fields that a later one with another spelling and another value replaces. */
+  readonly #hidden: string[] = [];
 
   constructor(value: unknown) {
     if (!isMapping(value)) return;
-    for (const [written, content] of Object.entries(value)) this.#fields.set(plain(written), { written, content });
+    for (const [written, content] of Object.entries(value)) {
+      const earlier = this.#fields.get(plain(written));
+      if (earlier !== undefined && JSON.stringify(earlier.content) !== JSON.stringify(content))
+        this.#hidden.push(earlier.written);
+      this.#fields.set(plain(written), { written, content });
+    }
   }
 
   get(name: string): unknown {
@@ -25,9 +32,20 @@ export class ConsulFields {
     return value === null || value === '' ? undefined : value;
   }
 
+  /** The same for a number or a flag, which may be in quotes. Older agents read it only without. */
+  typed(name: string): unknown {
+    return unquoted(this.get(name));
+  }
+
   /** The name as the client wrote it, or Consul's if the field is missing. */
   written(name: string): string {
     return this.#fields.get(plain(name))?.written ?? name;
+  }
+
+  /** The names as the client wrote them, except these. */
+  others(names: readonly string[]): readonly string[] {
+    const known = plainNames(names);
+    return [...this.#fields].flatMap(([name, { written }]) => (known.has(name) ? [] : written));
   }
 
   /** Reports fields that are in neither list, and unsupported ones that are set to something. */
@@ -36,9 +54,10 @@ export class ConsulFields {
     for (const [name, { written }] of this.#fields) {
       if (!knownNames.has(name) && !unsupportedNames.has(name)) reader.unknownField([...path, written], known);
     }
+    for (const written of this.#hidden) reader.warn([...path, written], 'a later field has the same meaning');
     if (reader.wasAccepted) return;
     for (const name of unsupported) {
-      if (!saysNothing(this.get(name))) reader.fail([...path, this.written(name)], 'is not supported');
+      if (!isUnused(this.get(name))) reader.fail([...path, this.written(name)], 'is not supported');
     }
   }
 }
@@ -69,6 +88,12 @@ export function saysNothing(value: unknown): boolean {
   if (value === undefined || value === false || value === 0 || value === 'default') return true;
   if (Array.isArray(value)) return value.length === 0;
   return isMapping(value) && Object.values(value).every((each) => each === null || each === '' || saysNothing(each));
+}
+
+/** Like `saysNothing`, for a value whose numbers and flags may be in quotes. */
+export function isUnused(value: unknown): boolean {
+  if (!isMapping(value)) return saysNothing(unquoted(value));
+  return Object.values(value).every((each) => each === null || each === '' || isUnused(each));
 }
 
 export function withoutUndefined(fields: Record<string, unknown>): Record<string, unknown> {

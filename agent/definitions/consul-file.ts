@@ -9,6 +9,7 @@ import { ConsulFields } from './consul-fields.ts';
 import { type TranslatedService, translateService } from './consul-service.ts';
 import { consulSettingWarning } from './consul-settings.ts';
 import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
+import { warnOfSeparateCheck } from './idle-fields.ts';
 import { readNodeCheck } from './read-node-check.ts';
 import { readService } from './read-service.ts';
 import {
@@ -72,7 +73,7 @@ export function readConsulFile(file: Fields, reader: FieldReader, defaults: Defi
   const own = new Set(given.map(({ value }) => idOf(new ConsulFields(value))));
   const services = new Map<unknown, TranslatedService>();
   for (const { value, path } of given) {
-    const service = reader.faultless(() => translateService(serviceFromFile(value, path, reader), path, reader));
+    const service = reader.faultless(() => translateService(serviceFromFile(value), path, reader));
     if (service === undefined) continue;
     const { fields, originOf } = service;
     if (!services.has(fields.id)) services.set(fields.id, service);
@@ -107,7 +108,8 @@ export function readConsulFile(file: Fields, reader: FieldReader, defaults: Defi
 
 function translateAlone(value: unknown, path: FieldPath, reader: FieldReader): TranslatedCheck | undefined {
   const name = new ConsulFields(value).get('Name');
-  const check = translateCheck(checkFromFile(value, path, reader), path, reader, typeof name === 'string' ? name : '');
+  const check = translateCheck(checkFromFile(value), path, reader, typeof name === 'string' ? name : '');
+  if (check !== undefined) warnOfSeparateCheck(check, reader);
   return check?.fields.id === '' ? reader.fail([...path, 'name'], 'is required') : check;
 }
 

@@ -6,6 +6,7 @@ import { parseDuration } from '../../common/config/units.ts';
 import { type TranslatedCheck, translateCheck } from './consul-check.ts';
 import { ConsulFields, type Translation, withoutUndefined } from './consul-fields.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
+import { warnOfService } from './idle-fields.ts';
 
 /** Our field names and the path of Consul's. */
 const names: Readonly<Record<string, readonly [string, string?]>> = {
@@ -40,6 +41,7 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
   if (!isMapping(value)) return reader.fail(path, `expected an object with Name, Port …, got ${shown(value)}`);
   const service = new ConsulFields(value);
   service.refuse(path, reader, known, unsupported);
+  warnOfService({ fields: service, path, reader });
   const id = service.get('ID') ?? service.get('Name');
   const checks = translateChecks(service, path, reader, String(id));
   const meta = service.get('Meta');
@@ -47,7 +49,7 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
     const problem = metaProblem(key, content);
     if (problem !== undefined) reader.fail([...path, service.written('Meta'), key], problem);
   }
-  const port = service.get('Port');
+  const port = service.typed('Port');
   return {
     fields: withoutUndefined({
       service: service.get('Name'),
@@ -57,9 +59,9 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
       tags: service.get('Tags'),
       meta: isMapping(meta) ? Object.fromEntries(Object.entries(meta).map(([key, it]) => [key, it ?? ''])) : meta,
       ...weights(service, path, reader),
-      tagged_addresses: service.get('TaggedAddresses'),
-      enable_tag_override: service.get('EnableTagOverride'),
-      drop_expired: service.get('DropExpired'),
+      tagged_addresses: taggedAddresses(service.get('TaggedAddresses')),
+      enable_tag_override: service.typed('EnableTagOverride'),
+      drop_expired: service.typed('DropExpired'),
       zone: new ConsulFields(service.get('Locality')).get('Zone'),
       checks: checks.map(({ fields }) => fields),
     }),
@@ -83,6 +85,17 @@ export function metaProblem(key: string, content: unknown): string | undefined {
   return undefined;
 }
 
+/** With their ports as numbers. */
+function taggedAddresses(value: unknown): unknown {
+  if (!isMapping(value)) return value;
+  const withNumber = (place: unknown): unknown => {
+    const fields = new ConsulFields(place);
+    const isQuoted = isMapping(place) && typeof fields.get('Port') === 'string';
+    return isQuoted ? { ...place, [fields.written('Port')]: fields.typed('Port') } : place;
+  };
+  return Object.fromEntries(Object.entries(value).map(([name, place]) => [name, withNumber(place)]));
+}
+
 /** If a request has weights, Consul requires that of passing instances; the other may be 0. */
 function weights(service: ConsulFields, path: FieldPath, reader: FieldReader): Record<string, unknown> {
   const given = service.get('Weights');
@@ -94,9 +107,9 @@ function weights(service: ConsulFields, path: FieldPath, reader: FieldReader): R
   }
   const fields = new ConsulFields(given);
   fields.refuse(place, reader, weightFields, none);
-  const weight = fields.get('Passing') ?? (reader.isFile ? 1 : 0);
+  const weight = fields.typed('Passing') ?? (reader.isFile ? 1 : 0);
   if (weight === 0) reader.fail([...place, fields.written('Passing')], 'must be at least 1');
-  return { weight, warning_weight: fields.get('Warning') ?? 0 };
+  return { weight, warning_weight: fields.typed('Warning') ?? 0 };
 }
 
 /** `Check` and `Checks` may be combined. */
@@ -129,6 +142,9 @@ function translateChecks(
   for (const [index, { at, value }] of given.entries()) {
     const check = translateCheck(value, at, reader, `service:${id}${given.length === 1 ? '' : `:${index + 1}`}`);
     if (check === undefined) continue;
+    if (check.serviceId !== '' && check.serviceId !== id) {
+      reader.warn(check.originOf(['ServiceID']), 'a check within a service belongs to that service');
+    }
     const replaced = byId.get(check.fields.id);
     if (replaced !== undefined) reader.warn(replaced.originOf([]), 'a later check has the same id');
     byId.set(check.fields.id, check);

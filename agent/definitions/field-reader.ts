@@ -84,6 +84,8 @@ export interface FieldReaderOptions {
   readonly unknownFields?: Problem[];
   /** Only for files: collects the fields that have no effect. */
   readonly warnings?: Problem[];
+  /** The same for requests. */
+  readonly ignored?: Problem[];
 }
 
 export class FieldReader {
@@ -118,13 +120,14 @@ export class FieldReader {
   }
 
   warn(path: FieldPath, why: string): void {
-    const place = { source: this.#source, line: this.#options.lineOf?.(path), field: formatPath(path) };
-    this.#options.warnings?.push(noEffect(place, why));
+    const { ignored, lineOf, warnings = ignored } = this.#options;
+    const origin = this.#originOf(path);
+    warnings?.push(noEffect({ source: this.#source, line: lineOf?.(origin), field: formatPath(origin) }, why));
   }
 
-  /** An equal reader whose problems do not count. */
+  /** An equal reader whose problems and warnings do not count. */
   trial(): FieldReader {
-    return new FieldReader(this.#source, this.#options);
+    return new FieldReader(this.#source, { ...this.#options, ...(this.isFile ? { warnings: [] } : { ignored: [] }) });
   }
 
   fail(path: FieldPath, message: string): undefined {
@@ -182,12 +185,14 @@ export class FieldReader {
   }
 
   integer(value: unknown, path: FieldPath, rule: NumberRule): number | undefined {
-    if (typeof value === 'number' && Number.isInteger(value) && value >= rule.min && value <= rule.max) return value;
+    const number = unquoted(value);
+    if (typeof number === 'number' && Number.isInteger(number) && number >= rule.min && number <= rule.max)
+      return number;
     return this.#expected(path, `a whole number from ${rule.min} to ${rule.max}`, value);
   }
 
   boolean(value: unknown, path: FieldPath): boolean | undefined {
-    const flag = this.isFile && typeof value === 'string' ? yamlBoolean(value) : value;
+    const flag = (this.isFile && typeof value === 'string' ? yamlBoolean(value) : undefined) ?? unquoted(value);
     return typeof flag === 'boolean' ? flag : this.#expected(path, 'true or false', value);
   }
 
@@ -207,6 +212,13 @@ export class FieldReader {
     const range = `from ${formatDuration(rule.min)} to ${formatDuration(rule.max)}`;
     return this.fail(path, `expected a duration ${range}, got ${shown(value)}`);
   }
+}
+
+/** For a field that has a number or a flag: templates put every value in quotes. */
+export function unquoted(value: unknown): unknown {
+  if (typeof value !== 'string') return value;
+  if (/^(?:true|false)$/i.test(value)) return value.toLowerCase() === 'true';
+  return /^[+-]?\d{1,15}(?:\.\d{1,15})?$/.test(value) ? Number(value) : value;
 }
 
 export function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {

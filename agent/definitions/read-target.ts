@@ -85,6 +85,8 @@ function readTls(fields: Fields, path: FieldPath, reader: FieldReader, byDefault
   const tls = optional(fields, 'tls', (it) => reader.boolean(it, [...path, 'tls'])) ?? byDefault;
   const serverName = readServerName(fields, path, reader) ?? '';
   const skipVerify = readSkipVerify(fields, path, reader);
+  if (!tls && serverName !== '') reader.warn([...path, 'tls_server_name'], 'the check does not use TLS');
+  if (!tls && skipVerify) reader.warn([...path, 'tls_skip_verify'], 'the check does not use TLS');
   return tls ? { tls: { serverName, skipVerify } } : {};
 }
 

@@ -5,8 +5,10 @@
 import type { Revisions } from '../../registry/catalog/selection.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { nodeChecks, nodeEntry, serviceChecks, serviceEntry } from '../api/catalog-shapes.ts';
+import { requestSource } from '../api/consul-registration.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
-import type { Problem } from '../definitions/field-reader.ts';
+import { FieldReader, type Problem } from '../definitions/field-reader.ts';
+import { warnOf, warnOfOthers } from '../definitions/idle-fields.ts';
 import type { TxnParts } from '../kv/txn-parts.ts';
 import { type ExternalNode, type ExternalRemoval, withoutRemoved, withRegistration } from './external-node.ts';
 import { readBody, setByAgent } from './external-nodes.ts';
@@ -20,6 +22,8 @@ export interface CatalogOperation {
   /** What the client sent for this kind: `Verb`, and what the verb needs. */
   readonly fields: ConsulFields;
 }
+
+const nodeFields = ['ID', 'Address', 'TaggedAddresses', 'Meta'];
 
 type Entry = Readonly<Record<string, unknown>>;
 
@@ -77,6 +81,7 @@ export class CatalogDraft {
     const verb = String(fields.get('Verb') ?? '');
     const node = this.#nodes.get(name.toLowerCase())!;
     const removal = removalIn(operation);
+    this.#noteIgnored(operation, target, verb === 'set' || verb === 'cas');
     const what = `${kind.toLowerCase()} ${JSON.stringify(id)}`;
     const found = entryIn(node, { kind, id, revision: 0, datacenter });
     if (/cas$/.test(verb) && Number(found?.ModifyIndex ?? 0) !== Number(target.get('ModifyIndex') ?? 0)) {
@@ -89,7 +94,7 @@ export class CatalogDraft {
       if (kind !== 'Node' && node.after.node === undefined) {
         return `failed to set ${what}: Node: there is no node ${JSON.stringify(name)}`;
       }
-      const registration = readBody(registrationOf(kind, name, fields, target), readExternalRegistration);
+      const registration = readBody(registrationOf(kind, name, fields, target), readExternalRegistration, this.ignored);
       const outcome = withRegistration(node.after, registration, this.#wallMs);
       if ('problem' in outcome) {
         const why = outcome.isOfAgent ? `an agent registers what is on node ${JSON.stringify(name)}` : outcome.problem;
@@ -107,6 +112,18 @@ export class CatalogDraft {
     return (revision) => entryIn({ before, after }, { kind, id, revision, datacenter });
   }
 
+  /** A registration has the service or the check as it is, and its reader warns of the rest. */
+  #noteIgnored({ kind, fields }: CatalogOperation, target: ConsulFields, isRegistration: boolean): void {
+    const reader = new FieldReader(requestSource, { ignored: this.ignored });
+    warnOfOthers({ fields, path: [], reader }, ['Verb', 'Node', kind]);
+    const placed = { fields: target, path: [kind], reader };
+    if (!isRegistration) warnOf(placed, ['Namespace', 'Partition', 'PeerName']);
+    else if (kind === 'Node') {
+      const ofHere = target.get('Datacenter') === this.#datacenter ? ['Datacenter'] : [];
+      warnOfOthers(placed, [...nodeFields, ...ofHere, 'Node', 'CreateIndex', 'ModifyIndex']);
+    }
+  }
+
   /** What writes the changes, unless others have changed the same. */
   get parts(): TxnParts {
     const changes = [...this.#nodes.values()].map(({ before, after }) => changeOf(before, after));
@@ -122,9 +139,7 @@ function registrationOf(
   target: ConsulFields,
 ): Readonly<Record<string, unknown>> {
   if (kind !== 'Node') return { Node: name, SkipNodeUpdate: true, [kind]: fields.get(kind) };
-  const [ID, Address, TaggedAddresses, NodeMeta] = ['ID', 'Address', 'TaggedAddresses', 'Meta'].map((field) =>
-    target.get(field),
-  );
+  const [ID, Address, TaggedAddresses, NodeMeta] = nodeFields.map((field) => target.get(field));
   return { Node: name, ID, Address, TaggedAddresses, NodeMeta };
 }
 

@@ -57,17 +57,20 @@ export class ExternalNodes {
    * the journal.
    */
   async register(body: unknown, by: string): Promise<void> {
-    const registration = readBody(body, readExternalRegistration);
+    const ignored: Problem[] = [];
+    const registration = readBody(body, readExternalRegistration, ignored);
     await this.#change(registration.name, noteBy(by, this.#options.node, false), (before) => {
       const outcome = withRegistration(before, registration, this.#options.clock.wallMs());
       if ('problem' in outcome) throw new Refusal(outcome.isOfAgent ? 409 : 400, outcome.problem);
-      this.#options.ignored.log({ node: registration.name }, outcome.ignored.map(setByAgent));
+      this.#options.ignored.log({ node: registration.name }, [...ignored, ...outcome.ignored.map(setByAgent)]);
       return outcome.after;
     });
   }
 
   async deregister(body: unknown, by: string): Promise<void> {
-    const removal = readBody(body, readExternalRemoval);
+    const ignored: Problem[] = [];
+    const removal = readBody(body, readExternalRemoval, ignored);
+    this.#options.ignored.log({ node: removal.name }, ignored);
     await this.#change(removal.name, noteBy(by, this.#options.node, true), async (before) => {
       const problem = await removalProblem(this.#options, before, removal).catch(refuse);
       if (problem !== undefined) throw new Refusal(409, problem);
@@ -132,9 +135,13 @@ export function setByAgent(field: string): Problem {
   return noEffect({ source: requestSource, line: undefined, field }, 'the agent of the node sets it');
 }
 
-/** Throws a Refusal. */
-export function readBody<T>(body: unknown, parse: (body: unknown, reader: FieldReader) => T | undefined): T {
-  const reader = new FieldReader(requestSource);
+/** Throws a Refusal. `ignored` collects the fields without effect. */
+export function readBody<T>(
+  body: unknown,
+  parse: (body: unknown, reader: FieldReader) => T | undefined,
+  ignored: Problem[] = [],
+): T {
+  const reader = new FieldReader(requestSource, { ignored });
   const parsed = parse(body, reader);
   if (parsed === undefined) throw new Refusal(400, reader.problems.map(formatProblem).join('\n'));
   return parsed;

@@ -5,18 +5,20 @@ import { checkStatuses, type Instance, type InstanceCheck, nameCharsMax } from '
 import { parseAddress } from '../../registry/model/instance-value.ts';
 import { locality } from '../../registry/model/locality.ts';
 import type { Node, ExternalNode as NodeDetails } from '../../registry/model/node.ts';
-import { ConsulFields, saysNothing } from '../definitions/consul-fields.ts';
+import { ConsulFields, isUnused, saysNothing } from '../definitions/consul-fields.ts';
 import { translateService } from '../definitions/consul-service.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from '../definitions/field-reader.ts';
+import { warnOf, warnOfLocality } from '../definitions/idle-fields.ts';
 import { readMeta, readService, readZone } from '../definitions/read-service.ts';
 import { definitionLimits } from '../definitions/service-definition.ts';
 import type { ExternalRegistration, ExternalRemoval } from './external-node.ts';
 
-const envelope = ['Datacenter', 'Namespace', 'Partition', 'PeerName', 'Token', 'WriteRequest', 'Locality'];
+const idleFields = ['Namespace', 'Partition', 'PeerName', 'Token', 'WriteRequest'];
+const envelope = ['Datacenter', 'Locality', ...idleFields];
 const registrationFields = ['ID', 'Node', 'Address', 'TaggedAddresses', 'NodeMeta', 'Service', 'Check', 'Checks'];
 const known = [...registrationFields, 'SkipNodeUpdate', ...envelope];
 /** Go's client sends a whole catalog entry, of which we use a part. */
-const entryFields = ['service', 'createindex', 'modifyindex', 'contenthash', 'peername', 'datacenter'];
+const entryFields = ['service', 'createindex', 'modifyindex', 'contenthash', 'peername', 'datacenter', 'name'];
 const checkFields = ['Node', 'CheckID', 'Name', 'Notes', 'Status', 'Output', 'ServiceID', 'ServiceName', 'ServiceTags'];
 const checkDetails = ['Type', 'Interval', 'Timeout', 'ExposedPort', 'Definition', 'CreateIndex', 'ModifyIndex'];
 
@@ -28,9 +30,13 @@ export function readExternalRegistration(body: unknown, reader: FieldReader): Ex
   const fields = new ConsulFields(body);
   if (!isMapping(body)) return reader.fail([], `expected an object with Node, Address …, got ${shown(body)}`);
   fields.refuse([], reader, known, []);
+  const placed = { fields, path: [], reader };
+  warnOf(placed, idleFields);
+  warnOfLocality(placed);
   const nodeName = readNodeName(fields, reader);
   const service = isSet(fields.get('Service')) ? readExternalService(fields, reader) : undefined;
-  const keepsNode = fields.get('SkipNodeUpdate') === true;
+  const keepsNode = fields.typed('SkipNodeUpdate') === true;
+  if (!keepsNode) warnOf(placed, ['SkipNodeUpdate'], 'expected true or false');
   const hasAddress = !keepsNode || fields.get('Address') !== undefined;
   const node = hasAddress ? readNode(fields, nodeName, reader) : nodeOf(service, nodeName);
   const list = reader.list(fields.get('Checks'), [fields.written('Checks')], definitionLimits.checksPerService) ?? [];
@@ -47,6 +53,7 @@ export function readExternalRemoval(body: unknown, reader: FieldReader): Externa
   const fields = new ConsulFields(body);
   if (!isMapping(body)) return reader.fail([], `expected an object with Node, got ${shown(body)}`);
   fields.refuse([], reader, ['Node', 'Address', 'ServiceID', 'CheckID', ...envelope], []);
+  warnOf({ fields, path: [], reader }, [...idleFields, 'Locality', 'Address']);
   const nodeName = readNodeName(fields, reader);
   const id = (field: string): string | undefined => {
     const value = fields.get(field);
@@ -96,10 +103,15 @@ function readExternalService(fields: ConsulFields, reader: FieldReader): Instanc
   const value = fields.get('Service');
   const entry = new ConsulFields(value);
   const nameField = entry.written('Service');
+  const placed = { fields: entry, path, reader };
+  warnOf(placed, ['PeerName']);
+  warnOf(placed, ['Check', 'Checks'], 'no agent runs checks there; report their status in the Checks of the request');
+  warnOf(placed, ['DropExpired'], 'it has no lease');
+  if (entry.get('Name') !== entry.get('Service')) warnOf(placed, ['Name'], 'the name is in the field Service');
   // The entry calls the name `Service`, and Go's client sends weights of 0 if there are none.
   const like = Object.entries(isMapping(value) ? value : {}).filter(([field, content]) => {
     const name = field.toLowerCase();
-    return !entryFields.includes(name) && !(name === 'weights' && saysNothing(content));
+    return !entryFields.includes(name) && !(name === 'weights' && isUnused(content));
   });
   const service = translateService({ ...Object.fromEntries(like), Name: entry.get('Service') }, path, reader);
   if (service === undefined || reader.problems.length > 0) return undefined;
@@ -131,6 +143,7 @@ function readExternalCheck(value: unknown, path: FieldPath, reader: FieldReader,
   const fields = new ConsulFields(value);
   if (!isMapping(value)) return reader.fail(path, `expected an object with CheckID, Status …, got ${shown(value)}`);
   fields.refuse(path, reader, [...checkFields, ...checkDetails, ...envelope], []);
+  warnOf({ fields, path, reader }, [...idleFields, 'Locality', 'ExposedPort']);
   const read = (field: string, otherwise = ''): string => {
     const content = fields.get(field);
     return content === undefined ? otherwise : (reader.text(content, [...path, fields.written(field)], text) ?? '');

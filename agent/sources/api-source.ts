@@ -8,6 +8,7 @@ import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { Registrations } from '../api/agent-routes.ts';
 import { type ConsulRegistration, readConsulRegistration } from '../api/consul-registration.ts';
+import { IgnoredFields } from '../api/ignored-fields.ts';
 import { Refusal, unknownCheck } from '../api/refusal.ts';
 import { readRegisteredCheck } from '../api/registered-check.ts';
 import { formatProblem, isMapping, type Problem } from '../definitions/field-reader.ts';
@@ -31,10 +32,12 @@ export interface ApiSourceOptions {
 export class ApiSource implements Registrations {
   readonly #options: ApiSourceOptions;
   readonly #table: ServiceTable;
+  readonly #ignored: IgnoredFields;
 
   constructor(options: ApiSourceOptions) {
     this.#options = options;
     this.#table = options.table;
+    this.#ignored = new IgnoredFields(options.log);
   }
 
   async register(body: unknown, { replacesChecks }: { readonly replacesChecks: boolean }): Promise<void> {
@@ -58,6 +61,7 @@ export class ApiSource implements Registrations {
     if (check.serviceId === '') {
       const definition = check.definitionForNode();
       if (definition === undefined) throw refused(check.problems);
+      this.#ignored.log({ check: definition.id }, check.ignored);
       const registered = { fields: check.fields, definition };
       return saved(this.#table.submit(nodeSubject, { kind: 'check', id: definition.id, check: registered }));
     }
@@ -119,9 +123,7 @@ export class ApiSource implements Registrations {
     const isNew = this.#table.row(id).api === undefined;
     const saving = this.#table.submit(id, { kind: 'register', api: { fields, definition }, renews: requestedChecks });
     if (isNew) this.#warnOfNames(definition);
-    if (ignored.length > 0) {
-      log.warn('a registration has fields without effect', { service: id, fields: ignored.join(' ') });
-    }
+    this.#ignored.log({ service: id }, ignored);
     if (unknown.length > 0) {
       const named = unknown
         .slice(0, unknownLoggedMax)

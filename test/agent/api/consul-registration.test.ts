@@ -6,7 +6,7 @@ const defaults = { node: 'host-a' };
 
 function read(body: unknown) {
   const { definition, problems, ignored } = readConsulRegistration(body, defaults);
-  return { definition, ignored, problems: problems.map(formatProblem) };
+  return { definition, ignored: ignored.map(({ field }) => field), problems: problems.map(formatProblem) };
 }
 
 test('the least registration: the id is the name, the address that of the host', (t) => {
@@ -40,7 +40,7 @@ test('checks are translated: targets, durations in text and nanoseconds, thresho
     ],
   });
   t.deepEqual(problems, []);
-  t.deepEqual(ignored, ['OutputMaxSize']);
+  t.deepEqual(ignored, ['Checks[0].OutputMaxSize']);
   t.deepEqual(definition!.checks, [
     {
       ...{ id: 'service:web-1:1', name: 'Up', notes: 'n' },
@@ -152,8 +152,8 @@ const refused: readonly [title: string, body: unknown, expected: readonly string
   ['nothing in it', {}, ['request body: Name: is required']],
   [
     'a port that is text',
-    { Name: 'web', Port: '80' },
-    ['request body: Port: expected a whole number from 1 to 65535, got "80"'],
+    { Name: 'web', Port: '8o' },
+    ['request body: Port: expected a whole number from 1 to 65535, got "8o"'],
   ],
   ...['0.0.0.0', '::', '0:0::0', '::ffff:0.0.0.0'].map((address): [string, unknown, readonly string[]] => [
     `the address ${address}`,

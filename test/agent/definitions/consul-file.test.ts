@@ -54,12 +54,12 @@ test('our own format is still ours', (t) => {
 
 test('problems have the line and the names of the file, and the file defines nothing', (t) => {
   const text =
-    '{\n  "service": {\n    "name": "web",\n    "port": "80",\n    "check": {\n      "intervall": "5s"\n    }\n  }\n}';
+    '{\n  "service": {\n    "name": "web",\n    "port": "8o",\n    "check": {\n      "intervall": "5s"\n    }\n  }\n}';
   const { services, problems } = read(text);
   t.deepEqual(services, []);
   t.deepEqual(problems, ['web.json:6: service.check.intervall: unknown field; did you mean Interval?']);
   t.deepEqual(read(text.replace('"intervall"', '"ttl"')).problems, [
-    'web.json:4: service.port: expected a whole number from 1 to 65535, got "80"',
+    'web.json:4: service.port: expected a whole number from 1 to 65535, got "8o"',
   ]);
   t.deepEqual(read({ services: [{ name: 'a' }, { name: 'a' }], checks: [{ ttl: '5s', service_id: 'b' }] }).problems, [
     'web.json:6: services[1].ID: another service in this file has the id "a"',

@@ -150,10 +150,10 @@ const broken: readonly [title: string, file: string, text: string, expected: rea
   [
     'a port out of range and one that is text',
     'a.yaml',
-    'services:\n  - service: a\n    port: 70000\n  - service: b\n    port: "80"\n',
+    'services:\n  - service: a\n    port: 70000\n  - service: b\n    port: "8o"\n',
     [
       'a.yaml:3: services[0].port: expected a whole number from 1 to 65535, got 70000',
-      'a.yaml:5: services[1].port: expected a whole number from 1 to 65535, got "80"',
+      'a.yaml:5: services[1].port: expected a whole number from 1 to 65535, got "8o"',
     ],
   ],
   [
