@@ -3,7 +3,6 @@
 // writes the difference. No agent looks after these entries, so they have no lease: they stay until
 // somebody deregisters them, as Consul's users expect.
 
-import { tagsMark } from '../../registry/model/consul-details.ts';
 import { formatInstance, type Instance, type InstanceCheck } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
@@ -12,6 +11,7 @@ import { formatNode, type Node } from '../../registry/model/node.ts';
 import { wanOf } from '../../registry/model/remote-reading.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { nodeCheck } from '../kv/session.ts';
+import { tagsMark } from '../state/catalog-tags.ts';
 
 export interface ExternalNode {
   /** Undefined if it is not registered, although instances may name it. */

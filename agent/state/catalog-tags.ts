@@ -4,7 +4,7 @@
 // Worked example: a file has the tag `replica`, and a failover script sets `primary`. That stays
 // when the file is read again, and ends when somebody writes `standby` into the file.
 
-import { tagsMark } from '../../registry/model/consul-details.ts';
+import { nameMark } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import { isMapping } from '../definitions/field-reader.ts';
@@ -14,6 +14,10 @@ export interface CatalogTags {
   readonly tags: readonly string[];
   /** The `tagsMark` of the tags that they replace. */
   readonly replaced: string;
+}
+
+export function tagsMark(tags: readonly string[]): string {
+  return nameMark(JSON.stringify(tags));
 }
 
 export function appliesTo({ replaced }: CatalogTags, { enableTagOverride, tags }: ServiceDefinition): boolean {

@@ -2,8 +2,6 @@
 // that cannot be read counts as absent and never keeps an instance out of the answers. Records of
 // services without them do not mention them.
 
-import { nameMark } from './dns-label.ts';
-
 /** By name: `lan`, `wan`. */
 export type TaggedAddresses = Readonly<Record<string, { readonly address: string; readonly port: number }>>;
 
@@ -16,7 +14,7 @@ export interface ConsulDetails {
   readonly taggedAddresses?: TaggedAddresses;
   /** Clients may change its tags through the catalog, although it has an agent. */
   readonly enableTagOverride?: true;
-  /** They have done so: the `tagsMark` of the tags in its definition. */
+  /** They have done so: a hash of the tags in its definition. */
   readonly replacedTags?: string;
   /** The service came without an address, so the one in the record is that of its host. */
   readonly onHostAddress?: true;
@@ -43,10 +41,6 @@ export function parseConsulDetails(fields: Readonly<Record<string, unknown>>): C
     ...(typeof replacedTags === 'string' ? { replacedTags } : {}),
     ...(onHostAddress === true ? { onHostAddress } : {}),
   });
-}
-
-export function tagsMark(tags: readonly string[]): string {
-  return nameMark(JSON.stringify(tags));
 }
 
 function isUint16(value: unknown): value is number {
