@@ -194,7 +194,13 @@ async function followFiles({ clock, closers, data, log, values }: Setup, opened:
 /** The first writes to the cluster. Resolves when the containers are known. */
 async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
   const { closers, data, engineSocket, identity, registry, values } = setup;
-  const parts = { ...setup, agent: opened.agent, files: data.files, node: identity.node };
+  const parts = {
+    ...setup,
+    agent: opened.agent,
+    hostAddress: opened.hostAddress,
+    files: data.files,
+    node: identity.node,
+  };
   const containers = startContainers(engineSocket, values, parts);
   registry.include(opened.begin(containers).written);
   closers.own(await containers);

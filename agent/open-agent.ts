@@ -38,6 +38,7 @@ export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' 
 
 export interface OpenedAgent {
   readonly agent: Agent;
+  readonly hostAddress: AgentOptions['hostAddress'];
   /** The contents of the definition directory, by file name. */
   setFiles(files: ReadonlyMap<string, FileContent>): void;
   /**
@@ -84,6 +85,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
   };
   return {
     agent,
+    hostAddress: options.hostAddress,
     setFiles(contents) {
       fileVersions.save(agent.files.set(contents));
       void memory.changed();

@@ -21,14 +21,23 @@ export const checkSettings = [
   'check_tls_skip_verify',
 ] as const;
 
+/** Where clients reach a port. An empty address means that of the host. */
+export interface Place extends HostBinding {
+  /** The port is published for IPv6 alone. */
+  readonly isIpv6?: true;
+}
+
+/** Registrator takes any text for true. */
+export function flagOf(text = ''): true | undefined {
+  return /^(false|0)?$/i.test(text) ? undefined : true;
+}
+
 type Settings = ReadonlyMap<string, string>;
 
 /** A check in the format of a definition file, without its id; undefined if there is none. */
-export function checkFields(settings: Settings, place: HostBinding): Record<string, unknown> | undefined {
+export function checkFields(settings: Settings, place: Place): Record<string, unknown> | undefined {
   const setting = (name: (typeof checkSettings)[number]): string | undefined => settings.get(name) || undefined;
-  // Registrator takes any text for true.
-  const flag = (name: (typeof checkSettings)[number]): true | undefined =>
-    /^(false|0)?$/i.test(setting(name) ?? '') ? undefined : true;
+  const flag = (name: (typeof checkSettings)[number]): true | undefined => flagOf(setting(name));
   const kind = targets.find((target) => setting(`check_${target}`) !== undefined);
   if (kind === undefined) return undefined;
   const value = setting(`check_${kind}`)!;
@@ -45,7 +54,7 @@ export function checkFields(settings: Settings, place: HostBinding): Record<stri
       return withoutUndefined({ http: path(value), method: setting('check_http_method'), ...probed });
     case 'https': {
       // A port that is published on all addresses is on loopback too.
-      const host = formatHostPort({ host: place.address === '' ? '127.0.0.1' : place.address, port: place.port });
+      const host = formatHostPort({ host: place.address || (place.isIpv6 ? '::1' : '127.0.0.1'), port: place.port });
       const method = setting('check_https_method');
       return withoutUndefined({ http: `https://${host}${path(value)}`, method, tls_skip_verify, ...probed });
     }
@@ -56,6 +65,18 @@ export function checkFields(settings: Settings, place: HostBinding): Record<stri
       return withoutUndefined({ grpc: `:${place.port}`, tls, tls_skip_verify, ...probed });
     }
   }
+}
+
+/** The settings for checks that the check of `checkFields` does not use. */
+export function idleCheckSettings(settings: Settings): readonly string[] {
+  const kind = targets.find((target) => settings.get(`check_${target}`));
+  const hasTls = kind === 'https' || (kind === 'grpc' && flagOf(settings.get('check_grpc_use_tls')));
+  const used = [
+    ...(kind === undefined ? [] : [kind, `${kind}_method`, `${kind}_use_tls`, 'initial_status', 'deregister_after']),
+    ...(kind === undefined || kind === 'ttl' ? [] : ['interval', 'timeout']),
+    ...(hasTls ? ['tls_skip_verify'] : []),
+  ].map((name) => `check_${name}`);
+  return checkSettings.filter((name) => settings.get(name) && !used.includes(name));
 }
 
 /** The agent reports the status of the HEALTHCHECK again at each listing, long before this time. */

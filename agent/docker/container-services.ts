@@ -4,14 +4,16 @@
 //     docker run -p 8080:80 -e SERVICE_NAME=web -e SERVICE_TAGS=v2 --name shop nginx
 //     -> service web, id host-a:shop:80, port 8080 on the address of the host, tag v2
 
+import { isIP } from 'node:net';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import { type FieldPath, FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
-import { checkFields, checkSettings, healthCheckFields } from './container-checks.ts';
-import type { ContainerPort, HostBinding, InspectedContainer } from './inspected-container.ts';
-import { type ServiceSettings, serviceSettings, splitTags } from './service-settings.ts';
+import { checkFields, flagOf, healthCheckFields, idleCheckSettings, type Place } from './container-checks.ts';
+import type { ContainerPort, InspectedContainer } from './inspected-container.ts';
+import { hasPassword, publicTags } from './private-variables.ts';
+import { ownSettings, type ServiceSettings, serviceSettings, splitTags } from './service-settings.ts';
 
 export interface ContainerRules {
   readonly node: string;
@@ -19,6 +21,8 @@ export interface ContainerRules {
   readonly internal: boolean;
   /** Registers only ports that have a `SERVICE_NAME` or `SERVICE_<port>_NAME`. */
   readonly explicit: boolean;
+  /** Undefined while it is not known. */
+  readonly hostAddress?: () => string | undefined;
 }
 
 export interface ContainerServices {
@@ -27,24 +31,20 @@ export interface ContainerServices {
   readonly problems: readonly string[];
 }
 
-/** Settings that have a meaning of their own; all others become meta. */
-const ownSettings = new Set(['name', 'id', 'tags', 'ignore', ...checkSettings]);
 /** Services of one container: an image may expose a range of thousands of ports. */
 const portsMax = 100;
 /** Names of settings in messages. */
 const shownLengthMax = 100;
 /** A longer name would leave no room for the container in the ids of service and checks. */
 const nodeInIdCharsMax = 128;
-const wildcards = new Set(['', '0.0.0.0', '::']);
-
-/** Where clients reach a port. An empty address means that of the host. */
-type Place = HostBinding;
 
 export function containerServices(container: InspectedContainer, rules: ContainerRules): ContainerServices {
   const source = `container ${container.name}`;
   const reader = new FieldReader(source);
+  /** About settings of registered ports. */
+  const notes = new Set<string>();
   const reachable = container.ports.flatMap((port) => {
-    const place = placeOf(container, port, rules.internal);
+    const place = placeOf(container, port, rules);
     return place === undefined ? [] : [{ port, place }];
   });
   if (reachable.length > portsMax) {
@@ -54,6 +54,12 @@ export function containerServices(container: InspectedContainer, rules: Containe
     const settings = serviceSettings(container.variables, port.port);
     if (settings.values.get('ignore')) return [];
     if (rules.explicit && !settings.values.get('name')) return [];
+    if (place.isIpv6 && isIP(rules.hostAddress?.() ?? '') === 4) {
+      const advice = 'publish it on 0.0.0.0 or on one address as well';
+      reader.fail([], `port ${port.port} is published for IPv6 alone, but this host has an IPv4 address: ${advice}`);
+      return [];
+    }
+    for (const note of settingNotes(settings)) notes.add(`${source}: ${note}`);
     const fields = serviceFields({ container, port, place, settings, isGroup: reachable.length > 1, node: rules.node });
     const origin = (path: FieldPath): FieldPath => [
       (writtenSetting(settings, path) ?? path.join('.')).slice(0, shownLengthMax),
@@ -66,22 +72,58 @@ export function containerServices(container: InspectedContainer, rules: Containe
     .map((name) => `${source}: ${name} has no effect: give the image a HEALTHCHECK instead`);
   const withheld = (services.length === 0 ? [] : container.withheld).map(
     (name) =>
-      `${source}: ${name.slice(0, shownLengthMax)} may be a secret, and is not published: a label of that name would be`,
+      `${source}: ${name.slice(0, shownLengthMax)} may be a secret, and is not published: a label of that name would be, unless it has a password`,
   );
-  return { services, problems: [...new Set(reader.problems.map(formatProblem)), ...withoutEffect, ...withheld] };
+  const ofNoPort = services.length === 0 ? [] : settingsOfNoPort(container).map((note) => `${source}: ${note}`);
+  const failures = new Set(reader.problems.map(formatProblem));
+  return { services, problems: [...failures, ...withoutEffect, ...withheld, ...notes, ...ofNoPort] };
+}
+
+/** What is left out of the settings of a port, and why. */
+function settingNotes({ values, written }: ServiceSettings): readonly string[] {
+  const shown = (name: string): string => written.get(name)!.slice(0, shownLengthMax);
+  const ofMeta = [...values.keys()].filter((name) => !ownSettings.has(name));
+  const tags = values.get('tags') ?? '';
+  return [
+    ...ofMeta
+      .filter((name) => hasPassword(values.get(name)!))
+      .map((name) => `${shown(name)} has a password, and is not published`),
+    ...(publicTags(tags).length < splitTags(tags).length
+      ? [`${shown('tags')} has a password; such tags are not published`]
+      : []),
+    ...idleCheckSettings(values).map((name) => `${shown(name)}: has no effect: no check uses it`),
+    ...ofMeta
+      .filter((name) => name.startsWith('check_'))
+      .map((name) => `${shown(name)}: has no effect: it is no setting of a check, and becomes meta`),
+  ];
+}
+
+/** The number in a name is easily taken for that of the published port. */
+function settingsOfNoPort({ ports, variables }: InspectedContainer): readonly string[] {
+  return [...variables.keys()].flatMap((name) => {
+    const number = /^SERVICE_(\d+)_(?!IGNORE$)/i.exec(name)?.[1];
+    if (number === undefined || ports.some(({ port }) => port === Number(number))) return [];
+    return `${name.slice(0, shownLengthMax)}: has no effect: the container has no such port`;
+  });
 }
 
 function placeOf(
   { address, networkMode }: InspectedContainer,
   { bindings, port }: ContainerPort,
-  internal: boolean,
+  { hostAddress, internal }: ContainerRules,
 ): Place | undefined {
   if (networkMode === 'host') return { address: '', port };
   if (internal) return address === '' ? undefined : { address, port };
-  const everywhere = bindings.find((binding) => wildcards.has(binding.address));
-  if (everywhere !== undefined) return { address: '', port: everywhere.port };
+  // Docker binds `::` for IPv6 alone, and may choose another port there than for IPv4.
+  const forIpv6 = bindings.find((binding) => binding.address === '::');
+  const everywhere = bindings.find((binding) => binding.address === '' || binding.address === '0.0.0.0');
+  const family = isIP(hostAddress?.() ?? '');
+  if (everywhere !== undefined && (forIpv6 === undefined || family !== 6))
+    return { address: '', port: everywhere.port };
   // Other hosts cannot reach a port that is published on loopback only.
-  return bindings.find((binding) => !isLoopback(binding.address));
+  const own = bindings.find((binding) => binding !== forIpv6 && !isLoopback(binding.address));
+  if (forIpv6 === undefined || (own !== undefined && family === 4)) return own;
+  return { address: '', port: forIpv6.port, isIpv6: true };
 }
 
 interface PortFacts {
@@ -108,8 +150,9 @@ function serviceFields({ container, port, place, settings, isGroup, node }: Port
     address: place.address,
     port: place.port,
     protocol: port.protocol,
-    tags: [...splitTags(values.get('tags') ?? ''), ...(isUdp ? ['udp'] : [])],
-    meta: Object.fromEntries([...values].filter(([name]) => !ownSettings.has(name))),
+    tags: [...publicTags(values.get('tags') ?? ''), ...(isUdp ? ['udp'] : [])],
+    meta: Object.fromEntries([...values].filter(([name, value]) => !ownSettings.has(name) && !hasPassword(value))),
+    drop_expired: flagOf(values.get('drop_expired')),
     checks: [
       ...(check === undefined ? [] : [{ ...check, id: `service:${id}` }]),
       ...(container.health === undefined ? [] : [healthCheckFields(id)]),

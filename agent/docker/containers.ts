@@ -88,6 +88,12 @@ export class Containers {
     void this.#run();
   }
 
+  /** Which ports can be reached depends on the address of the host. */
+  hostMoved(): void {
+    for (const [id, known] of this.#known) this.#note(id, known);
+    if (this.#known.size > 0) this.#publish();
+  }
+
   close(): void {
     this.#closed = true;
     this.#wakeup.wake();
@@ -234,7 +240,7 @@ export class Containers {
   }
 
   async #inspectOne(id: string): Promise<void> {
-    const { engine, rules } = this.#options;
+    const { engine } = this.#options;
     const response = await engine.container(id);
     const container = inspectedContainer(response);
     if (response !== undefined && container === undefined) throw new Error(`the state of ${id} cannot be read`);
@@ -247,9 +253,12 @@ export class Containers {
       if (container !== undefined || !(await this.#isAlive(id))) this.#known.delete(id);
       return;
     }
+    if (this.#known.has(id) || this.#known.size < containersMax) this.#note(id, { container, isVisible });
+  }
+
+  #note(id: string, { container, isVisible }: Pick<Known, 'container' | 'isVisible'>): void {
     const before = this.#known.get(id);
-    if (before === undefined && this.#known.size >= containersMax) return;
-    const after = containerServices(container, rules);
+    const after = containerServices(container, this.#options.rules);
     const isSame = JSON.stringify(before?.services) === JSON.stringify(after.services);
     this.#known.set(id, { ...after, ...(isSame ? { services: before!.services } : {}), container, isVisible });
   }
@@ -280,7 +289,9 @@ export class Containers {
       }
     }
     for (const problem of problems) {
-      if (!this.#problems.has(problem)) log.error('cannot register a container as it says', { problem });
+      if (this.#problems.has(problem)) continue;
+      if (problem.includes(': has no effect: ')) log.warn('a container has a setting without effect', { problem });
+      else log.error('cannot register a container as it says', { problem });
     }
     this.#problems = problems;
     memory?.save(known.filter(({ isVisible }) => isVisible).map(({ container }) => container));

@@ -2,6 +2,7 @@
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { parseUnixUrl } from '../../common/config/unix-url.ts';
+import type { HostAddress } from '../../common/host/host-address.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
 import type { DataFiles } from '../store/data-files.ts';
@@ -51,6 +52,7 @@ const firstListingMs = 3000;
 
 export interface ContainerParts extends Pick<RoleEnvironment, 'clock' | 'log'> {
   readonly node: string;
+  readonly hostAddress: HostAddress;
   readonly files: DataFiles | undefined;
   readonly agent: {
     setContainers(services: readonly ContainerService[]): void;
@@ -62,19 +64,20 @@ export interface ContainerParts extends Pick<RoleEnvironment, 'clock' | 'log'> {
 export async function startContainers(
   socket: string | undefined,
   { dockerExplicit: explicit, dockerInternal: internal }: Values,
-  { agent, clock, files, log, node }: ContainerParts,
+  { agent, clock, files, hostAddress, log, node }: ContainerParts,
 ): Promise<Containers | undefined> {
   if (socket === undefined) return undefined;
   const memory = files === undefined ? {} : { memory: await openContainerMemory(files, log) };
   const containers = new Containers({
     ...memory,
     engine: engineAt(socket, clock),
-    rules: { node, internal, explicit },
+    rules: { node, internal, explicit, hostAddress: () => hostAddress.current },
     clock,
     log,
     onServices: (services) => agent.setContainers(services),
     onProblems: (problems) => agent.publisher.setProblems('containers', problems),
   });
+  hostAddress.onChange(() => containers.hostMoved());
   await atMost(clock, firstListingMs, containers.firstListing);
   return containers;
 }

@@ -2,6 +2,8 @@
 // them: `SERVICE_NAME` applies to all ports, `SERVICE_80_NAME` to port 80 and takes precedence.
 // Names are in lower case and without the prefix here: `name`, `check_http`.
 
+import { checkSettings } from './container-checks.ts';
+
 export interface ServiceSettings {
   readonly values: ReadonlyMap<string, string>;
   /** The settings that were made for this port alone. */
@@ -9,6 +11,20 @@ export interface ServiceSettings {
   /** How the user wrote a setting: `check_http` -> `SERVICE_80_CHECK_HTTP`. */
   readonly written: ReadonlyMap<string, string>;
 }
+
+/** Registrator runs these as checks, and the agent does not. */
+export const scriptSettings = ['check_script', 'check_cmd'];
+
+/** Settings that have a meaning of their own; all others become meta. */
+export const ownSettings: ReadonlySet<string> = new Set([
+  'name',
+  'id',
+  'tags',
+  'ignore',
+  'drop_expired',
+  ...checkSettings,
+  ...scriptSettings,
+]);
 
 const pattern = /^SERVICE_(?:(\d+)_)?(.+)$/s;
 

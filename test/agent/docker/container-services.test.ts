@@ -171,3 +171,129 @@ test('variables that may be secrets are left out and named, and do not cost the 
   );
   t.false(JSON.stringify({ definitions, problems }).includes('s3cret'));
 });
+
+const published = { '80/tcp': '0.0.0.0:8080' };
+
+test('connection strings with passwords become neither meta nor tags, from variables or labels', (t) => {
+  for (const text of [
+    'host=db user=app password=hunter2',
+    "host=db password = 'hunter2 x'",
+    'PGPASSWORD=hunter2 psql',
+    'Server=db;User Id=sa;Password=hunter2',
+    'Driver={ODBC Driver 18};Server=db;Uid=sa;Pwd={hunter2}',
+    'AccountName=shop;AccountKey=hunter2==',
+    'redis:6379,password=hunter2,ssl=true',
+    'jdbc:sqlserver://db:1433;user=sa;password=hunter2',
+    'jdbc:postgresql://db/shop?user=app&password=hunter2',
+    'jdbc:oracle:thin:scott/hunter2@//db:1521/shop',
+    'jdbc:oracle:thin:scott/hunter2@db:1521:shop',
+    'scott/hunter2@db',
+    'sqlplus scott/hunter2@10.0.0.5/shop',
+    'scott/hunter2@(DESCRIPTION=(ADDRESS=(HOST=db)))',
+    'app:hunter2@tcp(db:3306)/shop',
+    'app:hunter2 x@y@unix(/run/mysql.sock)/shop',
+    'app:hunter2,x@tcp(db)/shop',
+    'app:hunter2@/shop',
+    'app:hunter2@db:3306',
+    'app:hunter2@db',
+    'redis://:hunter2@db',
+    'amqp://app:hunter2/#?@db',
+    'mongodb://app:hunter2,x@a:27017,b:27017/shop',
+    'db:5432?pass=hunter2',
+    '{"host":"db","password":"hunter2"}',
+    '{\\"dbPassword\\": \\"hunter2\\"}',
+    'host: db password: hunter2',
+    'mysql --password hunter2',
+    '<password>hunter2</password>',
+  ]) {
+    const settings = { SERVICE_DB: text, SERVICE_TAGS: text, SERVICE_CHECK_DB: text, SERVICE_CHECK_CMD: text };
+    const env = Object.entries(settings).map((pair) => pair.join('='));
+    for (const given of [{ env }, { labels: settings }]) {
+      const result = mapped({ ports: published, ...given });
+      t.is(result.definitions.length, 1, text);
+      t.notRegex(JSON.stringify(result), /hunter2/, text);
+      t.regex(result.problems.join(), /SERVICE_DB .*is not published/, text);
+    }
+  }
+});
+
+test('texts that only resemble them are published', (t) => {
+  for (const text of [
+    'host=db user=app',
+    'Server=db;Integrated Security=true;Password=',
+    'password=false',
+    'bypass=1',
+    'http://pass:8080/',
+    'ann@example.com',
+    'mailto:ann@example.com',
+    `team/web@sha256:${'0'.repeat(64)}`,
+    'actions/checkout@v4',
+    'github.com/team/web@release',
+    'HTTP/web.example.com@EXAMPLE.COM',
+    'app@tcp(db:3306)/shop',
+    'traefik.http.routers.web.middlewares=auth@file',
+    'traefik.http.services.web.loadbalancer.passhostheader=true',
+    'urlprefix-/password strip=/password',
+  ]) {
+    const { definitions } = mapped({ ports: published, env: [`SERVICE_NOTE=${text}`, `SERVICE_TAGS=${text}`] });
+    t.deepEqual([definitions[0]!.meta, definitions[0]!.tags], [{ note: text }, [text]]);
+  }
+  const labels = { SERVICE_TAGS: 'owner:ann@example.com,Pwd=x,v2' };
+  t.deepEqual(mapped({ ports: published, labels }).definitions[0]!.tags, ['owner:ann@example.com', 'v2']);
+});
+
+test('each setting has its effect or gets a warning', (t) => {
+  const [http, https, grpc] = [{ CHECK_HTTP: '/' }, { CHECK_HTTPS: '/' }, { CHECK_GRPC: 'y' }];
+  const read = (settings: object) => {
+    const labels = Object.fromEntries(Object.entries(settings).map(([name, value]) => [`SERVICE_${name}`, value]));
+    const { definitions, problems } = mapped({ ports: published, labels });
+    return { result: JSON.stringify(definitions.map((each) => ({ ...each, meta: {} }))), problems };
+  };
+  const targets = [http, https, grpc, { CHECK_TCP: 'y' }, { CHECK_TTL: '1m' }];
+  const details = [
+    { CHECK_INTERVAL: '7s' },
+    { CHECK_TIMEOUT: '1s' },
+    { CHECK_INITIAL_STATUS: 'passing' },
+    { CHECK_DEREGISTER_AFTER: '5m' },
+    { CHECK_HTTP_METHOD: 'HEAD' },
+    { CHECK_HTTPS_METHOD: 'HEAD' },
+    { CHECK_GRPC_USE_TLS: 'true' },
+    { CHECK_TLS_SKIP_VERIFY: 'true' },
+  ];
+  const others = [
+    { NAME: 'a' },
+    { ID: 'a' },
+    { TAGS: 'a' },
+    { IGNORE: 'y' },
+    { DROP_EXPIRED: 'true' },
+    { CHECK_SCRIPT: 'a' },
+    { CHECK_CMD: 'a' },
+    { CHECK_INTERVALL: '1s' },
+    { '8080_NAME': 'a' },
+  ];
+  for (const base of [{}, ...targets]) {
+    for (const added of [...targets, ...details, ...others].filter((each) => each !== base)) {
+      const { result, problems } = read({ ...base, ...added });
+      const hasEffect = result !== read(base).result;
+      const hasWarning = /has no effect/.test(problems.join());
+      t.true(
+        targets.includes(added as typeof http) ? hasEffect || hasWarning : hasEffect !== hasWarning,
+        JSON.stringify([base, added]),
+      );
+    }
+  }
+});
+
+test('a port that is published for IPv6 alone is not registered at an IPv4 address', (t) => {
+  const at = (address: string, ...bindings: readonly (readonly [string, number])[]): string => {
+    const Ports = { '80/tcp': bindings.map(([HostIp, port]) => ({ HostIp, HostPort: `${port}` })) };
+    const container = inspectedContainer({ Id: 'a', NetworkSettings: { Ports } })!;
+    const { services, problems } = containerServices(container, { ...rules, hostAddress: () => address });
+    return [...problems, ...services.map(({ definition }) => `${definition.address}:${definition.port}`)].join();
+  };
+  t.regex(at('10.0.0.5', ['::', 86]), /^container a: port 80 is published for IPv6 alone[^,]*, but[^,]*$/);
+  t.is(at('10.0.0.5', ['::', 86], ['10.0.0.7', 84]), '10.0.0.7:84');
+  t.is(at('10.0.0.5', ['::', 86], ['0.0.0.0', 84]), ':84');
+  t.is(at('fd00::5', ['0.0.0.0', 84], ['::', 86]), ':86');
+  t.is(at('fd00::5', ['::', 86]), ':86');
+});
