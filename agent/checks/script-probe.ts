@@ -24,7 +24,7 @@ export function scriptProbe(command: readonly string[], { clock, random, env }: 
       command,
       signal,
       clock,
-      env: withoutSecrets(env),
+      env,
       mark: randomMark(random) + randomMark(random),
       outputBytesMax: probeOutputBytesMax,
       onOutput: (soFar) => {
@@ -56,9 +56,4 @@ function report(name: string, { exitCode, output, problem, startError }: Program
   const { summary } = probeResult(status, line ?? fallback);
   const result = { status, summary, output: probeOutput(maskUrls(output)) || fallback } as const;
   return isShortage(startError) ? { ...result, undecided: true } : result;
-}
-
-/** Our own settings may include passwords and tokens. */
-function withoutSecrets(env: Readonly<Record<string, string | undefined>>): Record<string, string | undefined> {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !/^(ROLLCALL|ETCD|ETCDCTL)_/.test(name)));
 }

@@ -35,6 +35,14 @@ export interface ProgramEnd {
 }
 
 const markVariable = 'ROLLCALL_CHECK_RUN';
+/** They may include passwords and tokens. */
+const ownSetting = /^(?:ROLLCALL|ETCD|ETCDCTL)_/;
+/**
+ * What systemd says to this process alone (systemd.exec(5)). A program that reports its own state
+ * there would stop the agent's unit, or remove its stored sockets.
+ */
+const ofSystemd =
+  /^(?:NOTIFY_SOCKET|WATCHDOG_(?:PID|USEC)|LISTEN_(?:PID|PIDFDID|FDS|FDNAMES)|FDSTORE|MAINPID|PIDFILE|SYSTEMD_EXEC_PID|MEMORY_PRESSURE_(?:WATCH|WRITE)|JOURNAL_STREAM)$/;
 /** A program that writes more is stopped: reading it costs this process time and memory. */
 const writtenMiBMax = 4;
 /** How long its last output may take to arrive after its end. */
@@ -59,7 +67,7 @@ export function runProgram(program: Program): Promise<ProgramEnd> {
         detached: true,
         cwd: '/',
         stdio: ['ignore', 'pipe', 'pipe'],
-        env: { ...env, [markVariable]: mark, [ownerVariable]: ownProcess() },
+        env: { ...inheritable(env), [markVariable]: mark, [ownerVariable]: ownProcess() },
       });
     } catch (error) {
       notStarted(error as NodeJS.ErrnoException);
@@ -111,6 +119,10 @@ export function runProgram(program: Program): Promise<ProgramEnd> {
     if (signal.aborted) stop();
     else signal.addEventListener('abort', stop, { once: true });
   });
+}
+
+function inheritable(env: Program['env']): Program['env'] {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !ownSetting.test(name) && !ofSystemd.test(name)));
 }
 
 function endGroup(leader: number | undefined): void {

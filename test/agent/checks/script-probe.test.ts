@@ -49,6 +49,21 @@ test('a script gets the environment without our own settings, and no input', asy
   t.is((await run('cat; echo "$LANG $ROLLCALL_PASSWORD|"')).summary, 'C |');
 });
 
+test('a script gets nothing of what systemd says to the agent', async (t) => {
+  const names = [
+    'NOTIFY_SOCKET',
+    'WATCHDOG_USEC',
+    'WATCHDOG_PID',
+    'LISTEN_FDS',
+    'LISTEN_PID',
+    'LISTEN_FDNAMES',
+    'FDSTORE',
+  ];
+  const env = { ...dependencies.env, ...Object.fromEntries([...names, 'LISTEN_PORT'].map((name) => [name, 'given'])) };
+  const probe = scriptProbe(['/bin/sh', '-c', 'env | grep =given'], { ...dependencies, env });
+  t.is((await probe(new AbortController().signal)).output.trim(), 'LISTEN_PORT=given');
+});
+
 test('long output keeps its end, and cannot control a terminal', async (t) => {
   const long = await run('seq 1 100000');
   t.is(Buffer.byteLength(long.output), 4096);
