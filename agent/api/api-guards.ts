@@ -5,7 +5,7 @@ import type { Context } from 'koa';
 import type { AccessScope } from '../../common/serve/access-tokens.ts';
 import type { Guard } from '../../common/serve/routes.ts';
 import type { ApiAccess } from './api-access.ts';
-import { type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
+import { datacenterIn, type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
 import { refuseNamespaces } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 
@@ -15,7 +15,7 @@ export function apiGuards(access: ApiAccess, known: KnownDatacenters): Readonly<
     const refusal = access.refusal(right, context.req);
     if (refusal !== undefined) throw new Refusal(403, refusal);
     refuseNamespaces(context.query);
-    return refuseOtherDatacenter(context.path, context.query.dc ?? context.query.datacenter, known);
+    return refuseOtherDatacenter(context.path, datacenterIn(context.query), known);
   };
   return {
     async read(context, proceed) {

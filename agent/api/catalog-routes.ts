@@ -11,7 +11,7 @@ import { answerTo, catalogReads, unchangedTest } from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import type { LongPoll } from './long-polls.ts';
-import { otherDatacenter } from './other-datacenters.ts';
+import { datacenterIn, otherDatacenter } from './other-datacenters.ts';
 import { type ReadQuery, readOption, readQuery } from './read-query.ts';
 import {
   type Asked,
@@ -68,7 +68,7 @@ export function addCatalogRoutes(
       const isNearAgent = context.query.near === '_agent';
       const query = readQuery(isNearAgent ? { ...context.query, near: ownNode() } : context.query);
       checkFilter(read, query.filter);
-      const other = otherDatacenter(context.query.dc ?? context.query.datacenter, datacenter);
+      const other = otherDatacenter(datacenterIn(context.query), datacenter);
       const source = sourceOf(registry, { read, name, query }, other);
       await source.prepare();
       if (query.index > 0) await waiting.whileKnown(source, query, context);

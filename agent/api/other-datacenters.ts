@@ -2,7 +2,7 @@
 // beginning of Consul's two texts for an unknown and an unreachable one.
 
 import { quoted } from '../../registry/model/dns-label.ts';
-import { first } from './read-query.ts';
+import { first, type QueryFields } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 
 /**
@@ -15,6 +15,11 @@ export interface KnownDatacenters {
   /** The datacenter of this agent. */
   readonly datacenter: string;
   readonly registry: { otherDatacenters(): Promise<readonly string[]> };
+}
+
+/** As in Consul, an empty `?dc=` leaves the choice to `?datacenter=`. */
+export function datacenterIn({ dc, datacenter }: QueryFields): string | undefined {
+  return first(dc) || first(datacenter);
 }
 
 /** The datacenter that a client names; undefined if that is our own. */

@@ -27,6 +27,14 @@ test('the datacenter has the name that clients know, and others are refused', as
     t.is(status, 500, path);
     t.regex(text, /^No path to datacenter/);
   }
+  for (const [method, path] of [
+    ['GET', 'health/service/web'],
+    ['GET', 'kv/x'],
+    ['PUT', 'kv/x'],
+    ['PUT', 'session/create'],
+  ] as const) {
+    t.regex((await ask(method, `/v1/${path}?dc=&datacenter=dc1`)).text, /^No path to datacenter/, path);
+  }
   for (const path of ['agent/service/web', 'agent/services', 'event/list', 'catalog/datacenters']) {
     t.is((await ask('GET', `/v1/${path}?dc=dc1`)).status, 200, `${path} is about this agent`);
   }
