@@ -5,6 +5,7 @@
 import { FileProblem } from '../files/file-problem.ts';
 import { invisibleName, withNote } from '../files/invisible-characters.ts';
 import { messageOf } from '../runtime/error-text.ts';
+import { maskBrokenUrls } from '../runtime/mask-urls.ts';
 import { UsageError } from '../runtime/role.ts';
 import { type Assignment, describeOrigin, type Origin, usageErrorAt } from './assignment.ts';
 import { type ConfigFile, readConfigFile } from './config-file.ts';
@@ -124,7 +125,10 @@ function invisibleIn({ invisible, origin, text }: Assignment, sources: OptionSou
 function parseAssignment(option: Option, { text, origin }: Assignment, invisible: string | undefined): OptionValue {
   const parsed = parseOptionValue(option, text, origin.kind === 'file');
   if ('value' in parsed) return parsed.value;
-  throw usageErrorAt(origin, withNote(`"${text}" is not valid: expected ${parsed.expected}`, invisible));
+  throw usageErrorAt(
+    origin,
+    withNote(`"${maskBrokenUrls(text)}" is not valid: expected ${parsed.expected}`, invisible),
+  );
 }
 
 /**

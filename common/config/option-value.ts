@@ -1,6 +1,7 @@
 // Converts the text of one option to its typed value, or returns what was expected. The caller adds
 // where the text came from (flag, environment, file).
 
+import { maskUrls } from '../runtime/mask-urls.ts';
 import { formatHostPort, type HostPort, parseHostPort, parseListenAddress } from './host-port.ts';
 import type { Option, OptionValue } from './option.ts';
 import { formatDuration, formatSize, parseDuration, parseSize } from './units.ts';
@@ -96,7 +97,10 @@ function parseList(kind: 'list' | 'url-list' | 'endpoint-list', text: string): P
   if (entries.length > listEntriesMax) return { expected: `at most ${listEntriesMax} entries` };
   for (const entry of entries) {
     const expected = kind === 'list' ? undefined : refuseUrl(entry, kind === 'endpoint-list');
-    if (expected !== undefined) return { expected: entries.length === 1 ? expected : `${expected} (not "${entry}")` };
+    if (expected === undefined) continue;
+    // The entry may be a part of a password with a comma.
+    if (text.includes('@')) return { expected: 'URLs without a user or a password' };
+    return { expected: entries.length === 1 ? expected : `${expected} (not "${maskUrls(entry)}")` };
   }
   return { value: entries };
 }

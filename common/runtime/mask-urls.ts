@@ -31,6 +31,17 @@ export function maskUrls(text: string): string {
   });
 }
 
+/**
+ * Masks a setting that could not be parsed. Nothing says where a password ends there, so everything
+ * between the first scheme and the last `@` counts as one.
+ */
+export function maskBrokenUrls(text: string): string {
+  const userEnd = text.lastIndexOf('@');
+  if (userEnd === -1) return maskUrls(text);
+  const [scheme = ''] = /^[a-z]{1,16}:\/\//i.exec(text) ?? [];
+  return maskUrls(scheme + mask + text.slice(userEnd));
+}
+
 function withoutUser(url: string): string {
   const slashAt = url.indexOf('/');
   if (url[slashAt - 1] !== ':' || url[slashAt + 1] !== '/') return url;

@@ -26,3 +26,17 @@ test('without a file there are no credentials, and a wrong file is named', (t) =
   t.throws(() => access(['http://b:1'], 'export ROLLCALL_USER=a:b'), { message: /line 1: .*"export"/ });
   t.throws(() => access(['http://b:1'], 'ROLLCALL_USER=reader'), { message: /^\/sites\/dc2\.env: .*needs a password/ });
 });
+
+test('a password in a URL of the file appears in no message', (t) => {
+  for (const urls of [
+    'https://reader:hunter2@b:1',
+    'reader:hunter2@b:1',
+    'http://a:1,https://reader:hunter2@b:1',
+    'https://reader:hunter2,hunter2/?@ hunter2@b:1',
+    'http://a:1,http://b:1?password=hunter2',
+  ]) {
+    const { message } = t.throws(() => access(['http://b:1'], `ROLLCALL_ENDPOINTS=${urls}`));
+    t.regex(message, /^\/sites\/dc2\.env: ROLLCALL_ENDPOINTS: /);
+    t.notRegex(message, /hunter2/);
+  }
+});
