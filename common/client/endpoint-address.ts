@@ -3,6 +3,7 @@
 
 import { formatHostPort, parseHostPort } from '../config/host-port.ts';
 import { formatUnixUrl, parseUnixUrl, type UnixUrl } from '../config/unix-url.ts';
+import { maskBrokenUrls } from '../runtime/mask-urls.ts';
 import { UsageError } from '../runtime/role.ts';
 
 export type Scheme = 'http' | 'https';
@@ -47,20 +48,19 @@ export function parseEndpoints(
 }
 
 export function parseEndpoint(text: string, bare: Scheme = 'http'): EndpointAddress {
+  const invalid = (why: string): UsageError => new UsageError(`endpoint "${maskBrokenUrls(text)}": ${why}`);
   const unix = parseUnixUrl(text);
-  if (typeof unix === 'string') throw new UsageError(`endpoint "${text}": expected ${unix}`);
+  if (typeof unix === 'string') throw invalid(`expected ${unix}`);
   if (unix !== undefined) return socketAddress(unix);
   const match = /^(?:([a-zA-Z][a-zA-Z0-9+.-]*):\/\/)?([^/]*)(\/?)$/.exec(text);
-  if (match === null) throw new UsageError(`endpoint "${text}": a path is not allowed, write http://host:port`);
+  if (match === null) throw invalid(`a path is not allowed, write http://host:port`);
   const scheme = match[1]?.toLowerCase() ?? bare;
   if (scheme !== 'http' && scheme !== 'https') {
-    throw new UsageError(
-      `endpoint "${text}": the scheme "${scheme}" is not supported, use http://, https:// or unix://`,
-    );
+    throw invalid(`the scheme "${scheme}" is not supported, use http://, https:// or unix://`);
   }
   const hostPort = parseHostPort(match[2]!);
   if (hostPort === undefined || hostPort.host === '' || hostPort.port === 0) {
-    throw new UsageError(`endpoint "${text}": expected host:port with a port from 1 to 65535`);
+    throw invalid(`expected host:port with a port from 1 to 65535`);
   }
   const authority = formatHostPort(hostPort);
   return { scheme, host: hostPort.host, port: hostPort.port, url: `${scheme}://${authority}`, authority };

@@ -51,3 +51,9 @@ test('more endpoints than any cluster has are refused', (t) => {
   const list = Array.from({ length: 65 }, (_, index) => `h${index}:2379`);
   t.throws(() => parseEndpoints(list), { instanceOf: UsageError, message: /65 entries/ });
 });
+
+test('the password of an endpoint that is refused is not quoted', (t) => {
+  for (const text of ['http://app:hunter2@db:2379', 'app:hunter2@db:2379', 'http://app:hun/ter2@db:2379']) {
+    t.notRegex(t.throws(() => parseEndpoints(text)).message, /hun|ter2/);
+  }
+});
