@@ -31,10 +31,10 @@ const leaveWhenStopped = (successor: RoleName): string =>
     'kill -INT $$MAINPID; while kill -0 $$MAINPID 2>/dev/null; do sleep 0.1; done; fi',
   ].join(' ');
 
-/** The number of listening sockets that a role may have. */
+/** The number of ports that a role may have. Each has a second socket, its mark for proxies. */
 const keptSockets = (count: number): readonly string[] => [
   '# systemd keeps the listening sockets during a restart: clients wait instead of being refused.',
-  `FileDescriptorStoreMax=${count}`,
+  `FileDescriptorStoreMax=${2 * count}`,
 ];
 
 const tidyHeap: readonly string[] = [
