@@ -150,7 +150,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     node,
     random,
     udpPorts,
-    machine: { hostName: hostname(), process: ownProcess() },
+    machine: { hostName: hostname(), process: ownProcess(), release: productVersion },
     isRunning,
     service: client,
     leaseTtlMs: values.leaseTtl,

@@ -1,17 +1,35 @@
 // `version`: implemented as a verb, so that it accepts etcdctl's global flags.
 
+import { MemberListRequest } from '../../common/api/generated/messages.ts';
+import { readClientTls } from '../../common/tls/client-tls.ts';
 import { versionText } from '../../common/version-text.ts';
-import { badArgs } from '../exit-error.ts';
-import { defineVerb, noOptions } from '../verb.ts';
+import { badArgs, orExit } from '../exit-error.ts';
+import { hostReleases, memberReleases } from '../releases.ts';
+import { recordedLeases } from '../service/node-read.ts';
+import { printService } from '../service/output.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, flag } from '../verb.ts';
 
 export const version = defineVerb({
   name: 'version',
-  usage: '',
+  usage: '[flags]',
   summary: 'prints the versions of rollcall, its API and Node.js',
-  options: noOptions,
-  async run({ args, session }) {
+  options: { cluster: flag('list the release of every member and host instead') },
+  async run({ args, values, session }) {
     if (args.length > 0) throw badArgs('version command does not accept any arguments');
-    session.out.write(versionText());
+    if (values.cluster) await printReleases(session);
+    else session.out.write(versionText());
     return 0;
   },
 });
+
+async function printReleases(session: Session): Promise<void> {
+  const request = MemberListRequest.create({ linearizable: false });
+  const { members } = await orExit(session.client.memberList(request, session.call()));
+  const all = [
+    ...(await memberReleases(members, readClientTls(session.global))),
+    ...hostReleases(await recordedLeases(session)),
+  ];
+  const rows = all.map(({ kind, name, release }) => [kind, name, release]);
+  printService(session, { header: ['KIND', 'NAME', 'RELEASE'], rows, json: all });
+}

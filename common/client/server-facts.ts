@@ -1,5 +1,5 @@
 // Adapter: what one HTTP request to an endpoint tells: the clock of the server, when its
-// certificate ends, and whether it is an etcd.
+// certificate ends, and which release of Rollcall or etcd it runs.
 
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -13,6 +13,8 @@ export interface ServerFacts {
   readonly certificateEndsMs?: number;
   /** Absent for Rollcall's own ports, which report a version of etcd too. */
   readonly etcdVersion?: string;
+  /** Absent for an etcd. */
+  readonly release?: string;
 }
 
 const timeoutMs = 3_000;
@@ -33,11 +35,13 @@ export function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFac
       clearTimeout(timer);
       socket.destroy();
       const clockMs = Date.parse(/\r\ndate: ([^\r]+)\r\n/i.exec(answer)?.[1] ?? '');
-      const etcdVersion = answer.includes('"rollcall"') ? undefined : /"etcdserver":"([^"]+)"/.exec(answer)?.[1];
+      const release = /"rollcall":"([^"]+)"/.exec(answer)?.[1];
+      const etcdVersion = release !== undefined ? undefined : /"etcdserver":"([^"]+)"/.exec(answer)?.[1];
       resolve({
         ...(Number.isNaN(clockMs) ? {} : { clockMs }),
         ...(certificateEndsMs === undefined ? {} : { certificateEndsMs }),
         ...(etcdVersion === undefined ? {} : { etcdVersion }),
+        ...(release === undefined ? {} : { release }),
       });
     };
     const timer = setTimeout(finish, timeoutMs);

@@ -7,7 +7,7 @@
 import { leasesPrefix } from './keeper-keys.ts';
 import { defaultPrefix } from './key-layout.ts';
 
-/** Where the holder of a lease runs. Only agents say so, and none before version 0.3. */
+/** Where the holder of a lease runs, and in which release. Only agents say so, and none before version 0.3. */
 export interface HolderPlace {
   /** The address of its node. */
   readonly address?: string | undefined;
@@ -15,6 +15,7 @@ export interface HolderPlace {
   readonly hostName?: string | undefined;
   /** Identifies the process to others on the same machine. */
   readonly process?: string | undefined;
+  readonly release?: string | undefined;
 }
 
 export interface LeaseRecord extends HolderPlace {
@@ -49,8 +50,10 @@ export function formatLeaseRecord({ node, holder, ttlSeconds, since, dropExpired
   });
 }
 
-function placeIn({ address, hostName, process }: Partial<Record<keyof HolderPlace, unknown>>): HolderPlace {
-  return Object.fromEntries(Object.entries({ address, hostName, process }).filter(([, it]) => typeof it === 'string'));
+function placeIn({ address, hostName, process, release }: Partial<Record<keyof HolderPlace, unknown>>): HolderPlace {
+  return Object.fromEntries(
+    Object.entries({ address, hostName, process, release }).filter(([, it]) => typeof it === 'string'),
+  );
 }
 
 /** Undefined if the value is not a record. */

@@ -1,0 +1,31 @@
+// The release that each member and each host runs. etcd's API has no place for it: the status of a
+// member names the version of the API, from which clients derive what they may ask.
+
+import type { Member } from '../common/api/generated/messages.ts';
+import { serverFacts } from '../common/client/server-facts.ts';
+import type { ClientTls } from '../common/tls/client-tls.ts';
+import type { LeaseRecord } from '../registry/model/lease-record.ts';
+
+export interface RunningRelease {
+  readonly kind: 'member' | 'host';
+  readonly name: string;
+  /** `0.3.0`, `etcd 3.6.4`, or words if it is not known. */
+  readonly release: string;
+}
+
+export function memberReleases(members: readonly Member[], tls: ClientTls): Promise<RunningRelease[]> {
+  return Promise.all(
+    members.map(async ({ id, name, clientUrls: [url] }) => {
+      const { release, etcdVersion } = url === undefined ? {} : await serverFacts(url, tls);
+      const other = etcdVersion === undefined ? 'unknown' : `etcd ${etcdVersion}`;
+      return { kind: 'member', name: name || id.toString(16), release: release ?? other };
+    }),
+  );
+}
+
+/** Sorted by name. After an upgrade, the lease of the last agent may still be there. */
+export function hostReleases(leases: readonly LeaseRecord[]): RunningRelease[] {
+  const agents = leases.filter(({ holder }) => holder === 'agent').sort((a, b) => a.since - b.since);
+  const newest = new Map(agents.map(({ node, release = 'before 0.3.0' }) => [node, release]));
+  return [...newest.keys()].sort().map((name) => ({ kind: 'host', name, release: newest.get(name)! }));
+}
