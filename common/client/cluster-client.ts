@@ -27,7 +27,7 @@ import { LeaderRoute } from './leader-route.ts';
 import type { OpenSockets } from './open-sockets.ts';
 import { isProxyLoop, proxyPathName } from './proxy-path.ts';
 
-import { isRepeatable, mayRetry } from './retry-policy.ts';
+import { isRepeatable, mayRetry, movedAway } from './retry-policy.ts';
 import type { Credentials } from './token-keeper.ts';
 import { UpstreamStream } from './upstream-stream.ts';
 
@@ -36,6 +36,8 @@ import { UpstreamStream } from './upstream-stream.ts';
  * election of about six seconds.
  */
 const attemptsMax = 10;
+/** How often a call leaves a member that keeps it waiting. In a busy cluster, all of them do. */
+const movesMax = 2;
 const retryMinMs = 25;
 const retryMaxMs = 1_000;
 
@@ -147,6 +149,10 @@ export function createClient(options: ClientOptions): ClusterClient {
     log: options.log,
     failureWaitMs: options.failureWaitMs ?? failureWaitDefaultMs,
     inOrder: options.inOrder ?? false,
+    metadata: new Map([
+      ...(options.metadata ?? []),
+      ...(options.proxyName === undefined ? [] : [[proxyPathName, options.proxyName] as const]),
+    ]),
   };
   const unfollow = tls.follow(options);
   let tracker: ClusterTracker | undefined;
@@ -154,10 +160,7 @@ export function createClient(options: ClientOptions): ClusterClient {
     clock: options.clock,
     log: options.log,
     timeoutMs: connectTimeoutMs,
-    metadata: new Map([
-      ...(options.metadata ?? []),
-      ...(options.proxyName === undefined ? [] : [[proxyPathName, options.proxyName] as const]),
-    ]),
+    metadata: poolOptions.metadata,
     firstDecides: !poolOptions.inOrder,
     onlyCluster: options.onlyCluster,
     endpoints: () => pool.endpoints,
@@ -263,6 +266,7 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader }: PoolSer
       out,
       metadata: metadataOf(call),
       acquire: (acquirer) => pool.acquire(Math.min(connectTimeoutMs, call.timeoutMs ?? connectTimeoutMs), acquirer),
+      isMovable: method.name === 'leaseKeepAlive' && pool.endpoints.length > 1,
       failed: ({ endpoint }, error) => afterFailure(pool, endpoint, error),
     });
     upstream.start();
@@ -293,6 +297,12 @@ function afterFailure(pool: EndpointPool, endpoint: Endpoint, error: Error): Err
   return error;
 }
 
+/** Whether the error came from the member. */
+function isAnswer(error: unknown): boolean {
+  if (!(error instanceof ApiError) || error instanceof TransportError) return false;
+  return error.status !== Status.CANCELLED && error.status !== Status.DEADLINE_EXCEEDED;
+}
+
 interface UnaryContext {
   readonly pool: EndpointPool;
   readonly guard: ClusterGuard;
@@ -308,7 +318,9 @@ class UnaryAttempts {
   readonly #method: Method;
   readonly #call: Call;
   readonly #deadlineMs: number | undefined;
-  readonly #signal = new CancelSignal();
+  /** Ends the current attempt. */
+  #signal = new CancelSignal();
+  #moves = 0;
   /** No endpoint became available within the time allowed. */
   #connectionFailed = false;
 
@@ -359,15 +371,33 @@ class UnaryAttempts {
   }
 
   async #send({ client, endpoint }: Connection, request: unknown, metadata: ReadonlyMap<string, string>) {
+    const moves = this.#moves;
+    const hasOthers = this.#context.pool.endpoints.length > 1;
+    const isMovable = hasOthers && moves < movesMax && this.#isRepeatable(request);
+    const awaited = hasOthers ? endpoint.silence.sent(isMovable ? () => this.#move() : undefined) : undefined;
     try {
       const response = await client.unary(this.#method, request, this.#callOptions(metadata));
+      if (awaited !== undefined) endpoint.silence.ended(awaited, true);
       if (client === endpoint.inspected) this.#refuseForeign(response as StatusResponse);
       this.#context.leader?.note(this.#method.name as MethodName, response);
       return response;
     } catch (error) {
+      if (awaited !== undefined) endpoint.silence.ended(awaited, isAnswer(error));
+      if (this.#moves > moves) throw movedAway();
       if (error instanceof ApiError && error.status === Status.UNAVAILABLE) this.#context.leader?.forget();
       throw afterFailure(this.#context.pool, endpoint, error as Error);
     }
+  }
+
+  #move(): void {
+    const signal = this.#signal;
+    this.#moves++;
+    this.#signal = new CancelSignal();
+    signal.abort();
+  }
+
+  #isRepeatable(request: unknown): boolean {
+    return this.#call.isRepeatable === true || isRepeatable(this.#method.name as MethodName, request);
   }
 
   #refuseForeign({ header }: StatusResponse): void {
@@ -378,7 +408,7 @@ class UnaryAttempts {
   #mayRetry(error: unknown, request: unknown): boolean {
     if (this.#call.cancelled || this.#connectionFailed) return false;
     const others = this.#context.pool.endpoints.length > 1;
-    return mayRetry(error, { repeatable: isRepeatable(this.#method.name as MethodName, request), others });
+    return mayRetry(error, { repeatable: this.#isRepeatable(request), others });
   }
 
   #callOptions(metadata: ReadonlyMap<string, string>): CallOptions {

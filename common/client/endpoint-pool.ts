@@ -39,6 +39,8 @@ export interface EndpointPoolOptions {
   /** Start with the first endpoint of the list instead of a random one. */
   readonly inOrder: boolean;
   readonly inspect: Inspect;
+  /** Metadata for the pool's own calls. */
+  readonly metadata: ReadonlyMap<string, string>;
   /** An endpoint has changed its state. */
   readonly onChange?: (endpoint: Endpoint) => void;
 }
@@ -60,6 +62,8 @@ export interface Acquirer {
   /** Called with a TransportError (not sent) if no connection became ready in time. */
   unavailable(error: TransportError): void;
 }
+
+const isHeard = ({ silence }: Endpoint): boolean => !silence.isSilent;
 
 export class EndpointPool {
   /** The endpoints from the settings in their order, followed by those from the member list. */
@@ -119,7 +123,34 @@ export class EndpointPool {
 
   #create(address: EndpointAddress, isLearned: boolean): Endpoint {
     const onChange = (endpoint: Endpoint): void => this.#changed(endpoint);
-    return new Endpoint({ ...this.#options, address, isLearned, onChange });
+    return new Endpoint({ ...this.#options, address, isLearned, onChange, onSuspect: () => this.#suspected() });
+  }
+
+  #suspected(): void {
+    if (this.#closed || this.#leaveSuspects()) return;
+    for (const endpoint of this.endpoints) endpoint.connect();
+  }
+
+  /**
+   * Moves calls away from members that keep them waiting, but only to a member that is ready. Their
+   * connections stay open: a write may still be answered. Returns false if there is no such member.
+   */
+  #leaveSuspects(): boolean {
+    const index = this.#nextReady(({ silence }) => !silence.shouldBeLeft);
+    if (index === undefined) return false;
+    if (this.inUse?.silence.shouldBeLeft) this.#current = index;
+    for (const { silence } of this.endpoints) if (silence.shouldBeLeft) silence.moveRequests();
+    return true;
+  }
+
+  /** The index of the first suitable endpoint that is ready, starting with the one in use. */
+  #nextReady(isSuitable: (endpoint: Endpoint) => boolean): number | undefined {
+    for (let step = 0; step < this.endpoints.length; step++) {
+      const index = (this.#current + step) % this.endpoints.length;
+      const endpoint = this.endpoints[index]!;
+      if (endpoint.state === 'ready' && isSuitable(endpoint)) return index;
+    }
+    return undefined;
   }
 
   /**
@@ -130,7 +161,8 @@ export class EndpointPool {
     if (this.endpoints[this.#current]?.isLearned !== true) return;
     const stableSinceMs = this.#clock.monotonicMs() - returnAfterMs;
     const back = this.endpoints.findIndex(
-      ({ isLearned, state, readyAtMs }) => !isLearned && state === 'ready' && readyAtMs <= stableSinceMs,
+      ({ isLearned, silence, state, readyAtMs }) =>
+        !isLearned && state === 'ready' && !silence.isSilent && readyAtMs <= stableSinceMs,
     );
     if (back >= 0) this.#current = back;
   }
@@ -173,15 +205,12 @@ export class EndpointPool {
    * wait for it instead of moving on.
    */
   #ready(): Connection | undefined {
-    for (let step = 0; step < this.endpoints.length; step++) {
-      const index = (this.#current + step) % this.endpoints.length;
-      const endpoint = this.endpoints[index]!;
-      if (endpoint.state !== 'ready') continue;
-      this.#current = index;
-      const { client } = endpoint;
-      return client === undefined ? undefined : { endpoint, client };
-    }
-    return undefined;
+    const index = this.#nextReady(isHeard) ?? this.#nextReady(() => true);
+    if (index === undefined) return undefined;
+    this.#current = index;
+    const endpoint = this.endpoints[index]!;
+    const { client } = endpoint;
+    return client === undefined ? undefined : { endpoint, client };
   }
 
   /**
@@ -208,6 +237,7 @@ export class EndpointPool {
   #changed(endpoint: Endpoint): void {
     if (this.#closed) return;
     this.#options.onChange?.(endpoint);
+    if (endpoint.state === 'ready') this.#leaveSuspects();
     if (this.#waiters.size === 0) return;
     // The inspection of the chosen endpoint may have waited for this one, and then ends in this turn.
     // If calls took this one, a fleet would gather at the first member of its list.

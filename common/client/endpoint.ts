@@ -3,6 +3,8 @@
 // connection carries all calls until there are many. endpoint-pool.ts decides which endpoint a call
 // uses, cluster-guard.ts to which cluster it may lead.
 
+import { StatusRequest, type StatusResponse } from '../api/generated/messages.ts';
+import { methods } from '../api/generated/service.ts';
 import type { Logger } from '../log.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
@@ -10,6 +12,7 @@ import type { GrpcClient } from '../wire/grpc/client.ts';
 import { type Backoff, createBackoff } from './backoff.ts';
 import type { Dial } from './dial.ts';
 import type { EndpointAddress } from './endpoint-address.ts';
+import { SilenceCheck } from './silence-check.ts';
 
 /** `idle`: no connection, and none needed yet. `failed`: waiting for the next attempt. */
 export type EndpointState = 'idle' | 'connecting' | 'ready' | 'failed';
@@ -53,11 +56,16 @@ export interface EndpointOptions {
   readonly failureWaitMs: number;
   /** Checks each connection before it takes calls. */
   readonly inspect: Inspect;
+  /** Metadata for the endpoint's own calls. */
+  readonly metadata: ReadonlyMap<string, string>;
   readonly onChange: (endpoint: Endpoint) => void;
+  /** Its member keeps calls waiting. */
+  readonly onSuspect: () => void;
 }
 
 export class Endpoint {
   readonly address: EndpointAddress;
+  readonly silence: SilenceCheck;
   readonly #options: EndpointOptions;
   readonly #backoff: Backoff;
   isLearned: boolean;
@@ -97,6 +105,12 @@ export class Endpoint {
       maxMs: options.failureWaitMs,
       random: options.random,
     });
+    this.silence = new SilenceCheck({ ...options, status: () => this.#status() });
+  }
+
+  async #status(): Promise<StatusResponse | undefined> {
+    const { metadata } = this.#options;
+    return this.#clients[0]?.unary(methods.status, StatusRequest.create(), { metadata }).catch(() => undefined);
   }
 
   /**
@@ -248,6 +262,7 @@ export class Endpoint {
   close(): void {
     this.#closed = true;
     this.state = 'idle';
+    this.silence.close();
     this.#restTimer?.cancel();
     for (const client of [...this.#draining, ...this.#clients]) client.close();
     const connecting = this.#connecting;

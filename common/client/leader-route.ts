@@ -54,7 +54,7 @@ export class LeaderRoute {
     const endpoint = endpoints.find(({ memberId }) => memberId === this.#leaderId);
     if (endpoint === undefined) for (const each of endpoints) if (each.memberId === undefined) each.probe();
     if (endpoint !== undefined && this.#mayConnect(endpoint)) endpoint.connect();
-    const client = endpoint?.client;
+    const client = endpoint?.silence.isSilent ? undefined : endpoint?.client;
     return endpoint === undefined || client === undefined ? undefined : { endpoint, client };
   }
 

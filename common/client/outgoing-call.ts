@@ -11,6 +11,8 @@ export interface OutgoingCallOptions {
   readonly peer?: string;
   /** See `Call`. */
   readonly certificateName?: string | undefined;
+  /** See `Call`. */
+  readonly isRepeatable?: boolean | undefined;
 }
 
 export interface OutgoingCall extends Call {
@@ -29,13 +31,21 @@ class LocalCall implements OutgoingCall {
   readonly timeoutMs: number | undefined;
   readonly peer: string;
   readonly certificateName: string | undefined;
+  readonly isRepeatable: boolean | undefined;
   #listeners: (() => void)[] = [];
   #isCancelled = false;
 
-  constructor({ certificateName, metadata = noMetadata, peer = 'local', timeoutMs }: OutgoingCallOptions) {
+  constructor({
+    certificateName,
+    isRepeatable,
+    metadata = noMetadata,
+    peer = 'local',
+    timeoutMs,
+  }: OutgoingCallOptions) {
     this.metadata = metadata;
     this.timeoutMs = timeoutMs;
     this.peer = peer;
+    this.isRepeatable = isRepeatable;
     this.certificateName = certificateName;
   }
 

@@ -51,6 +51,11 @@ export function isRepeatable(method: MethodName, request: unknown): boolean {
   return method === 'authenticate' || isRead(method, request);
 }
 
+/** The error of a request that the client gave up, to send it to another member. */
+export function movedAway(): TransportError {
+  return new TransportError('the member does not answer', false);
+}
+
 /** `others`: whether there is another endpoint to try. */
 export function mayRetry(error: unknown, { repeatable, others }: { repeatable: boolean; others: boolean }): boolean {
   if (error instanceof TransportError && error.notSent) return true;

@@ -8,6 +8,8 @@ import type { Method } from '../api/method.ts';
 import { ApiError, Status } from '../api/status.ts';
 import type { ClientStream } from '../wire/grpc/client.ts';
 import type { Acquirer, Connection } from './endpoint-pool.ts';
+import { movedAway } from './retry-policy.ts';
+import type { AwaitedAnswer, SilenceCheck } from './silence-check.ts';
 
 /**
  * How many requests to hold while there is no connection or it is full; beyond that, the stream
@@ -21,6 +23,11 @@ export interface UpstreamStreamOptions {
   readonly metadata: ReadonlyMap<string, string>;
   readonly out: Outbound<unknown>;
   readonly acquire: (acquirer: Acquirer) => void;
+  /**
+   * Each request gets an answer and may be repeated. The stream then fails if its member keeps one
+   * waiting while another member is ready.
+   */
+  readonly isMovable?: boolean;
   /** The stream failed; returns the error for the caller. */
   readonly failed: (connection: Connection, error: Error) => Error;
 }
@@ -29,6 +36,10 @@ export class UpstreamStream implements Inbound<unknown> {
   readonly #options: UpstreamStreamOptions;
   #stream: ClientStream<unknown> | undefined;
   #held: unknown[] = [];
+  /** Set if the stream is movable. */
+  #silence: SilenceCheck | undefined;
+  /** The first request after the last answer. */
+  #awaited: AwaitedAnswer | undefined;
   #ended = false;
   #over = false;
 
@@ -50,12 +61,14 @@ export class UpstreamStream implements Inbound<unknown> {
     const options = call.timeoutMs === undefined ? { metadata } : { metadata, timeoutMs: call.timeoutMs };
     const stream = connection.client.open(method, options, {
       message: (message) => {
+        this.#stopAwaiting(true);
         // Pass the back-pressure on, so that messages for a slow caller stay at the server.
         if (!this.#over && !out.send(message)) this.#stream?.pause();
       },
       end: () => {
         if (this.#over) return;
         this.#over = true;
+        this.#stopAwaiting(true);
         out.end();
       },
       cancel: (error) => {
@@ -64,6 +77,7 @@ export class UpstreamStream implements Inbound<unknown> {
     });
     if (this.#over) return;
     this.#stream = stream;
+    if (this.#options.isMovable) this.#silence = connection.endpoint.silence;
     stream.onDrain(() => this.#flush());
     out.onDrain(() => stream.resume());
     if (!out.writable) stream.pause();
@@ -74,15 +88,28 @@ export class UpstreamStream implements Inbound<unknown> {
     const stream = this.#stream;
     if (stream === undefined || this.#over) return;
     let sent = 0;
-    while (sent < this.#held.length && stream.writable) stream.send(this.#held[sent++]);
+    while (sent < this.#held.length && stream.writable) this.#send(stream, this.#held[sent++]);
     this.#held = this.#held.slice(sent);
     if (this.#ended && this.#held.length === 0) stream.end();
+  }
+
+  #send(stream: ClientStream<unknown>, message: unknown): void {
+    this.#awaited ??= this.#silence?.sent(() => {
+      stream.cancel();
+      this.#fail(movedAway());
+    });
+    stream.send(message);
+  }
+
+  #stopAwaiting(isAnswered: boolean): void {
+    if (this.#awaited !== undefined) this.#silence?.ended(this.#awaited, isAnswered);
+    this.#awaited = undefined;
   }
 
   message(message: unknown): void {
     if (this.#over || this.#ended) return;
     if (this.#stream?.writable && this.#held.length === 0) {
-      this.#stream.send(message);
+      this.#send(this.#stream, message);
     } else if (this.#held.length < heldRequestsMax) {
       this.#held.push(message);
     } else {
@@ -101,6 +128,7 @@ export class UpstreamStream implements Inbound<unknown> {
     if (this.#over) return;
     this.#over = true;
     this.#held = [];
+    this.#stopAwaiting(false);
     this.#stream?.cancel();
   }
 
@@ -108,6 +136,7 @@ export class UpstreamStream implements Inbound<unknown> {
     if (this.#over) return;
     this.#over = true;
     this.#held = [];
+    this.#stopAwaiting(false);
     this.#options.out.fail(error);
   }
 }

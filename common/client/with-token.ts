@@ -9,6 +9,7 @@ export function withToken(call: Call, token: string | undefined, passedMs = 0): 
     metadata: token === undefined ? metadata : new Map([...metadata, ['token', token]]),
     timeoutMs: timeoutMs === undefined ? undefined : Math.max(0, timeoutMs - passedMs),
     peer: call.peer,
+    isRepeatable: call.isRepeatable,
     get cancelled() {
       return call.cancelled;
     },
