@@ -3,28 +3,35 @@
 
 import type { Context } from 'koa';
 import { isApiError } from '../../common/api/errors.ts';
+import { parseDuration } from '../../common/config/units.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvChanges, Topic } from '../kv/kv-changes.ts';
-import { TreeTooLargeError } from '../kv/kv-reads.ts';
+import { type Reading, TreeTooLargeError } from '../kv/kv-reads.ts';
 import { KvLimitError } from '../kv/kv-store.ts';
 import { TooManySessionsError } from '../kv/session-store.ts';
+import type { AcceptedAge, Aged, StaleReads } from '../kv/stale-reads.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { formatExactJson } from './kv-shapes.ts';
-import { readQuery } from './read-query.ts';
+import { first, readQuery } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 
-export interface Indexed<T> {
-  readonly answer: T;
+/** How long a client waits at most if it may have missed a change. */
+const unsureWaitMs = 1000;
+
+export interface Indexed<T> extends Aged<T> {
   readonly index: number;
 }
 
 export class KvWaits {
   readonly #changes: KvChanges;
+  readonly #staleReads: StaleReads;
   readonly #polls: CatalogPolls;
   #count = 0;
 
-  constructor(changes: KvChanges, polls: CatalogPolls) {
+  constructor({ changes, staleReads }: Pick<ConsulKv, 'changes' | 'staleReads'>, polls: CatalogPolls) {
     this.#changes = changes;
+    this.#staleReads = staleReads;
     this.#polls = polls;
   }
 
@@ -35,55 +42,81 @@ export class KvWaits {
   async answer<T extends { readonly revision: number }>(
     context: Context,
     topic: Topic,
-    read: () => Promise<T>,
+    read: (reading: Reading) => Promise<T>,
     modified: (answer: T) => readonly number[],
   ): Promise<Indexed<T>> {
     const { index: known, waitMs } = readQuery(context.query);
+    const changes = this.#changes;
+    const accepted = acceptedAge(context);
+    const look = async (): Promise<Indexed<T> & { readonly isFollowed: boolean }> => {
+      const heard = changes.revision;
+      const aged = await this.#staleReads.read(read, accepted);
+      const { revision } = aged.answer;
+      // Only a cluster that has lost history answers with less than it has announced.
+      if (aged.ageMs === 0 && revision < Math.min(heard, changes.revision)) changes.restart();
+      const isFollowed = changes.follow(revision) && revision >= heard;
+      return { ...aged, isFollowed, index: changes.indexOf(topic, revision, modified(aged.answer)) };
+    };
+    if (known === 0) return look();
     let changedAt = 0;
     const key = `:kv:${this.#count++}`;
     const changed = (revision: number): void => {
-      changedAt = revision;
+      changedAt = Math.max(changedAt, revision);
       this.#polls.changed(key);
     };
-    const ends = known === 0 ? [] : [this.#changes.subscribe(topic, changed)];
+    const ends = [changes.subscribe(topic, changed)];
     try {
-      let answer: T | undefined = await read();
-      while (!this.#changes.follow(answer.revision)) answer = await read();
-      const { revision } = answer;
-      const index = this.#changes.indexOf(topic, revision, modified(answer));
-      if (known === 0 || index > known) return { answer, index };
-      let hasPulse = false;
-      if (this.#changes.isEmptyTree(topic, modified(answer))) {
-        const pulse = (): void => {
-          hasPulse = true;
-          this.#polls.changed(key);
-        };
-        ends.push(this.#changes.pulse.subscribe(pulse));
+      let before: Awaited<ReturnType<typeof look>> | undefined = await look();
+      if (before.index > known) return before;
+      const { revision } = before.answer;
+      if (changes.isEmptyTree(topic, modified(before.answer))) {
+        ends.push(changes.pulse.subscribe(() => changed(Number.POSITIVE_INFINITY)));
       }
+      const isSure = before.isFollowed && (before.index === known || !changes.isDoubtful(known));
       // Thousands of clients may wait, and values are large.
-      answer = undefined;
-      const client = new AbortController();
-      context.res.once('close', () => client.abort());
-      const isKnown = (): boolean => !hasPulse && changedAt <= revision;
-      await this.#polls.wait({ key, waitMs, isKnown, signal: client.signal });
+      before = undefined;
+      await this.#polls.wait({
+        key,
+        waitMs: isSure ? waitMs : Math.min(waitMs, unsureWaitMs),
+        isKnown: () => changedAt <= revision,
+        signal: accepted.signal,
+      });
     } finally {
       for (const end of ends) end();
     }
-    const answer = await read();
-    const index = this.#changes.indexOf(topic, answer.revision, modified(answer));
+    const last = await look();
+    // After a restore, only another index tells the client that the answer is another one.
+    const isExact = !topic.isTree && modified(last.answer).length > 0;
+    if (isExact || changes.isDoubtful(known)) return last;
     // Another agent may know of a later deletion. A greater index than the store's is a mistake.
-    return { answer, index: Math.max(index, Math.min(known, answer.revision)) };
+    return { ...last, index: Math.max(last.index, Math.min(known, last.answer.revision)) };
   }
 }
 
-export function setIndex(context: Context, index: number): void {
-  context.set('X-Consul-Index', String(index));
-  setContact(context);
+/** Aborted when the client has left. */
+export function clientSignal({ res }: Context): AbortSignal {
+  const client = new AbortController();
+  if (res.closed) client.abort();
+  else res.once('close', () => res.writableEnded || client.abort());
+  return client.signal;
 }
 
-/** Every answer is as new as the leader's. */
-export function setContact(context: Context): void {
-  context.set({ 'X-Consul-KnownLeader': 'true', 'X-Consul-LastContact': '0' });
+/** What `?stale` and `?max_stale` allow. */
+export function acceptedAge(context: Context): AcceptedAge {
+  const { query } = context;
+  const isStale = readQuery(query).consistency === 'stale';
+  const limitMs = query.stale === undefined ? parseDuration(first(query.max_stale) ?? '') : undefined;
+  return { ageMsMax: isStale ? (limitMs ?? Number.POSITIVE_INFINITY) : 0, signal: clientSignal(context) };
+}
+
+export function setIndex(context: Context, index: number, ageMs = 0): void {
+  context.set('X-Consul-Index', String(index));
+  setContact(context, ageMs);
+}
+
+/** `ageMs` is 0 for an answer that is as new as the leader's. */
+export function setContact(context: Context, ageMs = 0): void {
+  context.set({ 'X-Consul-KnownLeader': String(ageMs === 0), 'X-Consul-LastContact': String(Math.ceil(ageMs)) });
 }
 
 export function answerJson(context: Context, value: unknown): void {

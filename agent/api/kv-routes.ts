@@ -7,11 +7,12 @@ import type { Routes } from '../../common/serve/routes.ts';
 import { dataKey } from '../../registry/model/kv-layout.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvEntry } from '../kv/kv-entry.ts';
+import type { Reading } from '../kv/kv-reads.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
 import type { KvOperation, KvVerb } from '../kv/run-operations.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { readBody } from './json-body.ts';
-import { answerJson, askedKv, KvWaits, setIndex } from './kv-answers.ts';
+import { answerJson, askedKv, clientSignal, KvWaits, setIndex } from './kv-answers.ts';
 import { consulEntry, formatExactJson, keyText } from './kv-shapes.ts';
 import { readQuery } from './read-query.ts';
 import { Refusal } from './refusal.ts';
@@ -25,7 +26,7 @@ export interface KvRoutesOptions {
 const root = '/v1/kv/';
 
 export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptions): void {
-  const waits = new KvWaits(kv.changes, polls);
+  const waits = new KvWaits(kv, polls);
   router.get('/v1/kv{/*key}', 'read', async (context, next) => {
     // Consul refuses it, and a body would be read for nothing.
     if (context.method === 'HEAD') return next();
@@ -34,14 +35,14 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
     const { keys, recurse } = context.query;
     const isTree = keys !== undefined || recurse !== undefined;
     if (!isTree) requireKey(key);
-    const read = (): Promise<KvEntries> => {
-      if (keys !== undefined) return kv.store.names(key);
-      return isTree ? kv.store.tree(key) : kv.store.key(key);
+    const read = (reading: Reading): Promise<KvEntries> => {
+      if (keys !== undefined) return kv.store.names(key, reading);
+      return isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
     };
     const topic = { key: dataKey(key), isTree };
     const modified = ({ entries }: KvEntries): readonly number[] => entries.map(({ modifyIndex }) => modifyIndex);
-    const { answer, index } = await askedKv(kv.node, () => waits.answer(context, topic, read, modified));
-    setIndex(context, index);
+    const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, topic, read, modified));
+    setIndex(context, index, ageMs);
     if (keys !== undefined) answerNames(context, key, answer);
     else answerEntries(context, answer, !isTree);
   });
@@ -76,8 +77,9 @@ async function change(
   const index = wholeNumber(context, 'cas');
   const flags = context.method === 'DELETE' ? 0n : wholeNumber(context, 'flags');
   const session = one(context, 'acquire') ?? one(context, 'release') ?? '';
-  const [failure] = (await askedKv(kv.node, () => kv.store.run([{ verb, key, value, flags, index, session }])))
-    .failures;
+  const operations = [{ verb, key, value, flags, index, session }];
+  const signal = clientSignal(context);
+  const [failure] = (await askedKv(kv.node, () => kv.store.run(operations, { signal }))).failures;
   if (failure?.isInvalidSession) throw new Refusal(500, `the lock was not changed: ${failure.problem}`);
   return failure === undefined;
 }

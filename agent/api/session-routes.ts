@@ -7,6 +7,7 @@ import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix, sessionKey, sessionsPrefix } from '../../registry/model/kv-layout.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { Topic } from '../kv/kv-changes.ts';
+import type { Reading } from '../kv/kv-reads.ts';
 import {
   boundChecks,
   consulSession,
@@ -40,23 +41,23 @@ export interface SessionRoutesOptions {
 
 export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: SessionRoutesOptions): void {
   const { sessions } = kv;
-  const waits = new KvWaits(kv.changes, polls);
-  const list = async (context: Context, topic: Topic, read: () => Promise<Sessions>): Promise<void> => {
+  const waits = new KvWaits(kv, polls);
+  const list = async (context: Context, topic: Topic, read: (reading: Reading) => Promise<Sessions>): Promise<void> => {
     const modified = (found: Sessions): readonly number[] => found.sessions.map(({ createIndex }) => createIndex);
-    const { answer, index } = await askedKv(kv.node, () => waits.answer(context, topic, read, modified));
-    setIndex(context, index);
+    const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, topic, read, modified));
+    setIndex(context, index, ageMs);
     answerJson(context, answer.sessions.map(consulSession));
   };
   router.get('/v1/session/list', 'read', (context) =>
-    list(context, { key: sessionsPrefix, isTree: true }, () => sessions.all()),
+    list(context, { key: sessionsPrefix, isTree: true }, (reading) => sessions.all(reading)),
   );
   router.get('/v1/session/node{/*name}', 'read', async (context) => {
     const node = await checks.nodeNamed(nameIn(context, 'node name'));
-    return list(context, { key: nodeSessionsPrefix(node), isTree: true }, () => sessions.ofNode(node));
+    return list(context, { key: nodeSessionsPrefix(node), isTree: true }, (reading) => sessions.ofNode(node, reading));
   });
   router.get('/v1/session/info{/*name}', 'read', (context) => {
     const id = nameIn(context, 'session');
-    return list(context, { key: sessionKey(id), isTree: false }, () => sessions.get(id));
+    return list(context, { key: sessionKey(id), isTree: false }, (reading) => sessions.get(id, reading));
   });
   router.put('/v1/session/create', 'write', async (context) => {
     readQuery(context.query);

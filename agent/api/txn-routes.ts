@@ -6,12 +6,13 @@ import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Routes } from '../../common/serve/routes.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { type CatalogOperation, catalogKinds } from '../external/catalog-draft.ts';
-import type { Transactions } from '../external/transactions.ts';
+import type { Transactions, TxnOutcome } from '../external/transactions.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
-import { type KvOperation, kvVerbs } from '../kv/run-operations.ts';
+import type { Reading } from '../kv/kv-reads.ts';
+import { isReadOperation, type KvOperation, kvVerbs } from '../kv/run-operations.ts';
 import { clientText } from './client-text.ts';
 import { readJsonBody } from './json-body.ts';
-import { answerJson, askedKv, setContact } from './kv-answers.ts';
+import { acceptedAge, answerJson, askedKv, clientSignal, setContact } from './kv-answers.ts';
 import { consulEntry } from './kv-shapes.ts';
 import { readQuery } from './read-query.ts';
 import { Refusal } from './refusal.ts';
@@ -26,7 +27,7 @@ interface TxnError {
 
 export interface TxnRoutesOptions {
   readonly transactions: Pick<Transactions, 'run'>;
-  readonly kv: Pick<ConsulKv, 'node'>;
+  readonly kv: Pick<ConsulKv, 'node' | 'staleReads'>;
   readonly bodies: BodyReader;
 }
 
@@ -42,12 +43,19 @@ export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRo
     const errors: TxnError[] = [];
     // As in Consul, an empty operation does nothing.
     const operations = body.flatMap((each, index) => readOperation(each, index, errors) ?? []);
-    if (operations.every(isRead)) setContact(context);
+    const onlyReads = operations.every(isRead);
+    if (onlyReads) setContact(context);
     if (errors.length > 0) {
       answerErrors(context, errors);
       return;
     }
-    const { failures, results } = await askedKv(kv.node, () => transactions.run(operations, clientText(context)));
+    const run = (reading: Reading): Promise<TxnOutcome> => transactions.run(operations, clientText(context), reading);
+    const { failures, results } = await askedKv(kv.node, async () => {
+      if (!onlyReads) return run({ signal: clientSignal(context) });
+      const { ageMs, answer } = await kv.staleReads.read(run, acceptedAge(context));
+      setContact(context, ageMs);
+      return answer;
+    });
     if (failures.length > 0) {
       answerErrors(
         context,
@@ -63,7 +71,7 @@ export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRo
 }
 
 function isRead(operation: KvOperation | CatalogOperation): boolean {
-  return 'verb' in operation ? /^(get|check)/.test(operation.verb) : operation.fields.get('Verb') === 'get';
+  return 'verb' in operation ? isReadOperation(operation) : operation.fields.get('Verb') === 'get';
 }
 
 function answerErrors(context: Context, errors: readonly TxnError[]): void {

@@ -9,6 +9,7 @@ import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { noteOperation } from '../../registry/model/change-note.ts';
 import type { IgnoredFields } from '../api/ignored-fields.ts';
 import { Refusal } from '../api/refusal.ts';
+import type { Reading } from '../kv/kv-reads.ts';
 import type { KvStore } from '../kv/kv-store.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../kv/run-operations.ts';
 import { CatalogDraft, type CatalogOperation, nodeNameIn, removalIn } from './catalog-draft.ts';
@@ -74,22 +75,29 @@ export class Transactions {
    * Rejects with a Refusal, or with an error of the store or the cluster. `by`: for the journal, if
    * the catalog changes.
    */
-  async run(operations: readonly TxnOperation[], by: string): Promise<TxnOutcome> {
+  async run(operations: readonly TxnOperation[], by: string, reading: Reading = {}): Promise<TxnOutcome> {
     const positions = [...operations.keys()].filter((position) => !('kind' in operations[position]!));
     const keys = positions.map((position) => operations[position] as KvOperation);
-    if (keys.length === operations.length) return this.#options.store.run(keys);
+    if (keys.length === operations.length) return this.#options.store.run(keys, reading);
     const { registry } = this.#options;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const catalog = await registry.current();
-      const outcome = await this.#attempt(catalog, operations, keys, by);
+      const outcome = await this.#attempt(catalog, operations, keys, by, reading.isStale === true);
       if (outcome !== undefined) return inPlace(outcome, positions);
       await registry.reached(catalog.revision + 1, retryAfterMs);
+      reading.signal?.throwIfAborted();
     }
     throw new Refusal(500, 'others change the same nodes all the time; nothing was changed');
   }
 
   /** Resolves with undefined if something was changed at the same time. */
-  async #attempt(catalog: Catalog, operations: readonly TxnOperation[], keys: readonly KvOperation[], by: string) {
+  async #attempt(
+    catalog: Catalog,
+    operations: readonly TxnOperation[],
+    keys: readonly KvOperation[],
+    by: string,
+    isStale: boolean,
+  ) {
     const { clock, datacenter, ignored, node, registry, store } = this.#options;
     const stored = await this.#nodesOf(catalog, operations);
     const draft = new CatalogDraft(stored, clock.wallMs(), datacenter);
@@ -107,7 +115,7 @@ export class Transactions {
     const hasRoom = parts.success.length > 0 && parts.success.length + keys.length < notedMax;
     const noted = hasRoom ? { ...parts, success: [...parts.success, note] } : parts;
     // An agent whose permissions are older than notes makes the change without one.
-    const written = await store.attempt(keys, noted).catch((error: unknown) => {
+    const written = await store.attempt(keys, noted, { isStale }).catch((error: unknown) => {
       if (noted === parts || !isApiError(error, 'permissionDenied')) throw error;
       return store.attempt(keys, parts);
     });

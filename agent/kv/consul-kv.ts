@@ -6,6 +6,7 @@ import { KvChanges } from './kv-changes.ts';
 import { KvStore } from './kv-store.ts';
 import { SessionKeeper, type SessionKeeperOptions } from './session-keeper.ts';
 import { SessionStore } from './session-store.ts';
+import { StaleReads } from './stale-reads.ts';
 
 export class ConsulKv {
   /** The name of this host. */
@@ -13,6 +14,7 @@ export class ConsulKv {
   readonly store: KvStore;
   readonly sessions: SessionStore;
   readonly changes: KvChanges;
+  readonly staleReads: StaleReads;
   readonly keeper: SessionKeeper;
   readonly #endedLocks: EndedLocks;
 
@@ -28,6 +30,7 @@ export class ConsulKv {
         this.#endedLocks.free(key, session).catch(failed);
       },
     });
+    this.staleReads = new StaleReads(options.clock, this.changes);
     const endedLocks = this.#endedLocks;
     this.store = new KvStore({ ...options, endedLocks, deletions: this.changes.deletions });
     this.sessions = new SessionStore({ ...options, endedLocks, onCreated: () => this.keeper.lookAgain() });

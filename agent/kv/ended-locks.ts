@@ -10,7 +10,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { dataKey, delayKey, sessionKey } from '../../registry/model/kv-layout.ts';
 import { type LockHolder, storedValue } from './kv-entry.ts';
-import { callTimeoutMs, entryOf, readKeys } from './kv-reads.ts';
+import { entryOf, readKeys, repeatableCall } from './kv-reads.ts';
 import { grantLease, revokeLease } from './lease-calls.ts';
 import { isUnchanged, put, remove } from './txn-parts.ts';
 
@@ -55,10 +55,13 @@ export class EndedLocks {
       success: [freed, ...delay],
     });
     try {
-      return (await this.#service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }))).succeeded;
+      // A repeat fails its comparison, and the next attempt finds the key free.
+      return (await this.#service.txn(request, outgoingCall(repeatableCall))).succeeded;
     } catch (error) {
-      if (isApiError(error, 'leaseNotFound')) return false;
-      throw error;
+      if (!isApiError(error, 'leaseNotFound')) throw error;
+      // The lease of the delay has ended, or a restored cluster never had it.
+      this.#delays.delete(session);
+      return false;
     }
   }
 

@@ -1,18 +1,17 @@
 // Follows keys, locks and sessions in the cluster: one watch for all clients of this agent. It
 // wakes the requests that wait for a change, and frees the locks of sessions that end. It keeps no
-// copy of the data, and starts when the first client reads something.
+// copy of the data, and starts when the first client reads something. No revision is trusted across
+// a loss of the watch: a restored cluster that has passed it looks like the old one.
 
 import type { Event, ResponseHeader } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
-import { advanceMark, type HistoryMark, historyIsBroken, judgeHeader } from '../../common/client/history-check.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { createWatcher, requireLeader, type Watcher } from '../../common/client/watcher.ts';
+import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { dataKey, dataPrefix, kvPrefix, locksPrefix } from '../../registry/model/kv-layout.ts';
-import { callTimeoutMs } from './kv-reads.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';
 
@@ -31,7 +30,7 @@ export interface Topic {
   readonly isTree: boolean;
 }
 
-/** Gets the revision of the last change. */
+/** Gets the revision of the last change; infinity if changes may have been missed. */
 export type ChangeListener = (revision: number) => void;
 
 export interface KvChangesOptions {
@@ -53,32 +52,54 @@ export class KvChanges {
   /** Timers of locks to free, by key. */
   readonly #unlocked = new Map<string, Timer>();
   #watcher: Watcher | undefined;
-  #mark: HistoryMark | undefined;
   #retry: Timer | undefined;
   #isStarted = false;
   /** The revision after which the watch began. */
   #since = 0;
+  #revision = 0;
+  /** The greatest revision of any answer or event, also of a history that is gone. */
+  #greatest = 0;
+  #doubtfulUpTo = 0;
+  /** When the watch was last open; undefined while it is. */
+  #lostAtMs: number | undefined;
   /** Some changes were missed, and it is not known yet up to which revision. */
   #isBlind = false;
   #isClosed = false;
 
   constructor(options: KvChangesOptions) {
     this.#options = options;
+    this.#lostAtMs = options.clock.monotonicMs();
     this.pulse = new StorePulse(options.clock);
     this.#backoff = createBackoff({ minMs: 100, maxMs: 10_000, random: options.random });
   }
 
+  /** The revision that the watch has reached; 0 while that is not known. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** When the watch last had a member with a leader, on the monotonic clock; undefined if it has. */
+  get lostAtMs(): number | undefined {
+    return this.#lostAtMs;
+  }
+
+  /** Whether a client's index may be from a history that a restore has replaced. */
+  isDoubtful(index: number): boolean {
+    return index <= this.#doubtfulUpTo;
+  }
+
   /**
    * Must be called with the revision of each answer before its client waits. Returns whether
-   * listeners hear of every change after that; otherwise, read again.
+   * listeners hear of every change after that.
    */
   follow(revision: number): boolean {
     if (!this.#isStarted && !this.#isClosed) {
       this.#isStarted = true;
-      this.#since = revision;
+      this.#since = this.#revision = revision;
       this.deletions.reset(revision);
       this.#watch(revision + 1);
     }
+    this.#greatest = Math.max(this.#greatest, revision);
     return revision >= this.#since;
   }
 
@@ -135,36 +156,42 @@ export class KvChanges {
       startRevision,
       onOpen: (header) => this.#opened(header),
       onEvents: (events, revision) => this.#apply(events, revision),
-      onCompacted: () => this.#restart(),
+      onLost: () => this.#lost(),
+      onCompacted: (compactRevision) => {
+        // Listeners know already that changes up to `#since` may be missing.
+        if (this.#isBlind || compactRevision > this.#since) this.restart();
+        else this.#watch(this.#since + 1);
+      },
       onRefused: (error) => {
         log.warn('cannot follow the key-value store; retrying', { error: error.message });
-        this.#restart();
+        this.restart();
       },
     });
   }
 
-  #opened(header: ResponseHeader): void {
-    this.#backoff.reset();
-    const mark = this.#mark;
-    const verdict = mark === undefined ? 'continues' : judgeHeader(mark, header);
-    if (verdict === 'continues' || mark === undefined) {
-      this.#mark = advanceMark(mark, header);
-      if (this.#isBlind) this.#missed(header.revision);
-    } else if (verdict === 'broken') {
-      this.#restart();
-    } else {
-      const options = { key: firstKey, metadata: requireLeader, timeoutMs: callTimeoutMs };
-      const restart = (isBroken: boolean): void => void (isBroken && this.#restart());
-      historyIsBroken(this.#options.service, mark, options).then(restart, () => restart(true));
+  #opened({ revision }: ResponseHeader): void {
+    // The watch waits for a revision that this member, or this history, has not reached.
+    if (this.#isBlind && revision + 1 < (this.#watcher?.nextRevision ?? 0)) {
+      this.restart();
+      return;
     }
+    this.#backoff.reset();
+    this.#lostAtMs = undefined;
+    if (this.#isBlind) this.#missed(revision);
   }
 
-  /** From now on, because nobody knows what was missed. */
-  #restart(): void {
+  #lost(): void {
+    this.#isBlind = true;
+    this.#lostAtMs ??= this.#options.clock.monotonicMs();
+  }
+
+  /** Watches from now on, because nobody knows what was missed. */
+  restart(): void {
     if (this.#isClosed) return;
     this.#watcher?.close();
-    this.#mark = undefined;
-    this.#isBlind = true;
+    this.#watcher = undefined;
+    this.#lost();
+    this.#revision = 0;
     this.deletions.reset(0);
     this.#retry?.cancel();
     this.#retry = this.#options.clock.after(this.#backoff.nextMs(), () => this.#watch(0));
@@ -172,12 +199,18 @@ export class KvChanges {
 
   #missed(revision: number): void {
     this.#isBlind = false;
+    this.#since = this.#revision = revision;
+    this.#doubtfulUpTo = Math.max(this.#greatest, revision);
     this.deletions.reset(revision);
     this.pulse.changed(revision);
-    for (const listeners of [...this.#keys.values(), ...this.#trees.values()]) call(listeners, revision);
+    for (const listeners of [...this.#keys.values(), ...this.#trees.values()]) {
+      call(listeners, Number.POSITIVE_INFINITY);
+    }
   }
 
   #apply(events: readonly Event[], revision: number): void {
+    this.#revision = revision;
+    this.#greatest = Math.max(this.#greatest, revision);
     const touched = new Set<ReadonlySet<ChangeListener>>();
     const written = new Map<string, number>();
     for (const { type, kv } of events) {

@@ -1,6 +1,7 @@
 // Reads keys and prefixes at one revision, in pieces that neither the cluster nor this process has
 // to fear.
 
+import type { MaybePromise } from '../../common/api/call.ts';
 import {
   type KeyValue,
   RangeRequest,
@@ -9,12 +10,14 @@ import {
   TxnRequest,
 } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { type OutgoingCall, outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { dataPrefix } from '../../registry/model/kv-layout.ts';
 import { type KvEntry, readStoredValue } from './kv-entry.ts';
 
 export const callTimeoutMs = 5000;
+/** Options for a write that may go to a second member if the first does not answer. */
+export const repeatableCall = { timeoutMs: callTimeoutMs, isRepeatable: true } as const;
 /** etcd's default --max-txn-ops is 128. */
 const keysPerCall = 100;
 const firstPageKeys = 64;
@@ -38,22 +41,28 @@ export interface Rows {
   readonly revision: number;
 }
 
+/** How a client wants to read. */
+export interface Reading {
+  /** Any member may answer from what it has, also without a majority. */
+  readonly isStale?: boolean;
+  /** The client has left: the call in progress is cancelled, and no other follows. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 export class TreeTooLargeError extends Error {
   override readonly name = 'TreeTooLargeError';
 }
 
-/**
- * Reads the keys that exist among these. `revision` 0 means the latest, with every acknowledged
- * write.
- */
-export async function readKeys(service: Service, keys: readonly string[], revision = 0): Promise<Rows> {
+/** Reads the keys that exist among these; by default, with every acknowledged write. */
+export async function readKeys(service: Service, keys: readonly string[], reading: Reading = {}): Promise<Rows> {
   const rows: StoredRow[] = [];
-  let at = revision;
+  let at = 0;
   for (let start = 0; start < keys.length; start += keysPerCall) {
     const ranges = keys
       .slice(start, start + keysPerCall)
       .map((key) => RangeRequest.create({ key: Buffer.from(key, 'latin1'), revision: at }));
-    const answers = ranges.length === 1 ? [await range(service, ranges[0]!)] : await rangesAtOnce(service, ranges);
+    const answers =
+      ranges.length === 1 ? [await range(service, ranges[0]!, reading)] : await rangesAtOnce(service, ranges, reading);
     for (const { kvs, header } of answers) {
       rows.push(...kvs.map(rowOf));
       if (at === 0) at = header?.revision ?? 0;
@@ -69,7 +78,11 @@ export async function readKeys(service: Service, keys: readonly string[], revisi
 export async function readTree(
   service: Service,
   prefix: string,
-  { keysOnly = false, revision = 0 }: { readonly keysOnly?: boolean; readonly revision?: number } = {},
+  {
+    keysOnly = false,
+    revision = 0,
+    ...reading
+  }: Reading & { readonly keysOnly?: boolean; readonly revision?: number } = {},
 ): Promise<Rows> {
   const { key, rangeEnd } = prefixRange(Buffer.from(prefix, 'latin1'));
   const rows: StoredRow[] = [];
@@ -78,7 +91,8 @@ export async function readTree(
   let from = key;
   let limit = keysOnly ? pageKeysMax : firstPageKeys;
   for (;;) {
-    const page = await range(service, RangeRequest.create({ key: from, rangeEnd, revision: at, limit, keysOnly }));
+    const request = RangeRequest.create({ key: from, rangeEnd, revision: at, limit, keysOnly });
+    const page = await range(service, request, reading);
     if (at === 0) at = page.header?.revision ?? 0;
     for (const kv of page.kvs) {
       rows.push(rowOf(kv));
@@ -97,7 +111,7 @@ export async function readTree(
 
 export async function countTree(service: Service, prefix: string): Promise<number> {
   const tree = prefixRange(Buffer.from(prefix, 'latin1'));
-  return (await range(service, RangeRequest.create({ ...tree, countOnly: true }))).count;
+  return (await range(service, RangeRequest.create({ ...tree, countOnly: true }), {})).count;
 }
 
 export function entryOf({ key, value, createRevision, modRevision }: StoredRow): KvEntry {
@@ -109,15 +123,31 @@ export function entryOf({ key, value, createRevision, modRevision }: StoredRow):
   };
 }
 
-async function rangesAtOnce(service: Service, ranges: readonly RangeRequest[]): Promise<readonly RangeResponse[]> {
-  const request = TxnRequest.create({ success: ranges.map((requestRange) => RequestOp.create({ requestRange })) });
-  const { header, responses } = await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+async function rangesAtOnce(
+  service: Service,
+  ranges: readonly RangeRequest[],
+  { isStale = false, signal }: Reading,
+): Promise<readonly RangeResponse[]> {
+  const success = ranges.map((each) => RequestOp.create({ requestRange: { ...each, serializable: isStale } }));
+  const { header, responses } = await until(signal, (call) => service.txn(TxnRequest.create({ success }), call));
   // Only the answer as a whole has a header with the revision.
   return responses.map(({ responseRange }) => ({ ...responseRange!, header }));
 }
 
-async function range(service: Service, request: RangeRequest): Promise<RangeResponse> {
-  return service.range(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+function range(service: Service, request: RangeRequest, { isStale = false, signal }: Reading): Promise<RangeResponse> {
+  return until(signal, (call) => service.range({ ...request, serializable: isStale }, call));
+}
+
+async function until<T>(signal: AbortSignal | undefined, send: (call: OutgoingCall) => MaybePromise<T>): Promise<T> {
+  signal?.throwIfAborted();
+  const call = outgoingCall({ timeoutMs: callTimeoutMs });
+  const cancel = (): void => call.cancel();
+  signal?.addEventListener('abort', cancel);
+  try {
+    return await send(call);
+  } finally {
+    signal?.removeEventListener('abort', cancel);
+  }
 }
 
 function rowOf({ key, ...rest }: KeyValue): StoredRow {

@@ -12,9 +12,16 @@ import type { Random } from '../../common/runtime/random.ts';
 import { dataKey, delayKey, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { type KvEntry, type LockHolder, storedValue } from './kv-entry.ts';
-import { callTimeoutMs, entryOf, readKeys, readTree } from './kv-reads.ts';
+import { callTimeoutMs, entryOf, type Reading, type Rows, readKeys, readTree } from './kv-reads.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
-import { type KvOperation, type KvOutcome, type KvState, pendingIndex, runOperations } from './run-operations.ts';
+import {
+  isReadOperation,
+  type KvOperation,
+  type KvOutcome,
+  type KvState,
+  pendingIndex,
+  runOperations,
+} from './run-operations.ts';
 import { holderOf, readSession } from './session.ts';
 import {
   hasNothingNewer,
@@ -30,8 +37,12 @@ import {
 /** Attempts to change keys that other clients write all the time. */
 const attemptsMax = 100;
 const pauseMsMax = 20;
+/** How often a read starts again because it has found locks of sessions that have ended. */
+const readsMax = 10;
 /** etcd's default --max-txn-ops. */
 const partsMax = 128;
+
+const endingLocks = 'sessions that lock these keys end all the time';
 
 export class KvLimitError extends Error {
   override readonly name = 'KvLimitError';
@@ -57,10 +68,17 @@ interface ReadState extends KvState {
   readonly leases: ReadonlyMap<string, bigint>;
 }
 
+/** A read that several requests share. It ends when all their clients have left. */
+interface PlannedRead {
+  readonly entries: Promise<KvEntries>;
+  readonly unwanted: AbortController;
+  clients: number;
+}
+
 export class KvStore {
   readonly #options: KvStoreOptions;
   /** Reads that have not begun. Requests that arrive in the same turn share them. */
-  readonly #planned = new Map<string, Promise<KvEntries>>();
+  readonly #planned = new Map<string, PlannedRead>();
   /** Changes that met another one run one at a time, so that each of them succeeds in the end. */
   #contended: Promise<unknown> = Promise.resolve();
 
@@ -68,40 +86,46 @@ export class KvStore {
     this.#options = options;
   }
 
-  /** With every write that was acknowledged before. Keys are in latin1. */
-  key(key: string): Promise<KvEntries> {
-    return this.#shared(`key ${key}`, () => this.#settled(() => readKeys(this.#options.service, [dataKey(key)])));
+  /** By default, with every write that was acknowledged before. Keys are in latin1. */
+  key(key: string, reading: Reading = {}): Promise<KvEntries> {
+    const read = (shared: Reading): Promise<Rows> => readKeys(this.#options.service, [dataKey(key)], shared);
+    return this.#shared(`key ${key}`, reading, (shared) => this.#settled(read, shared));
   }
 
   /** Ordered by key. Rejects with a TreeTooLargeError. */
-  tree(prefix: string): Promise<KvEntries> {
-    return this.#shared(`tree ${prefix}`, () => this.#settled(() => readTree(this.#options.service, dataKey(prefix))));
+  tree(prefix: string, reading: Reading = {}): Promise<KvEntries> {
+    const read = (shared: Reading): Promise<Rows> => readTree(this.#options.service, dataKey(prefix), shared);
+    return this.#shared(`tree ${prefix}`, reading, (shared) => this.#settled(read, shared));
   }
 
   /** The same without values, flags and locks. */
-  names(prefix: string): Promise<KvEntries> {
-    return this.#shared(`names ${prefix}`, async () => {
-      const { rows, revision } = await readTree(this.#options.service, dataKey(prefix), { keysOnly: true });
+  names(prefix: string, reading: Reading = {}): Promise<KvEntries> {
+    return this.#shared(`names ${prefix}`, reading, async (shared) => {
+      const { rows, revision } = await readTree(this.#options.service, dataKey(prefix), { ...shared, keysOnly: true });
       return { entries: rows.map(entryOf), revision };
     });
   }
 
-  /** Rejects with a KvLimitError, or with the error of the cluster if nobody knows the outcome. */
-  async run(operations: readonly KvOperation[]): Promise<KvOutcome> {
+  /**
+   * Rejects with a KvLimitError, or with the error of the cluster if nobody knows the outcome. Only
+   * operations that change nothing may read stale data.
+   */
+  async run(operations: readonly KvOperation[], reading: Reading = {}): Promise<KvOutcome> {
     const [only] = operations;
     if (operations.length === 1 && only?.verb === 'delete-tree') return this.#deleteTree(only.key);
-    const outcome = await this.attempt(operations);
+    // A client need not wait for the answer to a change, so only the retries end with it.
+    const outcome = await this.attempt(operations, noParts, operations.every(isReadOperation) ? reading : {});
     if (outcome !== undefined) return outcome;
-    const retried = this.#contended.then(() => this.#retry(operations));
+    const retried = this.#contended.then(() => this.#retry(operations, reading));
     // The caller gets the error; the next retry begins anyway.
     this.#contended = retried.catch(() => {});
     return retried;
   }
 
-  async #retry(operations: readonly KvOperation[]): Promise<KvOutcome> {
+  async #retry(operations: readonly KvOperation[], reading: Reading): Promise<KvOutcome> {
     const { clock, random } = this.#options;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const outcome = await this.attempt(operations);
+      const outcome = await this.attempt(operations, noParts, reading);
       if (outcome !== undefined) return outcome;
       // Agents that wait for each other must not meet again.
       await new Promise<void>((resolve) => clock.after(random.next() * Math.min(attempt, pauseMsMax), resolve));
@@ -113,16 +137,22 @@ export class KvStore {
    * The same once, in one transaction with changes of others (`more`). Resolves with undefined if
    * something was changed at the same time.
    */
-  async attempt(operations: readonly KvOperation[], more = noParts): Promise<KvOutcome | undefined> {
-    const state = await this.#read(operations);
+  async attempt(
+    operations: readonly KvOperation[],
+    more = noParts,
+    reading: Reading = {},
+  ): Promise<KvOutcome | undefined> {
+    const state = await this.#read(operations, reading);
     const outcome = runOperations(state, operations);
     if (outcome.failures.length > 0 || outcome.changes.size + more.success.length === 0) return outcome;
     const revision = await this.#write(state, operations, outcome, more);
     return revision === undefined ? undefined : withRevision(outcome, revision);
   }
 
-  /** Needs no reading, however large the tree is. */
+  /** Does not read the tree, however large it is. */
   async #deleteTree(prefix: string): Promise<KvOutcome> {
+    // The deletion must not be repeated, so a read finds a member that answers.
+    await readKeys(this.#options.service, [sessionKey('')]);
     const request = TxnRequest.create({ success: [removeTree(dataKey(prefix))] });
     const { header, responses } = await this.#options.service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
     const deleted = responses[0]?.responseDeleteRange?.deleted ?? 0;
@@ -130,14 +160,15 @@ export class KvStore {
     return { results: [], failures: [], changes: new Map() };
   }
 
-  async #read(operations: readonly KvOperation[]): Promise<ReadState> {
+  async #read(operations: readonly KvOperation[], reading: Reading): Promise<ReadState> {
     const { service } = this.#options;
     const named = new Set(operations.filter(({ verb }) => !isTree(verb)).map(({ key }) => key));
     const locking = operations.filter(({ verb, session }) => verb === 'lock' && session !== '');
     const sessions = new Set(locking.map(({ session }) => sessionKey(session)));
     const delays = new Set(locking.map(({ key }) => delayKey(key)));
-    for (;;) {
-      const { rows, revision } = await readKeys(service, [...[...named].map(dataKey), ...sessions, ...delays]);
+    const keys = [...[...named].map(dataKey), ...sessions, ...delays];
+    for (let reads = 0; reads < readsMax; reads++) {
+      const { rows, revision } = await readKeys(service, keys, reading);
       const entries = new Map<string, KvEntry>();
       const holders = new Map<string, LockHolder>();
       const leases = new Map<string, bigint>();
@@ -157,13 +188,16 @@ export class KvStore {
       let at = revision;
       for (const { verb, key } of operations) {
         if (!isTree(verb)) continue;
-        const tree = await readTree(service, dataKey(key), { revision: at });
+        const tree = await readTree(service, dataKey(key), { ...reading, revision: at });
         at = tree.revision;
         for (const entry of tree.rows.map(entryOf)) entries.set(entry.key, entry);
       }
-      if (await this.#freeEnded(entries.values())) continue;
-      return { entries, sessions: holders, leases, delayed, revision: at };
+      const settled = await this.#withoutEnded([...entries.values()], reading);
+      if (settled === undefined) continue;
+      const byKey = new Map(settled.map((entry) => [entry.key, entry]));
+      return { entries: byKey, sessions: holders, leases, delayed, revision: at };
     }
+    throw new Error(endingLocks);
   }
 
   /**
@@ -230,37 +264,66 @@ export class KvStore {
   }
 
   /** Reads until no key is locked by a session that has ended. */
-  async #settled(read: () => ReturnType<typeof readKeys>): Promise<KvEntries> {
-    for (;;) {
-      const { rows, revision } = await read();
-      const entries = rows.map(entryOf);
-      if (!(await this.#freeEnded(entries))) return { entries, revision };
+  async #settled(read: (reading: Reading) => Promise<Rows>, reading: Reading): Promise<KvEntries> {
+    for (let reads = 0; reads < readsMax; reads++) {
+      const { rows, revision } = await read(reading);
+      const entries = await this.#withoutEnded(rows.map(entryOf), reading);
+      if (entries !== undefined) return { entries, revision };
     }
+    throw new Error(endingLocks);
   }
 
-  /** Returns whether there were any. */
-  async #freeEnded(entries: Iterable<KvEntry>): Promise<boolean> {
+  /**
+   * Frees the locks of sessions that have ended; if there were any, resolves with undefined. A stale
+   * read cannot write, so it gets the entries as they will be.
+   */
+  async #withoutEnded(entries: readonly KvEntry[], reading: Reading): Promise<readonly KvEntry[] | undefined> {
     const { endedLocks, service } = this.#options;
-    const locked = [...entries].flatMap(({ key, holder }) => (holder === undefined ? [] : [{ key, ...holder }]));
-    if (locked.length === 0) return false;
-    const wanted = new Set(locked.map(({ session }) => sessionKey(session)));
-    const found = new Set((await readKeys(service, [...wanted])).rows.map(({ key }) => key));
-    const ended = locked.filter(({ session }) => !found.has(sessionKey(session)));
-    await Promise.all(ended.map(({ key, session }) => endedLocks.free(key, session)));
-    return ended.length > 0;
+    const wanted = new Set(entries.flatMap(({ holder }) => (holder === undefined ? [] : sessionKey(holder.session))));
+    if (wanted.size === 0) return entries;
+    const found = new Set((await readKeys(service, [...wanted], reading)).rows.map(({ key }) => key));
+    if (found.size === wanted.size) return entries;
+    const hasEnded = ({ holder }: KvEntry): boolean => holder !== undefined && !found.has(sessionKey(holder.session));
+    if (reading.isStale) {
+      const kept = entries.filter((entry) => !hasEnded(entry) || entry.holder?.behavior !== 'delete');
+      return kept.map((entry) => (hasEnded(entry) ? { ...entry, holder: undefined } : entry));
+    }
+    await Promise.all(entries.filter(hasEnded).map(({ key, holder }) => endedLocks.free(key, holder!.session)));
+    return undefined;
   }
 
-  #shared(name: string, read: () => Promise<KvEntries>): Promise<KvEntries> {
-    let planned = this.#planned.get(name);
-    if (planned === undefined) {
-      planned = new Promise((resolve, reject) => {
-        this.#options.clock.atTurnEnd(() => {
-          this.#planned.delete(name);
-          read().then(resolve, reject);
-        });
-      });
-      this.#planned.set(name, planned);
+  async #shared(
+    subject: string,
+    { isStale = false, signal }: Reading,
+    read: (reading: Reading) => Promise<KvEntries>,
+  ): Promise<KvEntries> {
+    signal?.throwIfAborted();
+    const name = `${isStale} ${subject}`;
+    const planned = this.#planned.get(name) ?? this.#plan(name, (shared) => read({ isStale, signal: shared }));
+    const leave = (): void => {
+      if (--planned.clients > 0) return;
+      if (this.#planned.get(name) === planned) this.#planned.delete(name);
+      planned.unwanted.abort();
+    };
+    planned.clients++;
+    signal?.addEventListener('abort', leave);
+    try {
+      return await planned.entries;
+    } finally {
+      signal?.removeEventListener('abort', leave);
     }
+  }
+
+  #plan(name: string, read: (signal: AbortSignal) => Promise<KvEntries>): PlannedRead {
+    const unwanted = new AbortController();
+    const entries = new Promise<KvEntries>((resolve, reject) => {
+      this.#options.clock.atTurnEnd(() => {
+        if (this.#planned.get(name) === planned) this.#planned.delete(name);
+        read(unwanted.signal).then(resolve, reject);
+      });
+    });
+    const planned: PlannedRead = { entries, unwanted, clients: 0 };
+    this.#planned.set(name, planned);
     return planned;
   }
 }

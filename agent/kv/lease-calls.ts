@@ -9,27 +9,45 @@ import {
 } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { mayRetry } from '../../common/client/retry-policy.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
-import { callTimeoutMs } from './kv-reads.ts';
+import { callTimeoutMs, repeatableCall } from './kv-reads.ts';
+
+/** How many members a renewal tries. */
+const renewalsMax = 3;
+
+/** A lease that a repeated request leaves unused must expire within this time. */
+const unusedLeaseMsMax = 3_600_000;
 
 /** Rounds up to whole seconds; the cluster may grant more. */
 export async function grantLease(service: Service, ttlMs: number): Promise<bigint> {
   const request = LeaseGrantRequest.create({ ttl: Math.ceil(ttlMs / 1000) });
-  return (await service.leaseGrant(request, outgoingCall({ timeoutMs: callTimeoutMs }))).id;
+  const call = outgoingCall({ timeoutMs: callTimeoutMs, isRepeatable: ttlMs <= unusedLeaseMsMax });
+  return (await service.leaseGrant(request, call)).id;
 }
 
 /** Deletes the keys of the lease. Does nothing if it has ended already. */
 export async function revokeLease(service: Service, id: bigint): Promise<void> {
   try {
-    await service.leaseRevoke(LeaseRevokeRequest.create({ id }), outgoingCall({ timeoutMs: callTimeoutMs }));
+    await service.leaseRevoke(LeaseRevokeRequest.create({ id }), outgoingCall(repeatableCall));
   } catch (error) {
     if (!isApiError(error, 'leaseNotFound')) throw error;
   }
 }
 
 /** Resolves with whether the lease still exists. Rejects if the cluster does not answer. */
-export function renewLease(service: Service, id: bigint): Promise<boolean> {
+export async function renewLease(service: Service, id: bigint): Promise<boolean> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await renewOnce(service, id);
+    } catch (error) {
+      if (attempt === renewalsMax || !mayRetry(error, { repeatable: true, others: true })) throw error;
+    }
+  }
+}
+
+function renewOnce(service: Service, id: bigint): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const stream = consumeStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
       (call, out) => service.leaseKeepAlive(call, out),

@@ -25,6 +25,10 @@ export interface KvOperation {
   readonly session: string;
 }
 
+export function isReadOperation({ verb }: KvOperation): boolean {
+  return verb.startsWith('get') || verb.startsWith('check');
+}
+
 /** The part of the store that some operations concern, at one revision. */
 export interface KvState {
   readonly entries: ReadonlyMap<string, KvEntry>;

@@ -113,12 +113,14 @@ export class SessionKeeper {
 
   #follow(): Mirror {
     const { clock, log, node, random, service } = this.#options;
+    let mayBeOutdated = false;
     const mirror = createMirror(service, {
       clock,
       random,
       log,
       prefix: Buffer.from(nodeSessionsPrefix(node), 'latin1'),
       onSnapshot: (kvs) => {
+        mayBeOutdated = false;
         this.#sessions.clear();
         for (const kv of kvs) this.#add(kv);
         if (kvs.length > 0) void this.renew();
@@ -132,7 +134,14 @@ export class SessionKeeper {
         }
         this.checksChanged();
       },
-      onConnection: (_, error) => {
+      onConnection: (state, error) => {
+        // A restored cluster that has passed the last revision looks like the old one.
+        if (state === 'live' && mayBeOutdated) {
+          mirror.close();
+          this.#mirror = this.#follow();
+          return;
+        }
+        mayBeOutdated ||= state === 'lost';
         if (error === undefined || !/permission denied/.test(error.message)) return;
         mirror.close();
         this.#retry = clock.after(deniedPauseMs, () => this.lookAgain());

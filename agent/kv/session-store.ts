@@ -9,7 +9,7 @@ import type { Random } from '../../common/runtime/random.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { nodeSessionsPrefix, sessionKey, sessionLocksPrefix, sessionsPrefix } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
-import { callTimeoutMs, countTree, readKeys, readTree } from './kv-reads.ts';
+import { countTree, type Reading, readKeys, readTree, repeatableCall } from './kv-reads.ts';
 import { grantLease, renewLease, revokeLease } from './lease-calls.ts';
 import { leaseTtlMs, readSession, type Session, type SessionSettings, storedSession } from './session.ts';
 import { put } from './txn-parts.ts';
@@ -54,7 +54,8 @@ export class SessionStore {
     const value = storedSession(settings);
     const success = [put(sessionKey(id), value, lease), put(ofNode + id, value, lease)];
     try {
-      await service.txn(TxnRequest.create({ success }), outgoingCall({ timeoutMs: callTimeoutMs }));
+      // Nobody knows the id yet, and a late repeat fails once the lease has ended.
+      await service.txn(TxnRequest.create({ success }), outgoingCall(repeatableCall));
     } catch (error) {
       // If that fails as well, the lease expires by itself.
       await revokeLease(service, lease).catch(() => {});
@@ -64,16 +65,16 @@ export class SessionStore {
     return id;
   }
 
-  async get(id: string): Promise<Sessions> {
-    return toSessions(await readKeys(this.#options.service, [sessionKey(bytesOf(id))]));
+  async get(id: string, reading?: Reading): Promise<Sessions> {
+    return toSessions(await readKeys(this.#options.service, [sessionKey(bytesOf(id))], reading));
   }
 
-  async all(): Promise<Sessions> {
-    return toSessions(await readTree(this.#options.service, sessionsPrefix));
+  async all(reading?: Reading): Promise<Sessions> {
+    return toSessions(await readTree(this.#options.service, sessionsPrefix, reading));
   }
 
-  async ofNode(node: string): Promise<Sessions> {
-    return toSessions(await readTree(this.#options.service, nodeSessionsPrefix(node)));
+  async ofNode(node: string, reading?: Reading): Promise<Sessions> {
+    return toSessions(await readTree(this.#options.service, nodeSessionsPrefix(node), reading));
   }
 
   /** Resolves with whether the session still exists. */

@@ -1,0 +1,201 @@
+// Keys and sessions through the agent's API while the cluster is restored, or has no majority.
+
+import test, { type ExecutionContext } from 'ava';
+import { KvWaits } from '../../../agent/api/kv-answers.ts';
+import { LongPolls } from '../../../agent/api/long-polls.ts';
+import type { Reading } from '../../../agent/kv/kv-reads.ts';
+import type { KvEntries } from '../../../agent/kv/kv-store.ts';
+import type { Call } from '../../../common/api/call.ts';
+import { apiError } from '../../../common/api/errors.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { dataKey } from '../../../registry/model/kv-layout.ts';
+import { KvAgents, operation } from '../kv/kv-agents.ts';
+
+function serving(t: ExecutionContext) {
+  const agents = new KvAgents(t);
+  const { clock, etcd } = agents;
+  const kv = agents.start('host-a');
+  const waits = new KvWaits(kv, new LongPolls(clock, seededRandom(1)));
+  const closeListeners: (() => void)[] = [];
+  /** A key that ends with a slash is a prefix. */
+  const get = async (key: string, query: Record<string, string> = {}) => {
+    const context = { query, res: { once: (_: string, listener: () => void) => closeListeners.push(listener) } };
+    const isTree = key.endsWith('/');
+    const read = (reading: Reading): Promise<KvEntries> =>
+      isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
+    const modified = ({ entries }: KvEntries): number[] => entries.map(({ modifyIndex }) => modifyIndex);
+    const { ageMs, answer, index } = await waits.answer(
+      context as never,
+      { key: dataKey(key), isTree },
+      read,
+      modified,
+    );
+    return { ageMs, index, text: answer.entries.map(({ value }) => value).join(), entries: answer.entries };
+  };
+  /** The cluster comes back with this value, at this revision. */
+  const restore = (value: string, revision: number): void => {
+    etcd.cut();
+    etcd.wipe();
+    etcd.put(dataKey('t/a'), value);
+    etcd.revision = revision;
+  };
+  const waiting = new Set<Call>();
+  /** From now on, only serializable reads are answered. */
+  const loseMajority = (): void => {
+    const { range, txn } = { ...etcd.service };
+    const hang = (call: Call): Promise<never> =>
+      new Promise((_, reject) => {
+        waiting.add(call);
+        const end = (): void => void (waiting.delete(call) && reject(apiError('noLeader')));
+        call.onCancel(end);
+        clock.after(5_000, end);
+      });
+    Object.assign(etcd.service, {
+      range: (request, call) => (request.serializable ? range(request, call) : hang(call)),
+      txn: (request, call) =>
+        request.success.every(({ requestRange }) => requestRange?.serializable) ? txn(request, call) : hang(call),
+      watch: () => {
+        throw apiError('noLeader');
+      },
+    } satisfies Partial<typeof etcd.service>);
+    etcd.cut(apiError('noLeader'));
+  };
+  const leave = (): void => {
+    for (const listener of closeListeners) listener();
+  };
+  etcd.revision = 100;
+  etcd.put(dataKey('t/a'), 'old');
+  return { agents, clock, etcd, kv, get, restore, loseMajority, waiting, leave };
+}
+
+for (const key of ['t/a', 't/']) {
+  for (const revision of [10, 101, 500]) {
+    const title = `${key} in a cluster that is restored and at revision ${revision}`;
+
+    test(`${title} is read`, async (t) => {
+      const { clock, get, restore } = serving(t);
+      await clock.outcome(get(key));
+      restore('restored', revision);
+      t.is((await clock.outcome(get(key))).text, 'restored');
+    });
+
+    test(`${title} reaches a waiting client, who then hears of changes`, async (t) => {
+      const { clock, etcd, get, restore } = serving(t);
+      const { index } = await clock.outcome(get(key));
+      const waiting = get(key, { index: String(index) });
+      await clock.runFor(1_000);
+      const startMs = clock.monotonicMs();
+      restore('restored', revision);
+      const restored = await clock.outcome(waiting);
+      t.is(restored.text, 'restored');
+      const next = get(key, { index: String(restored.index) });
+      await clock.runFor(2_000);
+      etcd.put(dataKey('t/a'), 'new');
+      t.is((await clock.outcome(next)).text, 'new');
+      t.true(clock.monotonicMs() - startMs < 5_000);
+    });
+  }
+
+  for (const revision of [10, 500]) {
+    test(`a client with an index from before a restore gets another for ${key} at revision ${revision}`, async (t) => {
+      const { clock, get, restore } = serving(t);
+      const { index } = await clock.outcome(get(key));
+      restore('restored', revision);
+      await clock.runFor(10_000);
+      const startMs = clock.monotonicMs();
+      const restored = await clock.outcome(get(key, { index: String(index) }));
+      t.is(restored.text, 'restored');
+      t.not(restored.index, index);
+      t.true(clock.monotonicMs() - startMs < 2_000);
+    });
+  }
+}
+
+test('a restore that does not end the watch is noticed by the next read', async (t) => {
+  const { clock, etcd, get } = serving(t);
+  await clock.outcome(get('t/a'));
+  etcd.wipe();
+  etcd.put(dataKey('t/a'), 'restored');
+  const { index } = await clock.outcome(get('t/a'));
+  await clock.runFor(1_000);
+  const waiting = get('t/a', { index: String(index) });
+  await clock.runFor(2_000);
+  const startMs = clock.monotonicMs();
+  etcd.put(dataKey('t/a'), 'new');
+  t.is((await clock.outcome(waiting)).text, 'new');
+  t.true(clock.monotonicMs() - startMs < 1_000);
+});
+
+test('a lock is freed although the cluster has lost the lease of its delay', async (t) => {
+  const { agents, etcd, kv } = serving(t);
+  const session = await agents.session(kv, { TTL: '10s' });
+  await agents.locks(kv, session);
+  const locked = etcd.values[dataKey('lock')]!;
+  etcd.leases.clear();
+  t.is(await agents.holder(kv), undefined);
+  etcd.wipe();
+  etcd.put(dataKey('lock'), locked);
+  t.is(await agents.holder(kv), undefined);
+});
+
+test('a stale read is current while the cluster works, and says its age without a majority', async (t) => {
+  const { clock, get, loseMajority, waiting } = serving(t);
+  t.like(await clock.outcome(get('t/a', { stale: '' })), { text: 'old', ageMs: 0 });
+  loseMajority();
+  await clock.runFor(60_000);
+  for (const key of ['t/a', 't/']) {
+    const { ageMs, text } = await clock.outcome(get(key, { stale: '' }));
+    t.is(text, 'old');
+    t.true(ageMs > 60_000 && ageMs < 62_000, `${ageMs} ms`);
+  }
+  t.is(waiting.size, 0);
+  t.is((await clock.outcome(get('t/a', { max_stale: '2m' }))).text, 'old');
+  await t.throwsAsync(clock.outcome(get('t/a', { max_stale: '10s' })), { message: /no leader/ });
+  await t.throwsAsync(clock.outcome(get('t/a')), { message: /no leader/ });
+});
+
+test('a stale read shows the locks of living sessions only, and writes nothing', async (t) => {
+  const { agents, clock, etcd, kv, get, loseMajority } = serving(t);
+  const ended = await agents.session(kv, { TTL: '10s' });
+  await agents.locks(kv, ended, 'l/ended');
+  const [lease] = etcd.leases.keys();
+  const living = await agents.session(kv, { TTL: '60s' });
+  await agents.locks(kv, living, 'l/living');
+  loseMajority();
+  etcd.leases.delete(lease!);
+  const { entries } = await clock.outcome(get('l/', { stale: '' }));
+  t.deepEqual(
+    entries.map(({ holder }) => holder?.session),
+    [undefined, living],
+  );
+});
+
+test('the calls of a read end when its last client leaves', async (t) => {
+  const { clock, kv, get, leave, loseMajority, waiting } = serving(t);
+  loseMajority();
+  const other = new AbortController();
+  const reads = Promise.allSettled([get('t/a'), kv.store.key('t/a', { signal: other.signal })]);
+  await clock.runFor(100);
+  leave();
+  t.is(waiting.size, 1);
+  other.abort();
+  t.is(waiting.size, 0);
+  await reads;
+});
+
+test('a change that meets others is not tried again for a client that has left', async (t) => {
+  const { clock, etcd, kv } = serving(t);
+  const { txn } = { ...etcd.service };
+  const client = new AbortController();
+  let writes = 0;
+  Object.assign(etcd.service, {
+    txn: (request, call) => {
+      etcd.put(dataKey('t/a'), `other ${++writes}`);
+      if (writes === 3) client.abort();
+      return txn(request, call);
+    },
+  } satisfies Partial<typeof etcd.service>);
+  const change = operation({ verb: 'set', key: 't/a', value: Buffer.from('mine') });
+  await t.throwsAsync(clock.outcome(kv.store.run([change], { signal: client.signal })), { any: true });
+  t.is(writes, 3);
+});
