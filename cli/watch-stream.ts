@@ -12,6 +12,7 @@ import {
 import type { Service } from '../common/api/generated/service.ts';
 import { createReopeningStream, type ReopeningStream } from '../common/client/reopening-stream.ts';
 import { isLasting } from '../common/client/stream-errors.ts';
+import { watchWithIds } from '../common/client/watch-ids.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 
@@ -69,7 +70,7 @@ class SharedWatchStream implements WatchStream {
 
   constructor({ service, clock, random }: WatchStreamOptions) {
     this.#stream = createReopeningStream<WatchRequest, WatchResponse>({
-      open: (call, out) => service.watch(call, out),
+      open: (call, out) => watchWithIds(service, call, out),
       clock,
       random,
       // Makes a member that is cut off from its cluster end the watch instead of going silent

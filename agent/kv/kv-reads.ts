@@ -134,8 +134,10 @@ async function rangesAtOnce(
   return responses.map(({ responseRange }) => ({ ...responseRange!, header }));
 }
 
-function range(service: Service, request: RangeRequest, { isStale = false, signal }: Reading): Promise<RangeResponse> {
-  return until(signal, (call) => service.range({ ...request, serializable: isStale }, call));
+async function range(service: Service, request: RangeRequest, reading: Reading): Promise<RangeResponse> {
+  // etcd's grpc-proxy answers a serializable range from a cache of any age, but no transaction.
+  if (reading.isStale) return (await rangesAtOnce(service, [request], reading))[0]!;
+  return until(reading.signal, (call) => service.range(request, call));
 }
 
 async function until<T>(signal: AbortSignal | undefined, send: (call: OutgoingCall) => MaybePromise<T>): Promise<T> {

@@ -17,7 +17,8 @@ export type HistoryVerdict = 'continues' | 'doubtful' | 'broken';
 
 /** Compares one header, from any member, with the history known so far. */
 export function judgeHeader(mark: HistoryMark, header: ResponseHeader): HistoryVerdict {
-  if (header.clusterId !== mark.clusterId) return 'broken';
+  // etcd's grpc-proxy confirms some watches without asking the cluster.
+  if (header.clusterId !== mark.clusterId) return header.clusterId === 0n ? 'doubtful' : 'broken';
   return header.revision < mark.revision || header.raftTerm < mark.raftTerm ? 'doubtful' : 'continues';
 }
 

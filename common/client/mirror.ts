@@ -105,6 +105,8 @@ class PrefixMirror implements Mirror {
   revision = 0;
   #mark: HistoryMark | undefined;
   #watcher: Watcher | undefined;
+  /** The watch is open, but only a read can show that it leads to the cluster. */
+  #awaitsCluster = false;
   #call: OutgoingCall | undefined;
   #timer: Timer | undefined;
   /** Counts loads, so that results of an earlier one are ignored. 0 after `close`. */
@@ -200,7 +202,10 @@ class PrefixMirror implements Mirror {
       onProgress: (revision) => {
         this.revision = revision;
       },
-      onLost: (error) => this.#become('lost', error),
+      onLost: (error) => {
+        this.#awaitsCluster = false;
+        this.#become('lost', error);
+      },
       onCompacted: (compactRevision) => {
         this.#options.log.info('history compacted, loading again', { compactRevision, revision: this.revision });
         this.#reloadLater();
@@ -228,6 +233,12 @@ class PrefixMirror implements Mirror {
     }
     if (verdict === 'doubtful') this.#settleDoubt(mark, header);
     else this.#mark = advanceMark(mark, header);
+    // etcd's grpc-proxy confirms a watch also while its cluster is away, with an empty header.
+    this.#awaitsCluster = verdict === 'doubtful' && header.revision === 0;
+    if (!this.#awaitsCluster) this.#live();
+  }
+
+  #live(): void {
     this.#backoff.reset();
     this.#become('live');
   }
@@ -237,7 +248,9 @@ class PrefixMirror implements Mirror {
     const options = { key: this.#key, metadata: this.#metadata, timeoutMs: requestTimeoutMs };
     historyIsBroken(this.#service, mark, options).then(
       (broken) => {
-        if (broken && generation === this.#generation) this.#reloadBroken(header);
+        if (generation !== this.#generation) return;
+        if (broken) this.#reloadBroken(header);
+        else if (this.#awaitsCluster) this.#live();
       },
       // The read failed, so the doubt remains; loading again resolves it as well.
       (error: Error) => {

@@ -12,7 +12,9 @@ import {
 import type { Service } from '../api/generated/service.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
+import { advanceMark, type HistoryMark, judgeHeader } from './history-check.ts';
 import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
+import { watchWithIds } from './watch-ids.ts';
 
 /** Default of `silenceMs`. */
 const silenceDefaultMs = 10_000;
@@ -74,6 +76,8 @@ export class WatchStream {
   /** Ids of the create requests without a response, the oldest first. */
   readonly #unconfirmed = new Set<number>();
   #lastId = 0;
+  /** The latest point that a response on the current stream has shown. */
+  #mark: HistoryMark | undefined;
   /** The last response, or the request that began the wait for one. */
   #silentSinceMs = 0;
   #lastHeardMs = 0;
@@ -94,7 +98,7 @@ export class WatchStream {
     this.#asksProgress = options.asksProgress ?? false;
     this.#pace = options.pace;
     this.#stream = createReopeningStream<WatchRequest, WatchResponse>({
-      open: (call, out) => service.watch(call, out),
+      open: (call, out) => watchWithIds(service, call, out),
       clock: options.clock,
       random: options.random,
       metadata: options.metadata ?? requireLeader,
@@ -202,6 +206,10 @@ export class WatchStream {
     const { canceled, created } = response;
     this.#lastHeardMs = this.#silentSinceMs = this.#clock.monotonicMs();
     this.#lostAtMs = undefined;
+    if (this.#wentBack(response)) {
+      this.drop(new Error('the server of the watch stream has gone back in its history'));
+      return;
+    }
     if (response.watchId === noWatchId && !created && !canceled) {
       this.#progressed(response.header?.revision ?? 0);
       return;
@@ -220,6 +228,18 @@ export class WatchStream {
     else if (created && !canceled) this.#cancel(watchId);
   }
 
+  /**
+   * Behind etcd's grpc-proxy, the stream outlives a restore of the cluster, and only the answer to
+   * a probe shows it.
+   */
+  #wentBack({ created, header, watchId }: WatchResponse): boolean {
+    if (header === undefined || header.revision === 0) return false;
+    const mark = this.#mark;
+    this.#mark = advanceMark(mark, header);
+    const isProbe = created && watchId !== noWatchId && !this.#byId.has(watchId);
+    return isProbe && mark !== undefined && judgeHeader(mark, header) !== 'continues';
+  }
+
   #lost(error: Error | undefined): void {
     this.#lostAtMs ??= this.#clock.monotonicMs();
     this.#forgetStream();
@@ -233,6 +253,7 @@ export class WatchStream {
     this.#byId.clear();
     this.#unconfirmed.clear();
     this.#lastId = 0;
+    this.#mark = undefined;
     for (const watch of this.#watches.keys()) this.#watches.set(watch, 0);
   }
 

@@ -70,6 +70,7 @@ class ResumableWatch implements Watcher, CarriedWatch {
   #nextRevision: number;
   /** The server's revision when it created the watch on the current stream. */
   #createdRevision = Number.POSITIVE_INFINITY;
+  #isResumed = false;
   /** Events of a revision whose remaining fragments have not arrived yet. */
   #fragments: Event[] = [];
 
@@ -92,9 +93,13 @@ class ResumableWatch implements Watcher, CarriedWatch {
   request(): WatchCreateRequest {
     this.#fragments = [];
     this.#createdRevision = Number.POSITIVE_INFINITY;
+    // Up to 3.4.33 and 3.5.15, etcd loses a deletion at the revision of a compaction, and accepts a
+    // watch from there. One revision earlier, it reports the compaction.
+    const isEarlier = this.#isResumed && this.#nextRevision > 1;
+    this.#isResumed = true;
     return WatchCreateRequest.create({
       ...this.keys,
-      startRevision: this.#nextRevision,
+      startRevision: this.#nextRevision - (isEarlier ? 1 : 0),
       progressNotify: true,
       prevKv: this.#options.prevKv ?? false,
       filters: [...(this.#options.filters ?? [])],

@@ -16,6 +16,7 @@ import { historyIsBroken, judgeHeader } from '../../common/client/history-check.
 import { createReopeningStream, type ReopeningStream } from '../../common/client/reopening-stream.ts';
 import { cancelReasonError, isLasting } from '../../common/client/stream-errors.ts';
 import { isTokenRefusal } from '../../common/client/token-keeper.ts';
+import { watchWithIds } from '../../common/client/watch-ids.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
@@ -69,7 +70,7 @@ export class WatchRelay implements Inbound<WatchRequest> {
     this.#metadata = forwardedMetadata(call.metadata, context.name, call.peer);
     this.#grace = createLeaderGrace(context.clock, this.#metadata, () => this.#fail(apiError('noLeader')));
     this.#stream = createReopeningStream<WatchRequest, WatchResponse>({
-      open: (upstreamCall, upstreamOut) => context.upstream.watch(upstreamCall, upstreamOut),
+      open: (upstreamCall, upstreamOut) => watchWithIds(context.upstream, upstreamCall, upstreamOut),
       clock: context.clock,
       random: context.random,
       metadata: this.#metadata,

@@ -106,3 +106,13 @@ test('progress from before the creation of a watch does not count for it', async
   stream!.out.send(WatchResponse.create({ header: etcd.header(), watchId: -1 }));
   t.is(late.nextRevision, 2);
 });
+
+test('a watch that would resume at the revision of a compaction reports it, because etcd may lose a deletion there', async (t) => {
+  const { clock, etcd, log, watch } = shared();
+  watch('a');
+  etcd.put('a', '1');
+  etcd.cut();
+  etcd.compact(etcd.delete('a'));
+  await clock.runFor(100);
+  t.deepEqual(log, ['put a=1 @2', 'a compacted']);
+});
