@@ -5,7 +5,7 @@
 
 import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { type BuildOptions, build, type Metafile } from 'esbuild';
+import { type BuildOptions, build } from 'esbuild';
 import { sourceCommit } from './source-commit.ts';
 
 const compiled = join(import.meta.dirname, '..');
@@ -19,11 +19,17 @@ const threads = [
   'dns/threads/answering-thread.js',
 ];
 
-/** Loaded by file name too, when it is needed. */
-const lateModules = ['agent/definitions/hcl-library.js'];
+/** Loaded by file name too, with `require`, when it is needed. */
+const lateModules = ['agent/definitions/hcl-library.cjs'];
+
+/**
+ * Native code is loaded from its own package. `debug` uses supports-color if it is installed, which
+ * only the tools of development do.
+ */
+export const unbundled = ['koffi', 'supports-color'];
 
 const programOptions = {
-  entryPoints: ['bin/main.js', ...threads, ...lateModules].map((path) => join(compiled, path)),
+  entryPoints: ['bin/main.js', ...threads].map((path) => join(compiled, path)),
   entryNames: '[name]',
   outdir: program,
   bundle: true,
@@ -33,12 +39,19 @@ const programOptions = {
   target: 'node20',
   sourcemap: true,
   sourcesContent: false,
-  // Native code is loaded from its own package.
-  external: ['rocksdb', 'koffi'],
+  external: ['rocksdb', ...unbundled],
   // CommonJS libraries use this to load Node's own modules.
   banner: { js: `import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);` },
-  metafile: true,
   logLevel: 'warning',
+} satisfies BuildOptions;
+
+const lateOptions = {
+  ...programOptions,
+  entryPoints: lateModules.map((path) => join(compiled, path)),
+  format: 'cjs',
+  outExtension: { '.js': '.cjs' },
+  splitting: false,
+  banner: {},
 } satisfies BuildOptions;
 
 export interface ProgramFile {
@@ -49,20 +62,27 @@ export interface ProgramFile {
 /** The modules of the program, and their source maps. `options` take precedence. */
 export async function programFiles(
   options: Pick<BuildOptions, 'external' | 'plugins' | 'sourcemap'> = {},
-): Promise<{ readonly files: readonly ProgramFile[]; readonly metafile: Metafile }> {
+): Promise<readonly ProgramFile[]> {
   const define = { bundledCommit: JSON.stringify(sourceCommit(join(compiled, '..'))) };
-  const { metafile, outputFiles } = await build({ ...programOptions, ...options, define, write: false });
-  const files = outputFiles.map(({ path, contents }) => ({ name: basename(path), contents: Buffer.from(contents) }));
-  return { files, metafile };
+  const results = await Promise.all(
+    [programOptions, lateOptions].map((each) => build({ ...each, ...options, define, write: false })),
+  );
+  return results
+    .flatMap(({ outputFiles }) => outputFiles)
+    .map(({ path, contents }) => ({ name: basename(path), contents: Buffer.from(contents) }));
 }
 
 async function bundleProgram(): Promise<void> {
-  const { files } = await programFiles();
+  const files = await programFiles();
   mkdirSync(program, { recursive: true });
   const written = new Set(files.map(({ name }) => name));
   for (const name of readdirSync(program)) if (!written.has(name) && name !== page) rmSync(join(program, name));
   for (const { name, contents } of files) writeFileSync(join(program, name), contents);
 }
+
+const pageNotice =
+  '/*! Contains Preact, (c) 2015-present Jason Miller, and Preact Signals, (c) 2022-present Preact Team, ' +
+  'under the MIT licence: https://opensource.org/license/mit */';
 
 /** The dashboard's page. dashboard/page-files.ts knows its files. */
 async function bundlePage(): Promise<void> {
@@ -77,8 +97,8 @@ async function bundlePage(): Promise<void> {
     target: 'es2022',
     jsx: 'automatic',
     jsxImportSource: 'preact',
-    // The licenses of the libraries, in the file itself.
-    legalComments: 'eof',
+    // The libraries have no such comment of their own.
+    footer: { js: pageNotice },
     logLevel: 'warning',
   });
   for (const name of ['index.html', 'icon.svg']) copyFileSync(join(sources, name), join(program, page, name));

@@ -1,6 +1,7 @@
 // The composition root of the command line: selects the command and turns its result into an exit
 // code. All code is loaded on demand, so that `rollcall get` loads no server code.
 
+import { join } from 'node:path';
 import { nearestName } from '../common/config/nearest.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
@@ -9,6 +10,7 @@ import { versionText } from '../common/version-text.ts';
 import { prepareFirstProcess } from './first-process.ts';
 import { overview } from './help.ts';
 import { withoutSecrets } from './hidden-secrets.ts';
+import { usersLibraryPath } from './library-path.ts';
 import { complain, failureOf, installFatalHandlers, nameProcess, processShell } from './process-shell.ts';
 import { rawArguments } from './raw-arguments.ts';
 import { roleNames } from './roles.ts';
@@ -58,6 +60,9 @@ function commandOf(argv: readonly string[]): string {
   return serves(argv) ? `rollcall ${argv[0]}` : 'rollcall';
 }
 
+const libraryPath = usersLibraryPath(process.env.LD_LIBRARY_PATH, join(import.meta.dirname, '../lib'));
+if (libraryPath === undefined) delete process.env.LD_LIBRARY_PATH;
+else process.env.LD_LIBRARY_PATH = libraryPath;
 const argv = rawArguments(process.argv.slice(2));
 const shown = withoutSecrets(argv);
 // On Linux, this overwrites the command line in the process list.

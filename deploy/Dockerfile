@@ -26,6 +26,7 @@ COPY --from=build /build/package.json /usr/lib/rollcall/package.json
 COPY --from=build /build/node_modules /usr/lib/rollcall/node_modules
 COPY --from=build /build/dist /usr/lib/rollcall/dist
 COPY --from=build /build/bin/rollcall /usr/lib/rollcall/bin/rollcall
+COPY --from=build /build/deploy/package/notices /usr/share/doc/rollcall/notices
 RUN ln -s /usr/lib/rollcall/bin/rollcall /usr/local/bin/rollcall
 USER rollcall
 WORKDIR /var/lib/rollcall

@@ -33,7 +33,8 @@ function parsed(text: string): string {
   const { stackTraceLimit } = Error;
   const hadRequire = 'require' in globalThis;
   try {
-    const library: typeof import('./hcl-library.ts') = Module.createRequire(import.meta.url)('./hcl-library.js');
+    // `parse` returns JSON, or a message that begins with "unable to". It may throw.
+    const library: { parse(text: string): string } = Module.createRequire(import.meta.url)('./hcl-library.cjs');
     Error.stackTraceLimit = Number.POSITIVE_INFINITY;
     try {
       return library.parse(text);

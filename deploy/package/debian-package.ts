@@ -58,7 +58,7 @@ Version: ${version.replace('-', '~')}
 Architecture: ${architecture}
 Maintainer: The Rollcall developers <rollcall@localhost>
 Installed-Size: ${sizeKiB}
-Depends: libc6 (>= 2.28), libstdc++6, passwd
+Depends: libc6 (>= 2.34), libstdc++6 (>= 12), passwd
 Suggests: etcd-client
 Section: net
 Priority: optional

@@ -27,7 +27,7 @@ export async function npmPackages(root: string, program: Program): Promise<NpmPa
   const stores = Object.fromEntries(platforms.map((platform) => [storePackageName(platform), version]));
   const launcher = await readFile(join(root, 'bin/rollcall'));
   const readme = await readFile(join(root, 'README.md'));
-  const licences = await licenceTexts(root, program.libraries);
+  const licences = await licenceTexts(root);
   const withProgram = (name: string, description: string, dependencies: object): NpmPackage => {
     const manifest = {
       name,
@@ -58,7 +58,12 @@ export async function npmPackages(root: string, program: Program): Promise<NpmPa
       cpu: [platform.cpu],
       ...(platform.os === 'linux' ? { libc: ['glibc'] } : {}),
     };
-    return { name, files: packed(manifest).add('package', await storeFiles(root, platform)) };
+    return {
+      name,
+      files: packed(manifest)
+        .file('package/LICENSE', licences)
+        .add('package', await storeFiles(root, platform)),
+    };
   };
   return [
     withProgram('rollcall', 'Service discovery on an etcd v3 core: server, agent, DNS, proxy', stores),

@@ -13,7 +13,7 @@ import { containerImage } from './image.ts';
 import { npmPackages } from './npm-packages.ts';
 import { architectures, Parts } from './parts.ts';
 import { bundledProgram } from './program.ts';
-import { programTree, systemTree } from './system-tree.ts';
+import { addCopyright, archiveTree, programTree, systemTree } from './system-tree.ts';
 
 const formats = ['deb', 'tar', 'image', 'npm'] as const;
 const root = join(import.meta.dirname, '../../..');
@@ -53,15 +53,19 @@ async function write(name: string, content: Buffer): Promise<void> {
   console.log(`${(content.length / 1e6).toFixed(1).padStart(6)} MB  ${name}`);
 }
 
-/** What `npm sbom` lists, and Node.js; without the time and the random number of this run. */
+/** What `npm sbom` lists, Node.js and libstdc++; without the time and the random number of this run. */
 function billOfMaterials(): string {
   const args = ['sbom', '--sbom-format=cyclonedx', '--sbom-type=application', '--omit=dev', '--package-lock-only'];
   const { serialNumber: _, ...bill } = JSON.parse(execFileSync('npm', args, { cwd: root, encoding: 'utf8' }));
   // npm writes the name of the folder.
   bill.metadata.component.name = 'rollcall';
   bill.metadata.timestamp = new Date(mtime * 1000).toISOString();
-  const version = parts.nodeVersion;
-  bill.components.push({ type: 'application', name: 'node', version, purl: `pkg:generic/node@${version}` });
+  for (const [type, name, version] of [
+    ['application', 'node', parts.nodeVersion],
+    ['library', 'libstdcxx', parts.libstdcxxVersion],
+  ]) {
+    bill.components.push({ type, name, version, purl: `pkg:generic/${name}@${version}` });
+  }
   return `${JSON.stringify(bill, undefined, 2)}\n`;
 }
 
@@ -70,6 +74,7 @@ const program = await bundledProgram();
 const version = productVersion;
 for (const architecture of targets) {
   const target = { version, architecture, mtime };
+  const sources = { root, parts, architecture };
   if (chosen.includes('deb') || chosen.includes('tar')) {
     const tree = await systemTree(root, parts, program, architecture);
     if (chosen.includes('deb')) {
@@ -78,11 +83,13 @@ for (const architecture of targets) {
     }
     if (chosen.includes('tar')) {
       const name = `rollcall-${version}-linux-${architecture}`;
-      await write(`${name}.tar.gz`, gzipSync(await tarOf(tree, { mtime, prefix: `${name}/` }), { level: gzip }));
+      const files = await archiveTree(tree, sources);
+      await write(`${name}.tar.gz`, gzipSync(await tarOf(files, { mtime, prefix: `${name}/` }), { level: gzip }));
     }
   }
   if (chosen.includes('image')) {
     const tree = await programTree(root, parts, program, architecture);
+    await addCopyright(tree, sources, parts.debianIds(architecture));
     const image = await containerImage(await parts.libraries(architecture), tree, { ...target, compression: gzip });
     await write(`rollcall-${version}-image-${debianArchitecture[architecture]}.tar`, image);
   }

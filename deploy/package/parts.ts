@@ -1,16 +1,19 @@
 // What the packages contain but `npm ci` does not install: Node.js and native libraries for the
-// target platform, from npm, and the C library for images, from Debian. Versions and digests are
-// fixed, in parts.json and package-lock.json, and every download is compared with its digest.
+// target platform, from npm, the C library for images, from Debian, and the C++ library for archives,
+// from conda-forge. Versions and digests are fixed, in parts.json and package-lock.json, and every
+// download is compared with its digest.
 
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { arMembers } from './ar.ts';
 import { FileTree, sha256, treeOf } from './file-tree.ts';
+import { storedMember } from './zip.ts';
+import { unzstd } from './zstd.ts';
 
 export const architectures = ['x64', 'arm64'] as const;
 /** Node's names. */
@@ -18,6 +21,9 @@ export type Architecture = (typeof architectures)[number];
 
 interface PinnedParts {
   readonly node: { readonly version: string } & Readonly<Record<Architecture, string>>;
+  readonly libstdcxx: { readonly version: string } & Readonly<
+    Record<Architecture, { readonly path: string; readonly sha256: string }>
+  >;
   readonly debian: Readonly<Record<Architecture, Readonly<Record<string, string>>>>;
 }
 
@@ -29,6 +35,7 @@ const debianMirrors = [
   'https://deb.debian.org/debian/',
   'https://snapshot.debian.org/archive/debian/20261220T000000Z/',
 ];
+const condaMirrors = ['https://conda.anaconda.org/conda-forge/'];
 const downloadMs = 120_000;
 
 export class Parts {
@@ -53,6 +60,24 @@ export class Parts {
     return this.#pinned.node.version;
   }
 
+  get libstdcxxVersion(): string {
+    return this.#pinned.libstdcxx.version;
+  }
+
+  /** `NAME@VERSION` of the packages in `libraries`. */
+  debianIds(architecture: Architecture): string[] {
+    return Object.keys(this.#pinned.debian[architecture]).map((path) => basename(path).split('_', 2).join('@'));
+  }
+
+  /** A C++ library that is new enough for the store, and runs with an old C library. */
+  async libstdcxx(architecture: Architecture): Promise<Buffer> {
+    const { path, sha256: digest } = this.#pinned.libstdcxx[architecture];
+    const archive = await this.#cached(basename(path), digest, sha256, () => fromMirrors(condaMirrors, path));
+    const tree = await treeOf(unzstd(storedMember(archive, 'pkg-')));
+    const [file = 'lib/libstdc++.so.6.*'] = tree.entries.find(([name]) => name.startsWith('lib/libstdc++.so.6.')) ?? [];
+    return tree.read(file);
+  }
+
   /** The package with the `node` program in `bin/`. */
   node(architecture: Architecture): Promise<FileTree> {
     const { version, [architecture]: integrity } = this.#pinned.node;
@@ -73,7 +98,7 @@ export class Parts {
   async libraries(architecture: Architecture): Promise<FileTree> {
     const tree = new FileTree();
     for (const [path, digest] of Object.entries(this.#pinned.debian[architecture])) {
-      const deb = await this.#cached(path.split('/').at(-1)!, digest, sha256, () => fromDebian(path));
+      const deb = await this.#cached(path.split('/').at(-1)!, digest, sha256, () => fromMirrors(debianMirrors, path));
       const data = arMembers(deb).find(({ name }) => name.startsWith('data.tar'));
       if (data?.name !== 'data.tar.xz') throw new Error(`${path}: expected a data.tar.xz`);
       tree.add('', await treeOf(await unxz(data.content)));
@@ -118,9 +143,9 @@ export class Parts {
   }
 }
 
-async function fromDebian(path: string): Promise<Buffer> {
+async function fromMirrors(mirrors: readonly string[], path: string): Promise<Buffer> {
   const problems: string[] = [];
-  for (const mirror of debianMirrors) {
+  for (const mirror of mirrors) {
     const url = mirror + path.split('/').map(encodeURIComponent).join('/');
     try {
       const response = await fetch(url, { signal: AbortSignal.timeout(downloadMs) });

@@ -5,7 +5,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
-import { programFiles } from '../../bin/bundle.ts';
+import { programFiles, unbundled } from '../../bin/bundle.ts';
 import { withoutLibrary } from './elf.ts';
 import { FileTree } from './file-tree.ts';
 
@@ -38,14 +38,12 @@ const storeOfPlatform: Plugin = {
 export interface Program {
   /** `main.js` and the modules and threads that it loads. */
   readonly modules: FileTree;
-  /** The npm packages whose code is in the modules, as paths below `node_modules`. */
-  readonly libraries: readonly string[];
 }
 
 export async function bundledProgram(): Promise<Program> {
-  const { files, metafile } = await programFiles({
+  const files = await programFiles({
     sourcemap: false,
-    external: ['koffi'],
+    external: unbundled,
     plugins: [storeOfPlatform],
   });
   const modules = new FileTree();
@@ -53,10 +51,7 @@ export async function bundledProgram(): Promise<Program> {
   // The dashboard's page, as `npm run build` made it.
   const page = join(import.meta.dirname, '../../program/ui');
   for (const name of await readdir(page)) modules.file(`ui/${name}`, await readFile(join(page, name)));
-  const libraries = Object.keys(metafile.inputs).flatMap(
-    (path) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? [],
-  );
-  return { modules, libraries: [...new Set(libraries)].sort() };
+  return { modules };
 }
 
 /** The files of the npm package with the RocksDB binding for one platform. */

@@ -15,10 +15,13 @@ import type { Architecture, Parts } from './parts.ts';
 import { type Program, storeFiles, storePackageName } from './program.ts';
 
 export const home = 'usr/lib/rollcall';
+const documentation = 'usr/share/doc/rollcall';
 
-/** Finds its files wherever the tree was unpacked. */
+/** Finds its files wherever the tree was unpacked. bin/library-path.ts takes the variable back. */
 const launcher = `#!/bin/sh
-self=$(readlink -f "$0") && home=\${self%/bin/*} && exec "$home/bin/node" ${nodeFlag} "$home/program/main.js" "$@"
+self=$(readlink -f "$0") && home=\${self%/bin/*} || exit
+[ ! -d "$home/lib" ] || export LD_LIBRARY_PATH="$home/lib\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
+exec "$home/bin/node" ${nodeFlag} "$home/program/main.js" "$@"
 `;
 
 /** What the program needs at run time, without settings and documentation. */
@@ -79,7 +82,6 @@ export async function systemTree(
   for (const [shell, path] of completions) {
     tree.file(path, execFileSync(process.execPath, [join(root, 'bin/rollcall'), 'completion', shell]));
   }
-  const documentation = 'usr/share/doc/rollcall';
   for (const page of await readdir(join(root, 'docs'))) {
     if (/\.(?:md|svg)$/.test(page)) tree.file(`${documentation}/docs/${page}`, await read(`docs/${page}`));
   }
@@ -90,8 +92,37 @@ export async function systemTree(
   }
   tree.file(`${documentation}/README.md`, await read('README.md'));
   tree.file(`${documentation}/changelog.gz`, gzipSync(await read('CHANGELOG.md'), { level: 9 }));
-  tree.file(`${documentation}/copyright`, await licenceTexts(root, program.libraries, await parts.node(architecture)));
+  await addCopyright(tree, { root, parts, architecture });
   return tree.file('usr/share/man/man1/rollcall.1.gz', gzipSync(await manualPage(), { level: 9 }));
+}
+
+interface Sources {
+  readonly root: string;
+  readonly parts: Parts;
+  readonly architecture: Architecture;
+}
+
+/** Writes the licences of the program, of Node.js, and of the other parts with these ids. */
+export async function addCopyright(
+  tree: FileTree,
+  { root, parts, architecture }: Sources,
+  ids: readonly string[] = [],
+): Promise<FileTree> {
+  // That file covers what is built into Node.js as well.
+  const licence = (await parts.node(architecture)).read('LICENSE').toString();
+  const others = [{ id: `node@${parts.nodeVersion}`, licence }, ...ids.map((id) => ({ id }))];
+  return tree.file(`${documentation}/copyright`, await licenceTexts(root, others));
+}
+
+/**
+ * The files of the archive. The store needs the C++ library of GCC 12, and RHEL 9 has that of
+ * GCC 11. Node.js loads the library before the store does, so only the launcher can choose another.
+ */
+export async function archiveTree(system: FileTree, sources: Sources): Promise<FileTree> {
+  const { architecture, parts } = sources;
+  const library = stripped(await parts.libstdcxx(architecture));
+  const tree = new FileTree().add('', system).file(`${home}/lib/libstdc++.so.6`, library, 0o755);
+  return addCopyright(tree, sources, [`libstdcxx@${parts.libstdcxxVersion}`]);
 }
 
 const completions = [

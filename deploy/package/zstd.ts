@@ -5,11 +5,16 @@ import * as zlib from 'node:zlib';
 
 interface ZlibWithZstd {
   readonly zstdCompressSync: (bytes: Buffer, options: { readonly params: Readonly<Record<number, number>> }) => Buffer;
+  readonly zstdDecompressSync: (bytes: Buffer) => Buffer;
   readonly constants: { readonly ZSTD_c_compressionLevel: number; readonly ZSTD_c_windowLog: number };
 }
 
 /** Larger matches than the default window finds; dpkg accepts up to 27. */
 const windowLog = 27;
+
+export function unzstd(bytes: Buffer): Buffer {
+  return (zlib as unknown as ZlibWithZstd).zstdDecompressSync(bytes);
+}
 
 /** `level`: 1 to 22. */
 export function zstd(bytes: Buffer, level: number): Buffer {

@@ -96,7 +96,7 @@ export async function openRocksdbStore(options: RocksdbStoreOptions): Promise<Ke
   return new RocksdbStore(db, Native.constants, options);
 }
 
-/** The binding needs a system library that slim container images lack. */
+/** The binding needs system libraries that slim container images and older systems lack. */
 export function explainLoadFailure(error: unknown): Error {
   const reasons: string[] = [];
   for (let at = error; at instanceof Error; at = at.cause) reasons.push(at.message);
@@ -105,6 +105,16 @@ export function explainLoadFailure(error: unknown): Error {
   if (missing !== undefined) {
     const advice = `npm install -g rollcall ${missing}`;
     return new StartError(`this installation has no store, which a core node needs; install it: ${advice}`);
+  }
+  const version = /version [`'](GLIBC(?:XX)?_[\d.]+)' not found/.exec(reason)?.[1];
+  if (version !== undefined) {
+    const advice = version.startsWith('GLIBCXX')
+      ? 'use the archive rollcall-VERSION-linux-ARCH.tar.gz, which has its own libstdc++'
+      : 'use the container image';
+    return new StartError(
+      `a core node needs glibc 2.34 and the libstdc++ of GCC 12 or newer, but this system lacks ${version}; ` +
+        `${advice}: see docs/install.md`,
+    );
   }
   const advice = reason.includes('libatomic') ? '; install libatomic1 (apt-get install libatomic1)' : '';
   return new Error(`the RocksDB binding cannot be loaded${advice}: ${reason}`, { cause: error });

@@ -1,8 +1,10 @@
 // The packages as users get them: built by `npm run package`, installed from their files, and run
 // in an empty environment.
 
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ExecutionContext } from 'ava';
+import { admittedGlibc, newestVersion } from '../deploy/symbol-versions.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { execute, type Scope, serverArgs, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
@@ -27,6 +29,32 @@ async function serves(t: Scope, program: string): Promise<string> {
   return value;
 }
 
+/** RHEL 9 has glibc 2.34, and the libstdc++ of GCC 11. The archive must not depend on the latter. */
+async function needsOnlyGlibc(t: ExecutionContext, unpacked: string): Promise<void> {
+  const home = join(unpacked, 'usr/lib/rollcall');
+  const addons = readdirSync(home, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.node'));
+  const store = addons.filter((path) => path.includes('rollcall-store'));
+  t.deepEqual([addons.length, store.length], [2, 1]);
+  const filesAt = (paths: readonly string[]): Buffer[] => paths.map((path) => readFileSync(join(home, path)));
+  const library = filesAt(['lib/libstdc++.so.6']);
+  const users = filesAt(['bin/node', ...addons]);
+  t.is(newestVersion('GLIBC_2', [...users, ...library]), admittedGlibc());
+  t.true(newestVersion('GLIBCXX_3.4', users) <= newestVersion('GLIBCXX_3.4', library));
+  const others = filesAt(['bin/node', ...addons.filter((path) => !store.includes(path))]);
+  t.true(newestVersion('GLIBC_2', [...others, ...library]) <= 28);
+
+  const program = join(unpacked, 'usr/bin/rollcall');
+  const [client, peer] = await freePorts(2);
+  const server = spawnProgram(t, [program, ...serverArgs(temporaryDirectory(t), { client: client!, peer: peer! })]);
+  await server.readyUrl();
+  const loaded = new Set(readFileSync(`/proc/${server.child.pid}/maps`, 'utf8').match(/\/\S*libstdc\S*/g));
+  t.deepEqual([...loaded], [realpathSync(join(home, 'lib/libstdc++.so.6'))]);
+  const child = ['lock', `--endpoints=http://127.0.0.1:${client}`, 'a', '--', 'sh', '-c', 'echo "[$LD_LIBRARY_PATH]"'];
+  t.is(await run(program, child, { LD_LIBRARY_PATH: '' }), '[]\n');
+  t.is(await run(program, child, { LD_LIBRARY_PATH: '/opt/lib' }), '[/opt/lib]\n');
+  await server.end('SIGTERM');
+}
+
 testUnless(missingBuilder)('packages are built, installed and run', async (t) => {
   t.timeout(2 * buildMs);
   const out = temporaryDirectory(t);
@@ -38,6 +66,8 @@ testUnless(missingBuilder)('packages are built, installed and run', async (t) =>
   const unpacked = temporaryDirectory(t);
   await run('tar', ['xzf', fileOf(/\.tar\.gz$/), '-C', unpacked, '--strip-components=1']);
   t.is(await serves(t, join(unpacked, 'usr/bin/rollcall')), 'b\n');
+  await needsOnlyGlibc(t, unpacked);
+  t.regex(readFileSync(join(unpacked, 'usr/share/doc/rollcall/copyright'), 'utf8'), /GCC RUNTIME LIBRARY EXCEPTION/);
 
   const npm = async (...names: RegExp[]): Promise<string> => {
     const home = temporaryDirectory(t);

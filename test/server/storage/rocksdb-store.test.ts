@@ -253,6 +253,15 @@ test('a missing libatomic is named together with its package', (t) => {
   t.notRegex(explainLoadFailure(new Error('no such module')).message, /libatomic/);
 });
 
+test('a system with old libraries is told what the store needs, and which package has it', (t) => {
+  const explained = (version: string): string => {
+    const cause = new Error(`/lib64/libstdc++.so.6: version \`${version}' not found (required by /x.node)`);
+    return explainLoadFailure(new Error("Cannot load addon 'file:///x.node'", { cause })).message;
+  };
+  t.regex(explained('GLIBCXX_3.4.30'), /GCC 12 or newer, but this system lacks GLIBCXX_3\.4\.30; use the archive/);
+  t.regex(explained('GLIBC_2.29'), /glibc 2\.34 .* lacks GLIBC_2\.29; use the container image/);
+});
+
 test('an npm package without its store names the one to install', (t) => {
   const error = explainLoadFailure(new Error("Cannot find module 'rollcall-store-linux-x64'\nRequire stack:"));
   t.regex(error.message, /npm install -g rollcall rollcall-store-linux-x64$/);

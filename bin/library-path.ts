@@ -1,0 +1,9 @@
+// The archive has its own C++ library, which its launcher puts first in LD_LIBRARY_PATH. The system
+// has read that variable by the time this runs. Script checks and the programs of `rollcall run`
+// must get the value that the user gave.
+
+/** The variable without the launcher's entry; undefined if it was not set. */
+export function usersLibraryPath(value: string | undefined, ownDirectory: string): string | undefined {
+  if (value === ownDirectory) return undefined;
+  return value?.startsWith(`${ownDirectory}:`) ? value.slice(ownDirectory.length + 1) : value;
+}
