@@ -123,24 +123,36 @@ export class EndpointPool {
 
   #create(address: EndpointAddress, isLearned: boolean): Endpoint {
     const onChange = (endpoint: Endpoint): void => this.#changed(endpoint);
-    return new Endpoint({ ...this.#options, address, isLearned, onChange, onSuspect: () => this.#suspected() });
+    const endpoint: Endpoint = new Endpoint({
+      ...this.#options,
+      address,
+      isLearned,
+      onChange,
+      onSuspect: () => this.#lookForOther(),
+      onHeard: () => this.#moveCallsTo(endpoint),
+    });
+    return endpoint;
   }
 
-  #suspected(): void {
-    if (this.#closed || this.#leaveSuspects()) return;
-    for (const endpoint of this.endpoints) endpoint.connect();
+  /** An idle connection proves nothing: its member may have lost power too. */
+  #lookForOther(): void {
+    for (const endpoint of this.endpoints) {
+      if (endpoint.state !== 'ready') endpoint.connect();
+      else if (!endpoint.silence.shouldBeLeft) endpoint.silence.confirm();
+    }
   }
 
   /**
-   * Moves calls away from members that keep them waiting, but only to a member that is ready. Their
-   * connections stay open: a write may still be answered. Returns false if there is no such member.
+   * Moves calls from members that keep them waiting to one that has just answered. The old
+   * connections stay open, because a write may still get its answer.
    */
-  #leaveSuspects(): boolean {
-    const index = this.#nextReady(({ silence }) => !silence.shouldBeLeft);
-    if (index === undefined) return false;
-    if (this.inUse?.silence.shouldBeLeft) this.#current = index;
-    for (const { silence } of this.endpoints) if (silence.shouldBeLeft) silence.moveRequests();
-    return true;
+  #moveCallsTo(endpoint: Endpoint): void {
+    const suspects = this.endpoints.filter(({ silence }) => silence.shouldBeLeft);
+    const index = this.endpoints.indexOf(endpoint);
+    if (suspects.length === 0 || index === -1 || endpoint.state !== 'ready' || suspects.includes(endpoint)) return;
+    const { silence: current } = this.inUse!;
+    if (current.shouldBeLeft || current.isAsked) this.#current = index;
+    for (const { silence } of suspects) silence.moveRequests();
   }
 
   /** The index of the first suitable endpoint that is ready, starting with the one in use. */
@@ -237,7 +249,7 @@ export class EndpointPool {
   #changed(endpoint: Endpoint): void {
     if (this.#closed) return;
     this.#options.onChange?.(endpoint);
-    if (endpoint.state === 'ready') this.#leaveSuspects();
+    this.#moveCallsTo(endpoint);
     if (this.#waiters.size === 0) return;
     // The inspection of the chosen endpoint may have waited for this one, and then ends in this turn.
     // If calls took this one, a fleet would gather at the first member of its list.

@@ -61,6 +61,8 @@ export interface EndpointOptions {
   readonly onChange: (endpoint: Endpoint) => void;
   /** Its member keeps calls waiting. */
   readonly onSuspect: () => void;
+  /** Its member has just answered for its status. */
+  readonly onHeard: () => void;
 }
 
 export class Endpoint {

@@ -9,7 +9,7 @@ import type { Clock, Timer } from '../runtime/clock.ts';
 /** How long a call waits before its member is asked. Doubles while the member turns out to work. */
 const overdueMinMs = 1_000;
 const overdueMaxMs = 4_000;
-/** How long the member has for its answer: twice the time of its last one, within these limits. */
+/** How long the member has for its answer. While calls stay overdue: twice the time of its last. */
 const answerMinMs = 1_000;
 const answerMaxMs = 5_000;
 
@@ -26,11 +26,15 @@ export interface SilenceCheckOptions {
   readonly status: () => Promise<StatusResponse | undefined>;
   /** `shouldBeLeft` has become true. */
   readonly onSuspect: () => void;
+  /** The member has answered for its status, and calls may move to it. */
+  readonly onHeard: () => void;
 }
 
 export class SilenceCheck {
   /** The member has not answered for its status in time, and has not answered since. */
   isSilent = false;
+  /** The answer for its status is awaited. */
+  isAsked = false;
   readonly #options: SilenceCheckOptions;
   /** The oldest first. */
   readonly #awaited = new Set<AwaitedAnswer>();
@@ -71,6 +75,13 @@ export class SilenceCheck {
     for (const { move } of [...this.#awaited]) move?.();
   }
 
+  /** Finds out whether the member answers, because another one does not. */
+  confirm(): void {
+    if (this.isAsked || this.#isClosed) return;
+    this.#timer?.cancel();
+    void this.#ask({ needsLeader: false });
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -86,22 +97,25 @@ export class SilenceCheck {
     const leftMs = sinceMs + overdueMinMs - this.#options.clock.monotonicMs();
     this.#lacksLeader = false;
     if (leftMs <= 0) {
-      void this.#ask();
+      void this.#ask({ needsLeader: true });
       return;
     }
     this.#timer = undefined;
     this.#overdueMs = overdueMinMs;
+    this.#answerMs = answerMinMs;
     if (Number.isFinite(leftMs)) this.#lookIn(leftMs);
   }
 
-  async #ask(): Promise<void> {
-    const { clock, onSuspect, status } = this.#options;
+  async #ask({ needsLeader }: { readonly needsLeader: boolean }): Promise<void> {
+    const { clock, onHeard, onSuspect, status } = this.#options;
     const askedMs = clock.monotonicMs();
     this.#timer = clock.after(this.#answerMs, () => {
       this.isSilent = true;
       onSuspect();
     });
+    this.isAsked = true;
     const answer = await status();
+    this.isAsked = false;
     this.#timer.cancel();
     this.isSilent = false;
     this.#unansweredSinceMs = Number.POSITIVE_INFINITY;
@@ -111,7 +125,8 @@ export class SilenceCheck {
     this.#lookIn(isWaiting ? this.#overdueMs : 0);
     this.#overdueMs = Math.min(overdueMaxMs, 2 * this.#overdueMs);
     // A member that is cut off from the others answers, but cannot serve.
-    this.#lacksLeader = isWaiting && answer?.leader === 0n;
+    this.#lacksLeader = needsLeader && isWaiting && answer?.leader === 0n;
     if (this.#lacksLeader) onSuspect();
+    else onHeard();
   }
 }

@@ -18,7 +18,7 @@ export function newestVersion(series: string, files: readonly Buffer[]): number 
   return newest;
 }
 
-/** N of the oldest "glibc 2.N" in docs/install.md. */
+/** The minor version of the oldest glibc that docs/install.md admits. */
 export function admittedGlibc(): number {
   const text = readFileSync(join(root, 'docs/install.md'), 'utf8');
   return Math.min(...[...text.matchAll(/glibc\s2\.(\d+)/g)].map(([, minor]) => Number(minor)));

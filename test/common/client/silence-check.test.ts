@@ -70,6 +70,24 @@ test('a read passes two silent members', async (t) => {
   t.is(await clock.outcome(range()), 'c:1');
 });
 
+test('a read passes a second silent member that is connected, also if both have paused before', async (t) => {
+  const { clock, network, range, freeze } = await connected();
+  for (const endpoint of ['a:1', 'b:1']) {
+    const connection = network.connection(endpoint);
+    const { unary } = connection;
+    freeze(endpoint, 2_400);
+    await clock.outcome(range());
+    await clock.runFor(10_000);
+    connection.unary = unary;
+  }
+  const inUse = (await clock.outcome(range())) as string;
+  const left = inUse === 'c:1' ? 'b:1' : 'c:1';
+  for (const endpoint of ['a:1', 'b:1', 'c:1']) if (endpoint !== left) freeze(endpoint);
+  const startMs = clock.monotonicMs();
+  t.is(await clock.outcome(range()), left);
+  t.true(clock.monotonicMs() - startMs < 3_000);
+});
+
 test('a slow call at a member that works is left alone', async (t) => {
   const { clock, network, delaysMs, range } = await connected();
   delaysMs.set('a:1', 30_000);
