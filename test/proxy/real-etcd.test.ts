@@ -215,7 +215,8 @@ withEtcd(
 );
 
 withEtcd('a half-open upstream is given up and a watch goes on over another', async (t) => {
-  const etcd = await Etcd.start(t);
+  // The proxy must not find a way around the link in the member list.
+  const etcd = await Etcd.start(t, { flags: ['--advertise-client-urls', `http://127.0.0.1:${await freePort()}`] });
   const link = await FaultLink.start(t, etcd.port);
   const { url, json } = await startProxy(t, [link.endpoint], { writeTimeout: 500 });
   const watch = background(t, url, 'watch', 'h');
