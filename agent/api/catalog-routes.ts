@@ -111,7 +111,7 @@ export function addCatalogRoutes(
         ),
       );
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
-      if (other === undefined && source.hasRevisions) {
+      if (other === undefined && source.hasRevisions && lostForMs === 0) {
         hot.add(context.req.url ?? '', catalog, {
           answer,
           headers: { ...headers, ...common },

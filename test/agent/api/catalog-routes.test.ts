@@ -186,6 +186,20 @@ test('a repeated answer has the same headers and content, and ends with the next
   t.is((await get(path)).headers.get('x-consul-knownleader'), 'false');
 });
 
+test('an answer from an outage is not repeated after it', async (t) => {
+  const { put, get, clock, cluster } = await reading(t);
+  await put('web', '1', web('1'));
+  const knownLeader = async (): Promise<string | null> =>
+    (await get('health/service/web')).headers.get('x-consul-knownleader');
+  await get('health/service/db');
+  cluster.away = true;
+  await clock.runFor(60_000);
+  t.is(await knownLeader(), 'false');
+  cluster.away = false;
+  await clock.runFor(20_000);
+  t.is(await knownLeader(), 'true');
+});
+
 test('a repeated answer follows its instances and their nodes while other services change', async (t) => {
   const { put, get, clock, cluster } = await reading(t);
   const twice = async () => {
