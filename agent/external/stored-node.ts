@@ -21,11 +21,19 @@ export interface StoredNode extends ExternalNode {
   readonly revisions: ReadonlyMap<string, Revisions>;
 }
 
+/** For reads, which need no cluster: the node as the catalog shows it. It cannot be changed. */
+export function listedNode(catalog: Catalog, name: string): StoredNode {
+  const node = catalog.node(name);
+  const members = membersOn(catalog, name);
+  const instances = new Map([...members.values()].map(({ instance }) => [instance.id, instance]));
+  const revisions = new Map<string, Revisions>(node === undefined ? members : [...members, [nodeKey(node.name), node]]);
+  return { node, instances, held: [], keys: new Map(), revisions };
+}
+
 /** Rejects with the error of the cluster. */
 export async function readStoredNode(service: Service, catalog: Catalog, name: string): Promise<StoredNode> {
-  const known = catalog.node(name);
+  const { node: known, revisions: listed } = listedNode(catalog, name);
   const members = membersOn(catalog, name);
-  const listed = new Map<string, Revisions>(known === undefined ? members : [...members, [nodeKey(known.name), known]]);
   const keys = await readKeys(service, [...listed.keys()]);
   const instances = new Map<string, Instance>();
   const held: Instance[] = [];

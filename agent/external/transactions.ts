@@ -15,7 +15,7 @@ import type { KvOperation, KvOutcome, KvResult } from '../kv/run-operations.ts';
 import { CatalogDraft, type CatalogOperation, nodeNameIn, removalIn } from './catalog-draft.ts';
 import { noteBy } from './external-nodes.ts';
 import { removalProblem } from './running-holder.ts';
-import { readStoredNode, type StoredNode } from './stored-node.ts';
+import { listedNode, readStoredNode, type StoredNode } from './stored-node.ts';
 
 const attemptsMax = 5;
 /** How long to wait for the change of another client. */
@@ -134,7 +134,13 @@ export class Transactions {
   async #nodesOf(catalog: Catalog, operations: readonly TxnOperation[]): Promise<ReadonlyMap<string, StoredNode>> {
     const names = new Set(operations.flatMap((each) => ('kind' in each ? nodeNameIn(each).toLowerCase() : [])));
     const nodes = new Map<string, StoredNode>();
-    for (const name of names) nodes.set(name, await readStoredNode(this.#options.service, catalog, name));
+    const onlyReads = operations.every((each) => !('kind' in each) || each.fields.get('Verb') === 'get');
+    for (const name of names) {
+      nodes.set(
+        name,
+        onlyReads ? listedNode(catalog, name) : await readStoredNode(this.#options.service, catalog, name),
+      );
+    }
     return nodes;
   }
 

@@ -63,6 +63,9 @@ test.serial('every stale read is answered without a majority, and says so', asyn
     () => 'a stale read has a leader',
     async () => (await ask('GET', 'kv/db/leader?stale')).headers.get('x-consul-knownleader') === 'true',
   );
+  await eventually('the node is in the catalog', async () =>
+    (await ask('GET', 'catalog/node/host-a')).json().then(Boolean),
+  );
   for (const member of cluster.members) if (member !== follower) freeze(member);
   const reads = JSON.stringify([{ KV: { Verb: 'get', Key: 'db/leader' } }, { KV: { Verb: 'get-or-empty', Key: 'b' } }]);
   const paths = [
@@ -82,4 +85,6 @@ test.serial('every stale read is answered without a majority, and says so', asyn
     t.true(Number(answer.headers.get('x-consul-lastcontact')) > 0);
   }
   t.deepEqual(await (await ask('GET', 'kv/?keys&stale')).json(), ['db/leader']);
+  const ofNode = await ask('PUT', 'txn', JSON.stringify([{ Node: { Verb: 'get', Node: { Node: 'host-a' } } }]));
+  t.like((await ofNode.json()).Results[0], { Node: { Node: 'host-a' } });
 });
