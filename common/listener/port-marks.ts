@@ -44,19 +44,19 @@ export async function markPort(server: Server, open: OpenMark): Promise<void> {
   });
 }
 
-/** `place` has an IP address of this machine, as sockets report it. */
+/** Whether this process has marked a listener there. `host` is an IP address, or `0.0.0.0` or `::`. */
 export function isMarkedHere(place: HostPort): boolean {
-  return namesOf(place).some((name) => ownMarks.has(name));
+  return ownMarks.has(nameOf(place));
 }
 
 /** The same for the marks of all processes. Rejects if the system does not say. */
 export async function isMarked(place: HostPort): Promise<boolean> {
-  if (isMarkedHere(place)) return true;
-  return hasAbstractSockets && (await Promise.all(namesOf(place).map(exists))).includes(true);
+  return isMarkedHere(place) || (hasAbstractSockets && exists(nameOf(place)));
 }
 
-function namesOf({ host, port }: HostPort): readonly string[] {
-  return [nameOf({ host, port }), nameOf({ host: '::', port })];
+/** An address that a socket reports, without a zone, and not mapped to IPv6. */
+export function plainAddress(address: string): string {
+  return address.replace(/^::ffff:/, '').split('%')[0]!;
 }
 
 /**
@@ -64,8 +64,7 @@ function namesOf({ host, port }: HostPort): readonly string[] {
  * of Node.js differ in how they pad a shorter one.
  */
 function nameOf({ host, port }: HostPort): string {
-  const address = host === '::' || host === '0.0.0.0' ? '*' : host.replace(/^::ffff:/, '').split('%')[0];
-  return `\0rollcall port ${address} ${port} `.padEnd(108, '.');
+  return `\0rollcall port ${plainAddress(host)} ${port} `.padEnd(108, '.');
 }
 
 function exists(path: string): Promise<boolean> {

@@ -2,52 +2,56 @@
 // machine (common/listener/port-marks.ts). It judges by the addresses of the open socket, so no
 // host name and no spelling of an address leads around it.
 
-import type { Socket } from 'node:net';
-import { networkInterfaces } from 'node:os';
-import { formatHostPort, isLoopback } from '../../common/config/host-port.ts';
-import { isMarked, isMarkedHere } from '../../common/listener/port-marks.ts';
+import { createSocket } from 'node:dgram';
+import { isIPv4, type Socket } from 'node:net';
+import { isLoopback } from '../../common/config/host-port.ts';
+import { isMarked, isMarkedHere, plainAddress } from '../../common/listener/port-marks.ts';
 
-/** How long facts about the machine are used. A port is known only while something listens there. */
+/** How long a place where something listens, and for which there is no mark, stays unmarked. */
 const knownMs = 1_000;
+const unmarked = new Set<string>();
+let knownUntilMs = 0;
+const discardPort = 9;
+/** Binding fails for the address of another machine; with `ip_nonlocal_bind`, connecting does. */
+const foreign: readonly unknown[] = ['EADDRNOTAVAIL', 'ENETUNREACH', 'EINVAL'];
 
-interface Facts {
-  readonly untilMs: number;
-  readonly addresses: ReadonlySet<string>;
-  /** Local ports of other programs. */
-  readonly foreignPorts: Set<string>;
-}
-
-let facts: Facts | undefined;
-
-/** `socket` is connected. Only the first question about a local port takes time, and may reject. */
-export function isOwnPort({ localAddress, remoteAddress, remotePort }: Socket): boolean | Promise<boolean> {
+/** `socket` is connected. Takes no time for a place that was just asked about. May reject. */
+export function isOwnPort({ localAddress, remoteAddress, remotePort: port }: Socket): boolean | Promise<boolean> {
   // The connection has been reset, and carries nothing.
-  if (remoteAddress === undefined || remotePort === undefined) return false;
-  const { addresses, foreignPorts } = currentFacts();
-  const place = { host: remoteAddress.replace(/^::ffff:/, '').split('%')[0]!, port: remotePort };
-  // The list lacks the addresses of an interface that is down.
-  if (!isLoopback(place.host) && remoteAddress !== localAddress && !addresses.has(place.host)) return false;
-  const key = formatHostPort(place);
-  if (foreignPorts.has(key)) return isMarkedHere(place);
-  return isMarked(place).then((isOwn) => {
-    if (!isOwn) foreignPorts.add(key);
-    return isOwn;
+  if (localAddress === undefined || remoteAddress === undefined || port === undefined) return false;
+  const host = plainAddress(remoteAddress);
+  const wildcards = (isIPv4(host) ? ['0.0.0.0', '::'] : ['::']).map((each) => ({ host: each, port }));
+  const places = [{ host, port }, ...wildcards];
+  if (performance.now() > knownUntilMs) {
+    unmarked.clear();
+    knownUntilMs = performance.now() + knownMs;
+  }
+  const key = `${host} ${port}`;
+  if (unmarked.has(key) && !places.some(isMarkedHere)) return false;
+  return Promise.all(places.map(isMarked)).then(([isBoundThere, ...everywhere]) => {
+    if (isBoundThere) return true;
+    // This is never remembered, because an address may move here at any time.
+    if (everywhere.includes(true)) return isOfThisMachine(host, plainAddress(localAddress));
+    unmarked.add(key);
+    return false;
   });
 }
 
-function currentFacts(): Facts {
-  const nowMs = performance.now();
-  if (facts === undefined || nowMs > facts.untilMs) {
-    facts = { untilMs: nowMs + knownMs, addresses: interfaceAddresses(), foreignPorts: new Set() };
-  }
-  return facts;
-}
-
-function interfaceAddresses(): ReadonlySet<string> {
-  try {
-    return new Set(Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)));
-  } catch {
-    // The process has no descriptor left, or may not ask. Most local addresses show without it.
-    return facts?.addresses ?? new Set();
-  }
+/**
+ * `source` is where a connection to `address` came from. With IPv6, that is the address itself if
+ * it is ours (RFC 6724 section 5). With IPv4, it may be another address of the interface. The list
+ * of interfaces lacks those without a carrier, so the system is asked for a route from `address`,
+ * which exists only if it is ours. No packet is sent.
+ */
+function isOfThisMachine(address: string, source: string): boolean | Promise<boolean> {
+  if (address === source || isLoopback(address) || isLoopback(source)) return true;
+  if (!isIPv4(address)) return false;
+  const socket = createSocket('udp4');
+  return new Promise<boolean>((resolve, reject) => {
+    socket.on('error', (error: NodeJS.ErrnoException) =>
+      foreign.includes(error.code) ? resolve(false) : reject(error),
+    );
+    socket.on('connect', () => resolve(true));
+    socket.bind({ address, port: 0 }, () => socket.connect(discardPort, address));
+  }).finally(() => socket.close());
 }

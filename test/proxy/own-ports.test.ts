@@ -174,7 +174,14 @@ withLan('a port on all addresses is refused at each of them, but not on another 
   const lan = new Lan(t);
   const [here, there] = [lan.machine('172.16.9.1'), lan.machine('172.16.9.2')];
   // Connections to a secondary address come from the primary one, like those to another machine.
-  await here.run(['ip', 'addr', 'add', '172.16.9.3/24', 'dev', 'eth0']);
+  const setUp = [
+    'ip addr add 172.16.9.3/24 dev eth0',
+    'ip link add unplugged up type veth peer name down',
+    'ip addr add 172.17.0.1/16 dev unplugged',
+    'ip addr add 172.17.0.9/16 dev unplugged',
+    'ip route add local 10.77.0.0/24 dev lo src 127.0.0.1',
+  ];
+  t.like(await here.run(['sh', '-ec', setUp.join(';')]), { code: 0 });
   const rollcall = [process.execPath, rollcallBin];
   const roles = [
     here.start([...rollcall, 'agent', '--http-addr=0.0.0.0:8500', endless]),
@@ -186,7 +193,19 @@ withLan('a port on all addresses is refused at each of them, but not on another 
     const url = `http://${host}:8500/v1/agent/self`;
     return (await here.run(['curl', '-s', '--noproxy', '', '-x', '127.0.0.1:8080', url])).stdout;
   };
-  for (const host of ['127.0.0.1', '127.3.2.1', '172.16.9.1', '172.16.9.3'])
-    t.regex(await through(host), refusal, host);
-  t.regex(await through('172.16.9.2'), /^Permission denied: this agent has no tokens/);
+  const ours = ['127.0.0.1', '127.3.2.1', '172.16.9.1', '172.16.9.3', '172.17.0.9', '10.77.0.5'];
+  for (const host of ours) t.regex(await through(host), refusal, host);
+  const ofOther = /^Permission denied: this agent has no tokens/;
+  t.regex(await through('172.16.9.2'), ofOther);
+
+  // As keepalived and HAProxy are set up: programs may bind addresses that have not moved here yet.
+  await here.run(['sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_nonlocal_bind']);
+  await there.run(['ip', 'addr', 'add', '172.16.9.4/24', 'dev', 'eth0']);
+  t.regex(await through('172.16.9.4'), ofOther);
+  await here.run(['ip', 'addr', 'add', '172.16.9.5/24', 'dev', 'eth0']);
+  t.regex(await through('172.16.9.5'), refusal);
+
+  const program = "http.createServer((_, r) => r.end('ok')).listen(8500, '::1', () => console.log('ready'))";
+  await here.start([process.execPath, '-e', program]).waitFor('ready');
+  t.is(await through('[::1]'), 'ok', 'a listener on all addresses of IPv4 is not on those of IPv6');
 });
