@@ -2,7 +2,7 @@
 // sockets. It closes idle connections, and requests in progress when the server stops; Node's own
 // timers do that only for listening servers. The gateway handles the requests.
 
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Occupant } from '../listener/connection-table.ts';
 import { lastResponse } from '../listener/farewell.ts';
@@ -57,12 +57,15 @@ export class HttpSide {
     this.#handle = inTurns((request, response) => handler.handle(request, response), clock);
     this.#clock = clock;
     this.#log = log;
-    this.#server = createServer({
+    const options: ServerOptions & { shouldUpgradeCallback(request: IncomingMessage): boolean } = {
+      // Since Node.js 22.21 and 24.9. Earlier releases ignore it: see `#ignoreUpgrade`.
+      shouldUpgradeCallback: isWebSocket,
       keepAliveTimeout: 0,
       requestTimeout: 0,
       headersTimeout: 0,
       maxHeaderSize: headerBytesMax,
-    });
+    };
+    this.#server = createServer(options);
     // By default, Node drops the header fields after the thousandth without a word.
     this.#server.maxHeadersCount = 0;
     answerHalfOpen(this.#server, clock);
@@ -146,7 +149,7 @@ export class HttpSide {
   }
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    if (request.headers.upgrade?.toLowerCase() !== 'websocket') {
+    if (!isWebSocket(request)) {
       this.#ignoreUpgrade(request, socket, head);
       return;
     }
@@ -162,9 +165,10 @@ export class HttpSide {
   }
 
   /**
-   * Once a server has an upgrade listener, Node leaves all other upgrades unanswered too, such as
+   * A Node.js without `shouldUpgradeCallback` passes every upgrade to the listener, such as
    * `Upgrade: h2c`, with which curl and Java's client offer HTTP/2. A server may ignore an upgrade
-   * (RFC 9110 section 7.8), so this replays the request without it.
+   * (RFC 9110 section 7.8), so this replays the request without it. Those releases leave the body in
+   * `head` and in the socket.
    */
   #ignoreUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     let text = `${request.method} ${request.url} HTTP/${request.httpVersion}\r\n`;
@@ -208,6 +212,10 @@ export class HttpSide {
     this.#connections.delete(socket);
     if (this.#connections.size === 0) this.#whenEmpty?.();
   }
+}
+
+function isWebSocket({ headers }: IncomingMessage): boolean {
+  return headers.upgrade?.toLowerCase() === 'websocket';
 }
 
 function occupantOf(connection: Connection): Occupant {
