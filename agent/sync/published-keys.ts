@@ -3,9 +3,7 @@
 
 import { isApiError } from '../../common/api/errors.ts';
 import type { RequestOp } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { type ChangeNote, noteOperation } from '../../registry/model/change-note.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { auditKeys } from './audit.ts';
@@ -16,19 +14,16 @@ import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication, Publications } from './reconcile.ts';
 import { deleteOwned, keysOfLease, type PutOutcome, putRecord } from './record-calls.ts';
 import type { RetiredLeases } from './retired-leases.ts';
-import { type MergeRecord, SharedRecords } from './shared-records.ts';
+import { SharedRecords, type SharedRecordsOptions } from './shared-records.ts';
 import type { WrittenChanges } from './written-changes.ts';
 
 const keysLoggedMax = 5;
 /** Keys may have a reason but never be deleted, because they were not registered yet. */
 const reasonsMax = 1_000;
 
-export interface PublishedKeysOptions {
-  readonly service: Service;
-  readonly clock: Clock;
+export interface PublishedKeysOptions extends SharedRecordsOptions {
   readonly log: Logger;
   readonly holder?: LeaseHolder;
-  readonly merge?: MergeRecord;
   readonly retired: RetiredLeases;
   readonly written: WrittenChanges;
   readonly counters: { puts: number; deletes: number; audits: number; repairs: number };
@@ -51,7 +46,7 @@ export class PublishedKeys {
 
   constructor(options: PublishedKeysOptions) {
     this.#options = options;
-    this.#shared = new SharedRecords(options.service, options.merge);
+    this.#shared = new SharedRecords(options);
   }
 
   get all(): Publications {
@@ -69,6 +64,10 @@ export class PublishedKeys {
       this.#known.delete(key);
       this.#shared.forget(key);
     }
+  }
+
+  close(): void {
+    this.#shared.close();
   }
 
   /** Says who causes the next deletion of this key, and why, for the journal of the registry. */

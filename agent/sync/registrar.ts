@@ -113,6 +113,7 @@ export class Registrar {
       retired: this.#retired,
       written: this.#written,
       counters: this.counters,
+      onChanged: () => this.#wantAudit(),
     });
     this.#loop = new PassLoop({
       clock,
@@ -223,6 +224,7 @@ export class Registrar {
     this.#stopped = true;
     this.#loop.stop();
     this.#pace.close();
+    this.#published.close();
     this.#auditTimer?.cancel();
     this.#due?.cancel();
   }
@@ -279,6 +281,11 @@ export class Registrar {
     this.#written.stalled();
   }
 
+  #wantAudit(): void {
+    this.#auditDue = true;
+    this.#wantAll();
+  }
+
   #wantAll(): void {
     this.#wantedRecords.touchAll();
     this.#loop.want();
@@ -304,6 +311,7 @@ export class Registrar {
     if (scope === undefined) this.#describeLease();
     if (this.#looksForFormer) await this.#findFormer();
     const auditFailure = this.#auditDue ? await this.#audit().catch((error: unknown) => error) : undefined;
+    this.#auditDue ||= auditFailure !== undefined;
     const plan = reconcile({
       desired: within(scope, desired),
       published: within(scope, this.#published.all),
@@ -383,6 +391,8 @@ export class Registrar {
   }
 
   async #audit(): Promise<void> {
+    // A change from now on needs another one.
+    this.#auditDue = false;
     const isYielding = await this.#published.audit();
     // The audit has forgotten damaged keys. They are put again, and must not be missing in between.
     const isWanted = (key: string): boolean => this.#wantedRecords.all?.has(key) === true;
@@ -391,7 +401,6 @@ export class Registrar {
       await this.#published.deleteRestored(this.#leaseId, isWanted);
       this.#mayBeRestored = false;
     }
-    this.#auditDue = false;
     if (!isYielding) return;
     // The next one comes sooner.
     this.#auditTimer?.cancel();
@@ -403,8 +412,7 @@ export class Registrar {
     if (this.#stopped) return;
     this.#auditTimer = clock.after(auditPeriodMs(this.#published.all, leaseTtlSeconds, random), () => {
       this.#auditTimer = undefined;
-      this.#auditDue = true;
-      this.#wantAll();
+      this.#wantAudit();
     });
   }
 }

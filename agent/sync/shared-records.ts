@@ -1,8 +1,11 @@
 // Puts the records whose tags clients may change in the cluster (`EnableTagOverride`). A put never
 // overwrites a version that this process has not seen: the owner of the records reads that first,
-// and says what to write instead.
+// and says what to write instead. The records are watched, so that the owner learns of a change
+// before a crash or a stop could lose it.
 
 import type { Service } from '../../common/api/generated/service.ts';
+import { WatchStream, type WatchStreamOptions } from '../../common/client/watch-stream.ts';
+import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import type { DesiredRecord } from './desired-records.ts';
 import { type PutOutcome, putUnchanged, readKeys, type StoredKey } from './record-calls.ts';
 
@@ -12,15 +15,25 @@ const attemptsMax = 5;
 /** Returns the record to write over `stored`; undefined if the wanted one stays. */
 export type MergeRecord = (key: string, stored: StoredKey) => DesiredRecord | undefined;
 
+export interface SharedRecordsOptions extends Pick<WatchStreamOptions, 'clock' | 'random'> {
+  readonly service: Service;
+  readonly merge?: MergeRecord;
+  /** Somebody else may have written a record. */
+  readonly onChanged: () => void;
+}
+
 export class SharedRecords {
-  readonly #service: Service;
-  readonly #merge: MergeRecord;
+  readonly #options: SharedRecordsOptions;
+  readonly #stream: WatchStream;
   /** By key: the revision that this process has read or written last. */
   readonly #seen = new Map<string, number>();
+  readonly #watchers = new Map<string, Watcher>();
+  #isClosed = false;
 
-  constructor(service: Service, merge: MergeRecord = () => undefined) {
-    this.#service = service;
-    this.#merge = merge;
+  constructor(options: SharedRecordsOptions) {
+    const { clock, random, service } = options;
+    this.#options = options;
+    this.#stream = new WatchStream(service, { clock, random });
   }
 
   has(key: string): boolean {
@@ -29,25 +42,52 @@ export class SharedRecords {
 
   forget(key: string): void {
     this.#seen.delete(key);
+    this.#watchers.get(key)?.close();
+    this.#watchers.delete(key);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const watcher of this.#watchers.values()) watcher.close();
   }
 
   /** Resolves with the record that was written. */
   async put(key: string, wanted: DesiredRecord, leaseId: bigint): Promise<PutOutcome & { record: DesiredRecord }> {
+    const { merge, service } = this.#options;
     let record = wanted;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const outcome = await putUnchanged(
-        this.#service,
-        { key, value: record.value, leaseId },
-        this.#seen.get(key) ?? 0,
-      );
+      const outcome = await putUnchanged(service, { key, value: record.value, leaseId }, this.#seen.get(key) ?? 0);
       if (outcome !== undefined) {
         this.#seen.set(key, outcome.modRevision);
+        if (!this.#watchers.has(key)) this.#watch(key, outcome.modRevision + 1);
         return { ...outcome, record };
       }
-      const stored = (await readKeys(this.#service, [key])).get(key);
-      record = (stored && this.#merge(key, stored)) ?? record;
+      const stored = (await readKeys(service, [key])).get(key);
+      record = (stored && merge?.(key, stored)) ?? record;
       this.#seen.set(key, stored?.modRevision ?? 0);
     }
     throw new Error(`others change ${key} all the time`);
+  }
+
+  #watch(key: string, startRevision: number): void {
+    if (this.#isClosed) return;
+    const { clock, onChanged, random, service } = this.#options;
+    const watcher = createWatcher(service, {
+      clock,
+      random,
+      stream: this.#stream,
+      key: Buffer.from(key),
+      startRevision,
+      onEvents: (_events, revision) => {
+        if (revision > (this.#seen.get(key) ?? 0)) onChanged();
+      },
+      onCompacted: () => {
+        this.#watch(key, 0);
+        onChanged();
+      },
+      // The periodic audit still finds a change, and the next put tries again.
+      onRefused: () => this.#watchers.delete(key),
+    });
+    this.#watchers.set(key, watcher);
   }
 }

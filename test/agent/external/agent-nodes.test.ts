@@ -40,7 +40,7 @@ async function withCache(t: ExecutionContext, fields: object = {}): Promise<Serv
 test('tags from the catalog stay over a change of status, audits and a lost lease', async (t) => {
   const agent = await withCache(t);
   t.like(await setTags(agent, ['primary']), { status: 200 });
-  t.deepEqual(await tagsAfter(agent, 0), [['primary'], ['replica']]);
+  t.deepEqual(await tagsAfter(agent, 100), [['primary'], ['primary']], 'long before the next audit');
   await put(agent, 'agent/check/pass/service:cache');
   t.deepEqual(await tagsAfter(agent, 100), [['primary'], ['primary']]);
   const Service = { Service: 'cache', Tags: [] };
