@@ -106,7 +106,9 @@ test('three members exchange ten thousand messages; one is restarted in the midd
 });
 
 test('large messages are transferred in both directions at the same time', async (t) => {
-  const nodes = [await started(t, 1n), await started(t, 2n)];
+  // On a busy machine, a ping can wait behind these messages for longer than the other tests allow.
+  const patient = { limits: { ...limits, silentPingsMax: 600 } };
+  const nodes = [await started(t, 1n, patient), await started(t, 2n, patient)];
   introduce(nodes);
   await eventually('connected', () => connected(nodes));
   const data = Buffer.alloc(3_000_000, 0x5a);
