@@ -3,9 +3,14 @@
 // leads to the one that started last.
 
 import { parseKey } from '../../registry/model/key-layout.ts';
+import { parseNodeValue } from '../../registry/model/node.ts';
 
-export function isNodeKey(key: string): boolean {
-  return parseKey(key).kind === 'node';
+/** Whether both values are records of a node at the same address, as after a new installation. */
+export function isSameNode(key: string, values: readonly [string, string]): boolean {
+  const parsed = parseKey(key);
+  if (parsed.kind !== 'node') return false;
+  const [one, other] = values.map((value) => parseNodeValue(value, parsed.name));
+  return 'node' in one! && 'node' in other! && one.node.address === other.node.address;
 }
 
 /** The end of a log line; empty if the operator need not do anything. */

@@ -9,7 +9,7 @@ import { holderText } from '../../registry/model/holder-text.ts';
 import { auditKeys } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
 import type { DesiredRecord } from './desired-records.ts';
-import { adviceFor, isNodeKey } from './key-conflict.ts';
+import { adviceFor, isSameNode } from './key-conflict.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication, Publications } from './reconcile.ts';
 import { deleteOwned, keysOfLease, type PutOutcome, putRecord } from './record-calls.ts';
@@ -128,7 +128,7 @@ export class PublishedKeys {
     const { log, retired } = this.#options;
     if (previousLeaseId === 0n || previousLeaseId === leaseId || retired.has(previousLeaseId)) {
       log.info('registered', { key });
-    } else if (previousValue !== value || !isNodeKey(key)) {
+    } else if (!isSameNode(key, [previousValue, value])) {
       const lease = previousLeaseId.toString(16);
       log.warn(`replaced the registration of another agent or process${adviceFor(key)}`, { key, lease });
     }

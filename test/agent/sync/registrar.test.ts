@@ -627,6 +627,8 @@ test('two hosts with one node name are a warning, an agent that starts again is 
   await clock.runFor(100);
   start().setDesired(records({ [key]: '10.0.0.1' }));
   await clock.runFor(100);
+  start().setDesired(records({ [key]: '{"address": "10.0.0.1", "meta": {"rack": "b"}}' }));
+  await clock.runFor(100);
   t.deepEqual(warnings, []);
   start().setDesired(records({ [key]: '10.0.0.2' }));
   await clock.runFor(100);
