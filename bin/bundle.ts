@@ -19,8 +19,8 @@ const threads = [
   'dns/threads/answering-thread.js',
 ];
 
-/** Loaded by file name too, with `require`, when it is needed. */
-const lateModules = ['agent/definitions/hcl-library.cjs'];
+/** Loaded by file name too, with `require`, when they are needed. */
+const lateModules = ['agent/definitions/hcl-library.cjs', 'proxy/http/llhttp-code.cjs'];
 
 /**
  * Native code is loaded from its own package. `debug` uses supports-color if it is installed, which

@@ -15,6 +15,7 @@ import { HttpProxy } from './http-proxy.ts';
 import { Http1Side } from './http1-side.ts';
 import { Http2Pool } from './http2-pool.ts';
 import { createHttp2Side } from './http2-side.ts';
+import { loadLlhttp } from './llhttp.ts';
 import { TurnWrites } from './turn-writes.ts';
 import { UpstreamPool } from './upstream-pool.ts';
 
@@ -44,6 +45,7 @@ export async function openHttpPort(
   if (problem !== undefined) throw new UsageError(problem);
   if (values.httpTls && !wantsTls(values)) throw new UsageError('--http-tls needs --cert-file and --key-file');
   const tls = values.httpTls ? { tls: readServerTls(values) } : {};
+  loadLlhttp();
   const hasPreamble = values.httpProxyProtocol === 'v2';
   const preambleFor = ({ socket }: Peer) => (hasPreamble ? proxyHeaderFor(socket) : undefined);
   const { httpConnectTimeout: connectMs, httpResponseTimeout: responseMs, httpIdleTimeout: idleMs } = values;

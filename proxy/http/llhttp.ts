@@ -2,7 +2,7 @@
 // version is pinned, so every Node.js reads the same bytes in the same way. This file only calls
 // llhttp's C interface (llhttp.h); request-parser.ts decides what the parts of a request mean.
 
-import code from 'undici/lib/llhttp/llhttp-wasm.js';
+import Module from 'node:module';
 
 /** A part that is split between chunks is reported once for each. Listeners must not throw. */
 export interface LlhttpListener {
@@ -88,6 +88,7 @@ class Machine {
         return HPE_PAUSED;
       },
     };
+    const code: Buffer = Module.createRequire(import.meta.url)('./llhttp-code.cjs');
     this.library = new WebAssembly.Instance(new WebAssembly.Module(code), { env }).exports;
     this.#input = this.library.malloc(inputBytesMax);
   }
@@ -117,8 +118,13 @@ class Machine {
   }
 }
 
-/** Created for the first request, so that a process without an HTTP port does not compile it. */
 let machine: Machine | undefined;
+
+/** A port calls this before it listens, so that no request depends on reading a file. */
+export function loadLlhttp(): Machine {
+  machine ??= new Machine();
+  return machine;
+}
 
 /** Parses one request. It holds memory of the library until `close`. */
 export class Llhttp {
@@ -127,10 +133,9 @@ export class Llhttp {
   readonly #parser: number;
 
   constructor(listener: LlhttpListener) {
-    machine ??= new Machine();
-    this.#machine = machine;
+    this.#machine = loadLlhttp();
     this.#listener = listener;
-    this.#parser = machine.library.llhttp_alloc(HTTP_REQUEST);
+    this.#parser = this.#machine.library.llhttp_alloc(HTTP_REQUEST);
   }
 
   /**

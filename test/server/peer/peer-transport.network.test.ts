@@ -106,7 +106,7 @@ test('three members exchange ten thousand messages; one is restarted in the midd
 });
 
 test('large messages are transferred in both directions at the same time', async (t) => {
-  // On a busy machine, a ping can wait behind these messages for longer than the other tests allow.
+  // A ping can wait behind these messages for longer than the other tests allow.
   const patient = { limits: { ...limits, silentPingsMax: 600 } };
   const nodes = [await started(t, 1n, patient), await started(t, 2n, patient)];
   introduce(nodes);
