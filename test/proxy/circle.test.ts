@@ -1,7 +1,6 @@
 // Proxies that name each other as upstreams: no call goes round in circles, and the error says
 // which proxies are involved.
 
-import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
@@ -20,10 +19,11 @@ async function circle(t: ExecutionContext, count: number): Promise<{ proxies: Ru
 
 const rollcall = (...args: readonly string[]) => execute(process.execPath, [rollcallBin, ...args]);
 
-/** Processor time of a process so far, in hundredths of a second (proc(5): utime and stime). */
-function ticks({ child }: Running): number {
-  const fields = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-  return Number(fields[11]) + Number(fields[12]);
+/** How many calls the proxy at this address has received. */
+async function callsAt(address: string): Promise<number> {
+  const metrics = await (await fetch(`http://${address}/metrics`)).text();
+  const counts = [...metrics.matchAll(/^grpc_server_started_total\S* (\d+)$/gm)];
+  return counts.reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
 for (const count of [2, 3]) {
@@ -48,12 +48,12 @@ test('a circle costs next to nothing, with or without clients in it', async (t) 
   t.timeout(240_000);
   const { proxies, addresses } = await circle(t, 2);
   await eventually('every proxy reports the circle', () => proxies.every((proxy) => /in a loop/.test(proxy.output())));
-  const before = proxies.map(ticks);
+  const before = await Promise.all(addresses.map(callsAt));
   await Promise.all([
     rollcall('--endpoints', addresses[0]!, 'lease', 'keep-alive', '1234'),
     rollcall('--endpoints', addresses[1]!, 'put', 'a', 'b'),
   ]);
-  const used = proxies.map((proxy, i) => ticks(proxy) - before[i]!);
-  // A call that goes round would use all the processor time there is: hundreds of ticks.
-  t.true(Math.max(...used) < 100, `${used} hundredths of a second`);
+  const calls = (await Promise.all(addresses.map(callsAt))).map((count, i) => count - before[i]!);
+  // Retries make about 300. A call that goes round would arrive thousands of times a second.
+  t.true(Math.min(...calls) > 0 && Math.max(...calls) < 1_000, `${calls} calls`);
 });
