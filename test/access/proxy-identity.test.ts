@@ -26,6 +26,16 @@ async function certificates(t: ExecutionContext) {
   };
 }
 
+/** Resolves with the flags of a client that has the certificate of root. */
+async function startCore(t: ExecutionContext): Promise<string[]> {
+  const { ofMember, ofRoot } = await certificates(t);
+  const [client, peer] = (await freePorts(2)) as [number, number];
+  const endpoint = `https://127.0.0.1:${client}`;
+  const urls = [`--listen-client-urls=${endpoint}`, `--advertise-client-urls=${endpoint}`];
+  await startRollcall(t, [...serverArgs(memoryDirectory(t), { client, peer }), ...urls, ...ofMember]);
+  return [`--endpoints=${endpoint}`, ...ofRoot];
+}
+
 async function tryAsStranger(t: ExecutionContext, asRoot: readonly string[]): Promise<string> {
   const root = (...argv: string[]) => runToEnd([...asRoot, ...argv]);
   await eventually('a write', async () => (await root('put', '/rollcall/v2/a', 'untouched')).exitCode === 0);
@@ -47,12 +57,7 @@ async function tryAsStranger(t: ExecutionContext, asRoot: readonly string[]): Pr
 
 test('on a core node, in the v3 and the v2 API', async (t) => {
   t.timeout(120_000);
-  const { ofMember, ofRoot } = await certificates(t);
-  const [client, peer] = (await freePorts(2)) as [number, number];
-  const endpoint = `https://127.0.0.1:${client}`;
-  const urls = [`--listen-client-urls=${endpoint}`, `--advertise-client-urls=${endpoint}`];
-  await startRollcall(t, [...serverArgs(memoryDirectory(t), { client, peer }), ...urls, ...ofMember]);
-  const url = await tryAsStranger(t, [`--endpoints=${endpoint}`, ...ofRoot]);
+  const url = await tryAsStranger(t, await startCore(t));
   const put = async (headers: Record<string, string>) =>
     (await fetch(`${url}/v2/keys/b?value=1`, { method: 'PUT', headers })).status;
   for (const headers of [{}, { authorization: '' }, { 'rollcall-via': '' }]) t.is(await put(headers), 401);
@@ -110,12 +115,7 @@ async function lendsOnlyIfAsked(t: ExecutionContext, asRoot: readonly string[]):
 
 test('a host lends its certificate to a cluster without users only on a port that was asked for', async (t) => {
   t.timeout(120_000);
-  const { ofMember, ofRoot } = await certificates(t);
-  const [client, peer] = (await freePorts(2)) as [number, number];
-  const endpoint = `https://127.0.0.1:${client}`;
-  const urls = [`--listen-client-urls=${endpoint}`, `--advertise-client-urls=${endpoint}`];
-  await startRollcall(t, [...serverArgs(memoryDirectory(t), { client, peer }), ...urls, ...ofMember]);
-  await lendsOnlyIfAsked(t, [`--endpoints=${endpoint}`, ...ofRoot]);
+  await lendsOnlyIfAsked(t, await startCore(t));
 });
 
 withEtcd('a host lends its certificate to an etcd without users only on a port that was asked for', async (t) => {
