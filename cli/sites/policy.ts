@@ -10,6 +10,7 @@ import {
   policyLimits,
   policyText,
   type ServicePolicy,
+  warningRules,
 } from '../../registry/model/service-policy.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { serviceNameOf, usageError } from '../service/arguments.ts';
@@ -45,12 +46,19 @@ const options = {
     section,
     help: 'how long a nearer place must have had enough before clients go back to it',
   },
+  warning: {
+    kind: 'enum',
+    default: policyDefaults.warning,
+    values: warningRules,
+    section,
+    help: 'instances with a warning: leave them out, return them if no other passes anywhere, or always return them',
+  },
 } as const;
 
 export const servicePolicy = defineVerb({
   name: 'service policy',
   usage: 'set NAME [flags] | show [NAME] | remove NAME',
-  summary: 'sets which zone and which datacenters the clients of a service get',
+  summary: 'sets which instances the clients of a service get: by zone, datacenter and warnings',
   details: "set replaces the whole policy. The name '*' stands for all services without a policy of their own.",
   options,
   words: ['set', 'show', 'remove'],
@@ -72,7 +80,8 @@ function nameOf(args: readonly string[], action: string): string {
   throw usageError(`"${name}" is not a service name: '*' stands only alone, for all services`);
 }
 
-function policyOf({ failbackAfter, failover, minInstances, preferZone }: OptionValues<typeof options>): ServicePolicy {
+function policyOf(values: OptionValues<typeof options>): ServicePolicy {
+  const { failbackAfter, failover, minInstances, preferZone, warning } = values;
   const names = failover.flatMap((each) => each.split(',')).map((name) => name.trim().toLowerCase());
   const repeated = names.find((name, at) => names.indexOf(name) !== at);
   if (repeated !== undefined) throw usageError(`--failover: ${repeated} is there twice`);
@@ -80,7 +89,7 @@ function policyOf({ failbackAfter, failover, minInstances, preferZone }: OptionV
   if (minInstances > 1 && !preferZone && names.length === 0) {
     throw usageError('--min-instances has no effect without --prefer-zone or --failover');
   }
-  return { preferZone, minInstances, failover: names, failbackMs: Math.round(failbackAfter) };
+  return { preferZone, minInstances, failover: names, failbackMs: Math.round(failbackAfter), warning };
 }
 
 async function set(session: Session, name: string, policy: ServicePolicy): Promise<void> {
@@ -119,13 +128,14 @@ async function show(session: Session, name: string | undefined): Promise<void> {
   for (const { key, problem } of broken) session.out.complain(`unreadable: ${key}: ${problem}`);
   if (name !== undefined && listed.length === 0) throw new ExitError(exitCodes.error, `no policy applies to "${name}"`);
   printService(session, {
-    header: ['SERVICE', 'PREFER ZONE', 'MIN INSTANCES', 'FAILOVER', 'FAILBACK AFTER'],
-    rows: listed.map(({ service, preferZone, minInstances, failover, failbackMs }) => [
+    header: ['SERVICE', 'PREFER ZONE', 'MIN INSTANCES', 'FAILOVER', 'FAILBACK AFTER', 'WARNING'],
+    rows: listed.map(({ service, preferZone, minInstances, failover, failbackMs, warning }) => [
       service,
       preferZone ? 'yes' : 'no',
       String(minInstances),
       failover.join(',') || '-',
       formatDuration(failbackMs),
+      warning,
     ]),
     json: listed,
   });

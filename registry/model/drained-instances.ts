@@ -25,6 +25,11 @@ export function keyOfDrained(key: string, prefix: string = defaultPrefix): strin
   return service && slot && more.length === 0 ? instanceKey(service, slot, prefix) : undefined;
 }
 
+/** Followed by the name of a node. Such a mark drains whatever runs there, until it is taken back. */
+export function drainedNodesPrefix(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}drained-nodes/`;
+}
+
 /** A mark that everybody has forgotten ends after 30 days. */
 export const drainedTtlSeconds = 30 * 86_400;
 

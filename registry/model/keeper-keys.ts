@@ -13,6 +13,14 @@ export function keeperKey(prefix: string = defaultPrefix): string {
   return `${registryPrefix(prefix)}keeper`;
 }
 
+/**
+ * Whether the keeper with this value in its key has yet to deal with changes from before its
+ * election. Keepers before version 0.3 do not say so.
+ */
+export function isCatchingUp(value: Buffer): boolean {
+  return value.includes('"isCatchingUp":true');
+}
+
 /** The revision up to which the keeper has dealt with all changes. Outlives the keeper. */
 export function progressKey(prefix: string = defaultPrefix): string {
   return `${registryPrefix(prefix)}progress`;

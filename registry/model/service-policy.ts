@@ -1,7 +1,11 @@
-// The policy of a service: which of its instances a client gets, if they are in several zones or
-// datacenters. This file has its stored form; nearest-tier.ts applies it. Pure.
+// The policy of a service: which of its instances a client gets, if they have warnings or are in
+// several zones or datacenters. This file has its stored form; the resolver applies it. Pure.
 
 import { isTextList, type Parsed, parseFields } from './routing-value.ts';
+
+/** Instances with a warning are left out, returned if no other passes anywhere, or always returned. */
+export const warningRules = ['skip', 'last', 'use'] as const;
+export type WarningRule = (typeof warningRules)[number];
 
 export interface ServicePolicy {
   readonly preferZone: boolean;
@@ -11,21 +15,28 @@ export interface ServicePolicy {
   readonly failover: readonly string[];
   /** How long a nearer place must have had enough before clients go back to it. */
   readonly failbackMs: number;
+  readonly warning: WarningRule;
 }
 
-export const policyDefaults: ServicePolicy = { preferZone: false, minInstances: 1, failover: [], failbackMs: 10_000 };
+export const policyDefaults: ServicePolicy = {
+  preferZone: false,
+  minInstances: 1,
+  failover: [],
+  failbackMs: 10_000,
+  warning: 'skip',
+};
 
 export const policyLimits = { minInstances: 100_000, failover: 8, failbackMs: 3_600_000 } as const;
 
-export function formatPolicy({ preferZone, minInstances, failover, failbackMs }: ServicePolicy): string {
-  return JSON.stringify({ preferZone, minInstances, failover, failbackMs });
+export function formatPolicy({ preferZone, minInstances, failover, failbackMs, warning }: ServicePolicy): string {
+  return JSON.stringify({ preferZone, minInstances, failover, failbackMs, warning });
 }
 
 /** Missing fields have their defaults. */
 export function parsePolicy(value: Buffer | string): Parsed<ServicePolicy> {
   const parsed = parseFields(value);
   if ('problem' in parsed) return parsed;
-  const { preferZone, minInstances, failover, failbackMs }: Record<string, unknown> = {
+  const { preferZone, minInstances, failover, failbackMs, warning }: Record<string, unknown> = {
     ...policyDefaults,
     ...parsed.value,
   };
@@ -39,17 +50,25 @@ export function parsePolicy(value: Buffer | string): Parsed<ServicePolicy> {
   if (!isWithin(failbackMs, 0, policyLimits.failbackMs)) {
     return { problem: `field failbackMs must be a whole number from 0 to ${policyLimits.failbackMs}` };
   }
+  const rule = warningRules.find((each) => each === warning);
+  if (rule === undefined) return { problem: `field warning must be one of ${warningRules.join(', ')}` };
   const names = [...new Set(failover.map((name) => name.toLowerCase()))];
-  return { value: { preferZone, minInstances, failover: names, failbackMs } };
+  return { value: { preferZone, minInstances, failover: names, failbackMs, warning: rule } };
 }
 
 /** `own zone, then this datacenter, then dc2; enough is 2 passing` */
-export function policyText({ failover, minInstances, preferZone }: ServicePolicy): string {
+export function policyText({ failover, minInstances, preferZone, warning }: ServicePolicy): string {
   const places = [...(preferZone ? ['own zone'] : []), 'this datacenter', ...failover];
-  return places.length === 1
-    ? 'all of this datacenter'
-    : `${places.join(', then ')}; enough is ${minInstances} passing`;
+  const where =
+    places.length === 1 ? 'all of this datacenter' : `${places.join(', then ')}; enough is ${minInstances} passing`;
+  return where + warningTexts[warning];
 }
+
+const warningTexts: Readonly<Record<WarningRule, string>> = {
+  skip: '',
+  last: '; instances with a warning if no other passes',
+  use: '; a warning counts as passing',
+};
 
 function isWithin(value: unknown, min: number, max: number): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;

@@ -1,0 +1,27 @@
+// What remains of a host whose agent went silent: the last values of its node and of its instances.
+// The keeper writes them under one lease for each host, which nobody renews. Consul's API lists them
+// as failed, so that monitoring sees a dead host. No answer to "where is web?" ever contains them.
+
+import { registryPrefix } from './keeper-keys.ts';
+import { defaultPrefix, instanceKey } from './key-layout.ts';
+
+/** As long as Consul's `reconnect_timeout`. */
+export const failedTtlSeconds = 72 * 3_600;
+
+/** `/rollcall/registry/failed/`, or with a service the prefix of its records. */
+export function failedPrefix(service?: string, prefix: string = defaultPrefix): string {
+  const all = `${registryPrefix(prefix)}failed/`;
+  return service === undefined ? all : `${all}${service}/`;
+}
+
+/** The key that the instance had; undefined if `key` is not the record of a failed instance. */
+export function keyOfFailed(key: string, prefix: string = defaultPrefix): string | undefined {
+  const all = failedPrefix(undefined, prefix);
+  const [service, slot, ...more] = key.startsWith(all) ? key.slice(all.length).split('/') : [];
+  return service && slot && more.length === 0 ? instanceKey(service, slot, prefix) : undefined;
+}
+
+/** Followed by the name of a node. */
+export function failedNodesPrefix(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}failed-nodes/`;
+}
