@@ -202,6 +202,7 @@ async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
     node: identity.node,
   };
   const containers = startContainers(engineSocket, values, parts);
+  opened.agent.publisher.onRecords = (records) => registry.setOwn(records);
   registry.include(opened.begin(containers).written);
   closers.own(await containers);
 }

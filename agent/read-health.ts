@@ -1,7 +1,8 @@
 // Reads the present health of a service or a node, for alias checks: of this agent from memory, of
 // others from the registry.
 
-import type { Catalog, Need } from '../registry/catalog/catalog.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Need } from '../registry/catalog/source.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { nodeNameOf } from '../registry/model/node.ts';
 import type { ReadHealth } from './checks/alias-probe.ts';

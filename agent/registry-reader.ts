@@ -4,58 +4,60 @@
 
 import type { Clock } from '../common/runtime/clock.ts';
 import type { RegistryView } from '../dashboard/dashboard.ts';
-import type { Catalog, Need } from '../registry/catalog/catalog.ts';
-import type { CatalogFeed, Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Freshness, Need } from '../registry/catalog/source.ts';
 import type { HostRegistry } from '../registry/host-registry.ts';
-import type { Sites } from '../registry/sites/sites.ts';
-import { Refusal } from './api/refusal.ts';
+import { type Listing, settled, type Unavailable } from '../registry/resolve/resolution.ts';
+import type { Resolver } from '../registry/resolve/resolver.ts';
+import { refusalFor } from './api/other-datacenters.ts';
+import type { RecordChanges } from './sync/desired-records.ts';
 import type { WrittenChanges } from './sync/written-changes.ts';
 
-/** How long the first requests wait for the registry. */
-const loadWaitMs = 3000;
 /** How long a request waits for earlier changes of this agent. */
 const ownWaitMs = 1000;
 
 export class RegistryReader implements RegistryView {
   readonly #clock: Clock;
   readonly catalog: Catalog;
-  readonly sites: Sites;
+  readonly resolver: Resolver;
   readonly #registry: HostRegistry;
-  readonly #feed: CatalogFeed;
-  /** Requests that wait for the registry to be read, or for the reason why it cannot be. */
+  /** Requests that wait for the next change of the catalog. */
   readonly #waiting = new Set<() => void>();
-  /** Dashboards that are open. */
-  readonly #followers = new Set<() => void>();
   /** The changes of this agent; undefined until it registers. */
   #own: WrittenChanges | undefined;
 
   constructor(registry: HostRegistry, clock: Clock) {
     this.#clock = clock;
     this.#registry = registry;
-    this.catalog = registry.catalog;
-    this.sites = registry.sites;
-    this.#feed = registry.feed;
-    registry.onChange(() => this.#changed());
+    this.resolver = registry.resolver;
+    this.catalog = registry.resolver.status.catalog;
+    registry.onChange(() => {
+      for (const done of this.#waiting) done();
+    });
   }
 
   /** For how long the cluster has been unavailable; 0 while it is not. */
   get lostForMs(): number {
-    return this.#feed.lostForMs;
+    return this.resolver.status.lostForMs;
   }
 
+  /** For the dashboard, which shows everything. */
   get freshness(): Freshness {
-    return this.#feed.follower?.isWhole === false ? 'loading' : this.#feed.freshness;
+    return this.#registry.isWhole ? this.resolver.status.freshness : 'loading';
   }
 
   get problem(): string | undefined {
-    return this.#feed.problem;
+    return this.resolver.status.problem;
   }
 
   follow(onChange: () => void): () => void {
     this.#registry.read();
-    this.#followers.add(onChange);
-    const release = this.#feed.follower?.holdWhole();
-    return () => this.#followers.delete(onChange) && release?.();
+    const ends = [this.resolver.follow('everything'), this.#registry.onChange(() => onChange())];
+    return () => {
+      // A page that is reloaded must not read everything again.
+      this.resolver.list('everything', undefined, false);
+      for (const end of ends) end();
+    };
   }
 
   /** Answers will include these changes. */
@@ -63,35 +65,44 @@ export class RegistryReader implements RegistryView {
     this.#own = own;
   }
 
-  /** Whether the catalog is in sync with the cluster and has the changes of this agent. */
-  get isCurrent(): boolean {
-    return this.lostForMs === 0 && this.#hasOwn('everything');
+  /** The agent wants these records in the cluster. Without it, answers go by their health. */
+  setOwn(records: RecordChanges): void {
+    this.#registry.setOwn(records);
   }
 
-  /**
-   * Rejects with a Refusal if the registry cannot be read, or not yet. Waits a moment for changes
-   * of this agent, so that its clients read their own writes.
-   */
-  async current(need: Need = 'everything'): Promise<Catalog> {
+  /** Whether the catalog is in sync with the cluster and has the changes of this agent. */
+  get isCurrent(): boolean {
+    return this.lostForMs === 0 && this.#own?.isPending !== true && this.#hasOwn('everything');
+  }
+
+  /** Starts reading, and waits a moment for changes of this agent, so that its clients read their own writes. */
+  async ownChanges(need: Need): Promise<void> {
     this.#registry.read();
     // So that the first read is the right one.
-    if (need === 'everything') void this.#feed.need(need);
-    if (!this.catalog.complete && this.#feed.problem === undefined) await this.#changes(loadWaitMs);
+    if (need === 'everything') this.resolver.list(need, undefined, false);
+    if (need === 'routing') return;
+    if (this.resolver.status.freshness === 'loading') await this.#listed('routing');
     const deadlineMs = this.#clock.monotonicMs() + ownWaitMs;
     if (this.#own?.isPending === true) await this.#ownWritten();
-    const isMet = this.#feed.follower === undefined || (await this.#read(need));
-    if (this.lostForMs === 0 && !this.#hasOwn(need)) await this.#until(() => this.#hasOwn(need, false), deadlineMs);
-    if (isMet && this.catalog.complete && this.#feed.freshness !== 'expired') return this.catalog;
-    const reason = this.#feed.problem ?? 'it has not arrived yet';
-    const advice = /permission denied/.test(reason) ? '; "rollcall auth setup" lets every agent read it' : '';
-    throw new Refusal(500, `the agent cannot read the registry: ${reason}${advice}`);
+    if (this.lostForMs > 0 || this.#hasOwn(need)) return;
+    // The directory of names may not have a service that was just registered.
+    await this.#listed(typeof need === 'string' ? need : { ...need, exists: true });
+    await this.#until(() => this.#hasOwn(need), deadlineMs);
+  }
+
+  /** Rejects with a Refusal if the registry cannot be read, or not yet. */
+  async current(need: Need = 'everything'): Promise<Catalog> {
+    await this.ownChanges(need);
+    const listing = await this.#listed(need);
+    if (listing.kind === 'unavailable') throw refusalFor(listing.obstacle, this.resolver);
+    return listing.catalog;
   }
 
   /** Their names; none if the registry cannot be read. */
   async otherDatacenters(): Promise<readonly string[]> {
     this.#registry.read();
-    if (!this.catalog.complete && this.#feed.problem === undefined) await this.#changes(loadWaitMs);
-    return this.sites.others;
+    await this.#listed('routing');
+    return this.resolver.others;
   }
 
   /** Resolves when the catalog has this revision of the store, or after `waitMs`. */
@@ -99,28 +110,21 @@ export class RegistryReader implements RegistryView {
     return this.#until(() => this.catalog.revision >= revision, this.#clock.monotonicMs() + waitMs);
   }
 
+  #listed(need: Need): Promise<Listing | Unavailable> {
+    return settled((mayWait) => this.resolver.list(need, undefined, mayWait));
+  }
+
   async #until(isDone: () => boolean, deadlineMs: number): Promise<void> {
     while (!isDone() && this.#clock.monotonicMs() < deadlineMs)
       await this.#changes(deadlineMs - this.#clock.monotonicMs());
   }
 
-  /** Instances are shown with their nodes, but can do without. */
-  async #read(need: Need): Promise<boolean> {
-    if (typeof need === 'string') return this.#feed.need(need);
-    const exists = (this.#own?.revisionOf(need.service) ?? 0) > 0;
-    const [isMet] = await Promise.all([this.#feed.need({ ...need, exists }), this.#feed.need('nodes')]);
-    return isMet;
-  }
-
-  #hasOwn(need: Need, countsPending = true): boolean {
+  #hasOwn(need: Need): boolean {
     const own = this.#own;
     if (own === undefined) return true;
-    if (countsPending && own.isPending) return false;
-    const { follower } = this.#feed;
-    if (follower?.isWhole !== false) return this.catalog.revision >= own.revision;
+    if (this.#registry.isWhole || need === 'everything') return this.catalog.revision >= own.revision;
     // The revision of a part stands still while other services change.
-    if (typeof need === 'string') return need !== 'everything' || this.catalog.revision >= own.revision;
-    return (follower.revisionOf(need.service) ?? 0) >= own.revisionOf(need.service);
+    return typeof need === 'string' || this.#registry.revisionOf(need.service) >= own.revisionOf(need.service);
   }
 
   async #ownWritten(): Promise<void> {
@@ -142,7 +146,7 @@ export class RegistryReader implements RegistryView {
     });
   }
 
-  /** Resolves when the registry has been read or changed, or after `waitMs`. */
+  /** Resolves when the registry has changed, or after `waitMs`. */
   #changes(waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
@@ -153,11 +157,5 @@ export class RegistryReader implements RegistryView {
       const timer = this.#clock.after(waitMs, done);
       this.#waiting.add(done);
     });
-  }
-
-  #changed(): void {
-    for (const follower of this.#followers) follower();
-    if (this.#waiting.size === 0 || (!this.catalog.complete && this.#feed.problem === undefined)) return;
-    for (const done of this.#waiting) done();
   }
 }

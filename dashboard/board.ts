@@ -5,6 +5,7 @@
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { ServiceEntry } from '../registry/catalog/service-entry.ts';
 import { dnsLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
+import { asAnswered } from '../registry/resolve/selector.ts';
 import { BoardParts } from './board-parts.ts';
 import { coarseStrip } from './coarse-strip.ts';
 import { flappingOf } from './flapping.ts';
@@ -66,8 +67,8 @@ export class Board {
       this.#services.replaceAll(knownServices(sources), change, {
         nameOf: ({ label }) => label,
         versionOf: ({ label, name, entry }) =>
-          `${entry?.revision}.${entry?.version}.${history.versionOf(name)}.${age}${hasCalmed(label) ? ' calm' : ''}`,
-        toJson: (service) => JSON.stringify(this.#rowOf(service, history, nowMs)),
+          `${catalog.routing.version}.${entry?.revision}.${entry?.version}.${history.versionOf(name)}.${age}${hasCalmed(label) ? ' calm' : ''}`,
+        toJson: (service) => JSON.stringify(this.#rowOf(service, sources)),
       }),
       this.#nodes.replaceAll(knownNodes(catalog, history.goneNodes(nowMs - goneNodesForMs)), change, {
         nameOf: ({ name }) => name,
@@ -92,8 +93,8 @@ export class Board {
     );
   }
 
-  #rowOf({ label, name, entry }: KnownService, history: History, nowMs: number): ServiceRow {
-    const members = entry === undefined ? [] : [...entry.whole().members()];
+  #rowOf({ label, name, entry }: KnownService, { catalog, history, nowMs }: BoardSources): ServiceRow {
+    const members = entry === undefined ? [] : [...asAnswered(entry, catalog.routing.policyOf(label)).members()];
     const instances = members.map(({ instance }) => instance);
     const unchecked = new Set(members.filter(isUnchecked).map(({ instance }) => instance.slot));
     const expired = history.expired(name, instances, nowMs);

@@ -7,8 +7,8 @@ import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import type { Freshness } from '../registry/catalog/catalog-feed.ts';
-import type { Sites } from '../registry/sites/sites.ts';
+import type { Freshness } from '../registry/catalog/source.ts';
+import type { Resolver } from '../registry/resolve/resolver.ts';
 import { Board, renewalMs } from './board.ts';
 import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
 import type { ActionAccess } from './instance-actions.ts';
@@ -41,7 +41,7 @@ export interface PageCaller extends KeyAccess, ActionAccess {
 export interface RegistryView {
   readonly catalog: Catalog;
   /** Absent on a core node. */
-  readonly sites?: Sites;
+  readonly resolver?: Resolver;
   readonly freshness: Freshness;
   /** For how long the cluster has been unavailable; 0 while it is not. */
   readonly lostForMs: number;
@@ -169,10 +169,10 @@ export class Dashboard implements PageSource {
 
   #refreshSites(): void {
     const { clock } = this.#options;
-    const { catalog, freshness, sites } = this.registry;
+    const { catalog, freshness, resolver } = this.registry;
     if (freshness === 'loading' || clock.monotonicMs() < this.#sitesDueMs) return;
     this.#sitesDueMs = clock.monotonicMs() + sitesPeriodMs;
-    const facts = siteFacts(catalog, sites, clock.wallMs());
+    const facts = siteFacts(catalog, resolver, clock.wallMs());
     if (JSON.stringify(facts) === JSON.stringify(this.#sites)) return;
     this.#sites = facts;
     this.#sitesChange = this.#board.touch();

@@ -3,10 +3,11 @@
 
 import { isIP } from 'node:net';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
+import type { Selection } from '../registry/catalog/selection.ts';
 import { type ServiceEntry, transportOf } from '../registry/catalog/service-entry.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
 import { dnsLabel, instanceLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
-import type { Instance } from '../registry/model/instance.ts';
+import { type Instance, weightOf } from '../registry/model/instance.ts';
 import type { DnsAnswer } from './messages.ts';
 
 const recordsMax = 50;
@@ -14,16 +15,16 @@ const recordsMax = 50;
 const ttlSecondsDefault = 5;
 
 /** SRV records if any instance listens on a port, otherwise addresses. */
-export function dnsAnswer(entry: ServiceEntry, dns: DnsNeighbor | undefined): DnsAnswer {
-  const { command, ...answer } = recordsOf(entry, dns?.domain ?? defaultDomain);
+export function dnsAnswer(entry: ServiceEntry, dns: DnsNeighbor | undefined, answered = entry.whole()): DnsAnswer {
+  const { command, ...answer } = recordsOf(entry, answered, dns?.domain ?? defaultDomain);
   return { ...answer, command: `dig @127.0.0.1 -p ${dns?.port ?? 'PORT'} +noall +answer ${command}` };
 }
 
 /** `command`: only the name and the type. */
-function recordsOf(entry: ServiceEntry, domain: string): DnsAnswer {
+function recordsOf(entry: ServiceEntry, answered: Selection, domain: string): DnsAnswer {
   const label = dnsLabel(entry.name, serviceOctetsMax);
   const known = [...entry.whole().members()].map(({ instance }) => instance);
-  const serving = entry.whole().serving.map(({ instance }) => instance);
+  const serving = answered.serving.map(({ instance }) => instance);
   const first = serving.find(({ port }) => port !== 0) ?? known.find(({ port }) => port !== 0);
   if (first === undefined) {
     const name = `${label}.service.${domain}`;
@@ -38,8 +39,8 @@ function recordsOf(entry: ServiceEntry, domain: string): DnsAnswer {
   const above = `${label}.instance.${domain}`;
   const listening = serving.filter((instance) => instance.port !== 0 && transportOf(instance) === transport);
   return answerOf(`_${label}._${transport}.service.${domain}`, 'SRV', listening, (instance) => {
-    const { priority, weight, port } = instance;
-    return `${priority} ${weight} ${port} ${targetOf(instance, above)}.`;
+    const { priority, port } = instance;
+    return `${priority} ${weightOf(instance)} ${port} ${targetOf(instance, above)}.`;
   });
 }
 

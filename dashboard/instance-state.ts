@@ -1,7 +1,7 @@
 // The state of an instance as people see it: its status, and whether somebody wanted that. Server
 // and page use it.
 
-import type { Member } from '../registry/catalog/selection.ts';
+import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { hasNoResult, isInMaintenance } from '../registry/model/verdict.ts';
 
@@ -32,7 +32,7 @@ export function isUnchecked({
   instance,
   createRevision,
   modRevision,
-}: Pick<Member, 'instance' | 'createRevision' | 'modRevision'>): boolean {
+}: Pick<InstanceEntry, 'instance' | 'createRevision' | 'modRevision'>): boolean {
   return createRevision === modRevision && hasNoResult(instance);
 }
 

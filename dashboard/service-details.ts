@@ -9,12 +9,13 @@ import { formatHostPort } from '../common/config/host-port.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { shellWord } from '../common/shell-word.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import type { Member } from '../registry/catalog/selection.ts';
+import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import { type ExplainedInstance, explain } from '../registry/journal/explanation.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { servicePrefix } from '../registry/model/key-layout.ts';
 import { isMaintenance, nodeMaintenanceId, problemOf } from '../registry/model/verdict.ts';
+import { asAnswered } from '../registry/resolve/selector.ts';
 import { dnsAnswer } from './dns-answer.ts';
 import { type InstanceState, isUnchecked, severityOf, stateOf } from './instance-state.ts';
 import type { InstanceDetails, ServiceDetails } from './messages.ts';
@@ -38,7 +39,8 @@ export interface DetailsQuestion {
 export function serviceDetails(question: DetailsQuestion): ServiceDetails | undefined {
   const { catalog, dns, entries, label, leases, nowMs } = question;
   const entry = catalog.service(label);
-  const known = entry === undefined ? [] : [...entry.whole().members()];
+  const answered = entry && asAnswered(entry, catalog.routing.policyOf(entry.label));
+  const known = [...(answered?.members() ?? [])];
   const { instances, gone } = explain({
     service: entry?.name ?? label,
     instances: known.map((member) => ({
@@ -68,13 +70,13 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
       ...(foreign.has(explained.instance) ? { foreignLayout: foreign.get(explained.instance)! } : {}),
     })),
     gone: gone.slice(0, goneMax).map(({ end }) => end),
-    ...(entry === undefined ? {} : { dns: dnsAnswer(entry, dns) }),
+    ...(entry === undefined ? {} : { dns: dnsAnswer(entry, dns, answered) }),
     command: `rollcall explain ${shellWord(name)}`,
   };
 }
 
 /** The names of the layouts of those members whose keys belong to other systems. */
-function foreignLayoutsOf(catalog: Catalog, members: readonly Member[]): ReadonlyMap<Instance, string> {
+function foreignLayoutsOf(catalog: Catalog, members: readonly InstanceEntry[]): ReadonlyMap<Instance, string> {
   const found = new Map<Instance, string>();
   if (catalog.layouts.length === 1) return found;
   const instances = new Set(members.map(({ instance }) => instance));

@@ -6,26 +6,30 @@ import { isServing } from '../registry/model/instance.ts';
 import { tierName } from '../registry/model/nearest-tier.ts';
 import { everyService } from '../registry/model/routing-keys.ts';
 import { policyText } from '../registry/model/service-policy.ts';
-import { wholeService } from '../registry/sites/choice.ts';
-import type { Sites } from '../registry/sites/sites.ts';
+import type { Resolver } from '../registry/resolve/resolver.ts';
+import { asAnswered } from '../registry/resolve/selector.ts';
 import type { DatacenterFacts, MovedService, SiteFacts, ZoneFacts } from './messages.ts';
 
 /** For each list. */
 const rowsMax = 100;
 
 /** Undefined if the cluster has neither zones, nor other datacenters, nor policies. */
-export function siteFacts(catalog: Catalog, sites: Sites | undefined, nowMs: number): SiteFacts | undefined {
+export function siteFacts(catalog: Catalog, resolver: Resolver | undefined, nowMs: number): SiteFacts | undefined {
   const { datacenters, policies } = catalog.routing;
   const zones = zoneFacts(catalog);
   if (zones.length + datacenters.size + policies.size === 0) return undefined;
   return {
-    ...(sites && { home: sites.home }),
+    ...(resolver && { home: resolver.home }),
     zones,
-    datacenters: [...datacenters.values()].map(({ name, urls }) => ({ name, urls, ...linkFacts(sites, name, nowMs) })),
+    datacenters: [...datacenters.values()].map(({ name, urls }) => ({
+      name,
+      urls,
+      ...linkFacts(resolver, name, nowMs),
+    })),
     policies: [...policies]
       .slice(0, rowsMax)
       .map(([service, policy]) => ({ service, text: policy === undefined ? 'cannot be read' : policyText(policy) })),
-    moved: sites === undefined ? [] : movedServices(catalog, sites),
+    moved: resolver === undefined ? [] : movedServices(catalog, resolver),
   };
 }
 
@@ -38,7 +42,7 @@ function zoneFacts(catalog: Catalog): ZoneFacts[] {
   };
   for (const { zone } of catalog.nodes()) if (zone !== undefined) of(zone).nodes++;
   for (const service of catalog.services()) {
-    for (const { instance } of service.whole().members()) {
+    for (const { instance } of asAnswered(service, catalog.routing.policyOf(service.label)).members()) {
       if (instance.zone === undefined) continue;
       const counts = of(instance.zone);
       counts.total++;
@@ -48,8 +52,13 @@ function zoneFacts(catalog: Catalog): ZoneFacts[] {
   return [...zones.values()].sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, rowsMax);
 }
 
-function linkFacts(sites: Sites | undefined, name: string, nowMs: number): Omit<DatacenterFacts, 'name' | 'urls'> {
-  const link = sites?.link(name);
+function linkFacts(
+  resolver: Resolver | undefined,
+  name: string,
+  nowMs: number,
+): Omit<DatacenterFacts, 'name' | 'urls'> {
+  resolver?.list('routing', name, false);
+  const link = resolver?.remotes.get(name);
   if (link === undefined) return {};
   const { freshness, lostForMs, problem } = link;
   if (freshness === 'live') return { freshness };
@@ -57,14 +66,14 @@ function linkFacts(sites: Sites | undefined, name: string, nowMs: number): Omit<
   return { freshness, lostSince: Math.round((nowMs - lostForMs) / 1000) * 1000, ...(problem && { problem }) };
 }
 
-function movedServices(catalog: Catalog, sites: Sites): MovedService[] {
+function movedServices(catalog: Catalog, resolver: Resolver): MovedService[] {
   const { routing } = catalog;
   const known = routing.policies.has(everyService) ? Array.from(catalog.services(), ({ label }) => label) : [];
   const isShort = (label: string): boolean =>
     (catalog.service(label)?.whole().serving.length ?? 0) < (routing.policyOf(label)?.minInstances ?? 0);
   const short = [...routing.policies.keys(), ...known].filter((label) => label !== everyService && isShort(label));
-  for (const label of short.slice(0, rowsMax)) sites.placement(label)?.choose(wholeService);
-  return [...sites.placements]
+  for (const label of short.slice(0, rowsMax)) resolver.resolve({ service: label }, false);
+  return [...resolver.placements]
     .filter(([, { whole }]) => whole.ranked.length > 0 && whole.tier !== whole.tiers[0])
     .slice(0, rowsMax)
     .map(([label, { sinceMs, whole }]) => ({

@@ -3,6 +3,7 @@
 // addresses in the catalog.
 
 import { addressOctets } from '../common/host/address-octets.ts';
+import { byId, byTagName, wholeService } from '../registry/resolve/selector.ts';
 import { withoutDatacenter } from './consul-names.ts';
 import { labelsAbove, nameFromText } from './name.ts';
 import type { Sources } from './owner.ts';
@@ -36,24 +37,17 @@ export function octetsOf(sources: Sources, address: string, steps = 0): readonly
  * The addresses of `host-a.node`, `web-1.web.instance`, `web.service` or `n1.peer` in the catalog
  * and the member list.
  */
-function ownAddresses({ catalog, bootstrap }: Sources, labels: readonly string[]): readonly string[] {
-  const [first = '', second = ''] = labels;
-  const kind = labels.at(-1);
-  const entry = catalog.service(labels.at(-2) ?? '');
-  if (kind === 'service' && entry !== undefined) {
-    const { serving } = labels.length === 2 ? entry.whole() : entry.byTag(labels.slice(0, -2).join('.'));
+function ownAddresses({ bootstrap, registry }: Sources, labels: readonly string[]): readonly string[] {
+  const [first = ''] = labels;
+  const [kind, service] = labels.toReversed();
+  if (service !== undefined && (kind === 'service' || (kind === 'instance' && labels.length === 3))) {
+    const above = labels.slice(0, -2).join('.');
+    const selector = kind === 'instance' ? byId(above) : above === '' ? wholeService : byTagName(above);
+    const { serving } = registry.selectHere(service, selector);
     return serving.slice(0, addressesPerStepMax).map(({ instance }) => instance.address);
-  }
-  if (kind === 'instance' && labels.length === 3) {
-    return (
-      catalog
-        .service(second)
-        ?.byId(first)
-        .serving.map(({ instance }) => instance.address) ?? []
-    );
   }
   const isMember = labels.length === 2 && (kind === 'peer' || kind === 'client');
   const address = isMember ? bootstrap.address(kind, first) : undefined;
-  const node = kind === 'node' ? catalog.nodeNamed(labels.slice(0, -1).join('.'))?.address : undefined;
+  const node = kind === 'node' ? registry.list('nodes')?.nodeNamed(labels.slice(0, -1).join('.'))?.address : undefined;
   return [address, node].filter((each) => each !== undefined);
 }

@@ -2,7 +2,7 @@
 // until that changes. The records of instances are built one instance at a time, because an answer
 // may have room for only 20 of 5,000.
 
-import type { Member, Versioned } from '../registry/catalog/selection.ts';
+import type { InstanceEntry, Versioned } from '../registry/catalog/selection.ts';
 import type { Name } from './name.ts';
 import type { ExtendedError, Rcode } from './protocol.ts';
 import type { AnswerRecord, ResourceRecord } from './record.ts';
@@ -14,12 +14,12 @@ export interface Question {
 
 /** Instances that have records of the requested type, and a function that builds these. */
 export interface InstanceRecords {
-  readonly members: readonly Member[];
+  readonly members: readonly InstanceEntry[];
   /** The `mark` of each member, if available as one array. */
   readonly marks?: Int32Array | undefined;
   /** Whether their priorities may differ. */
   readonly isTiered: boolean;
-  readonly recordsOf: (member: Member) => readonly AnswerRecord[];
+  readonly recordsOf: (member: InstanceEntry) => readonly AnswerRecord[];
 }
 
 export type AnswerRecords = readonly AnswerRecord[] | InstanceRecords;
@@ -39,7 +39,7 @@ export interface Answer {
 export interface Refusal {
   readonly rcode: Rcode;
   readonly extendedError: ExtendedError | undefined;
-  /** What the answer needs is being read. When this resolves with true, ask again. */
+  /** What the answer needs is being read. Ask again when this resolves; after false, without waiting. */
   readonly until?: Promise<boolean>;
 }
 

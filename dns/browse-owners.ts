@@ -2,6 +2,8 @@
 // lists every `_web._tcp.service`; `b`, `db` and `lb` lead to `service`. These names exist at the
 // domain and below `service`.
 
+import { transportOf } from '../registry/catalog/service-entry.ts';
+import { asAnswered } from '../registry/resolve/selector.ts';
 import type { Name } from './name.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';
@@ -22,11 +24,13 @@ export function browseOwner(sources: Sources, name: Name, labels: readonly strin
   return owner(catalog, (type) => (type === RecordType.PTR ? serviceTypeRecords(sources, name) : []));
 }
 
-function serviceTypeRecords({ zone, catalog, remote }: Sources, name: Name): AnswerRecord[] {
+function serviceTypeRecords({ zone, registry, remote }: Sources, name: Name): AnswerRecord[] {
   const records: AnswerRecord[] = [];
-  for (const entry of catalog.services()) {
-    for (const transport of entry.transports()) {
-      if (entry.byTransport(transport).serving.length === 0) continue;
+  const catalog = registry.list('everything');
+  for (const entry of catalog?.services() ?? []) {
+    const { serving } = asAnswered(entry, catalog!.routing.policyOf(entry.label));
+    const transports = new Set(serving.map(({ instance }) => transportOf(instance)));
+    for (const transport of transports) {
       const target = transportName(zone, entry.label, transport, remote);
       records.push({ record: pointerRecord(name, zone.ttlSeconds, target), glue: [] });
     }

@@ -5,7 +5,7 @@
 // same instances. Weights are not considered here but among the selected instances (rotation.ts);
 // otherwise they would count twice.
 
-import { type Member, marksOf } from '../registry/catalog/selection.ts';
+import { type InstanceEntry, marksOf } from '../registry/catalog/selection.ts';
 import { spreadBits } from '../registry/model/dns-label.ts';
 import type { InstanceRecords } from './answer.ts';
 
@@ -33,9 +33,9 @@ export function firstInOrder(
   { members, marks, isTiered }: Pick<InstanceRecords, 'members' | 'marks' | 'isTiered'>,
   client: number,
   count: number,
-): readonly Member[] {
+): readonly InstanceEntry[] {
   if (!isTiered) return firstByRank(members, marks ?? marksOf(members), { client, count });
-  const chosen: Member[] = [];
+  const chosen: InstanceEntry[] = [];
   for (const tier of tiersOf(members)) {
     chosen.push(...firstByRank(tier, marksOf(tier), { client, count: count - chosen.length }));
     if (chosen.length >= count) break;
@@ -44,8 +44,8 @@ export function firstInOrder(
 }
 
 /** Groups by priority, the best first. */
-function tiersOf(members: readonly Member[]): readonly (readonly Member[])[] {
-  const tiers = new Map<number, Member[]>();
+function tiersOf(members: readonly InstanceEntry[]): readonly (readonly InstanceEntry[])[] {
+  const tiers = new Map<number, InstanceEntry[]>();
   for (const member of members) {
     const { priority } = member.instance;
     const tier = tiers.get(priority);
@@ -60,10 +60,10 @@ function tiersOf(members: readonly Member[]): readonly (readonly Member[])[] {
  * in advance. This avoids sorting them all.
  */
 function firstByRank(
-  members: readonly Member[],
+  members: readonly InstanceEntry[],
   marks: Int32Array,
   { client, count }: { readonly client: number; readonly count: number },
-): readonly Member[] {
+): readonly InstanceEntry[] {
   for (let share = (count + 4 * Math.sqrt(count) + 8) / members.length; ; share *= 2) {
     const limit = share * 2 ** 32;
     const first: { readonly rank: number; readonly index: number }[] = [];

@@ -1,7 +1,7 @@
 // The counters of the responder as metrics.
 
 import type { MetricsRegistry } from '../common/operations/metrics.ts';
-import type { Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { Freshness } from '../registry/catalog/source.ts';
 import type { DnsStats } from './stats.ts';
 
 type CounterName = { [Name in keyof DnsStats]: DnsStats[Name] extends number ? Name : never }[keyof DnsStats];

@@ -4,7 +4,7 @@
 // retry over TCP. client-order.ts selects the instances. Answers that exceed even the limit of TCP
 // have no TC, because there is no larger transport.
 
-import type { Member } from '../registry/catalog/selection.ts';
+import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import { type Answer, type AnswerRecords, type InstanceRecords, isEmpty, type Question } from './answer.ts';
 import { firstInOrder } from './client-order.ts';
 import type { MessageWriter } from './message-writer.ts';
@@ -89,7 +89,8 @@ function* inRegistryOrder(answers: AnswerRecords): Iterable<AnswerRecord> {
     return;
   }
   const { members, recordsOf } = answers;
-  const byPriority = (a: Member, b: Member) => a.instance.priority - b.instance.priority || a.mark - b.mark;
+  const byPriority = (a: InstanceEntry, b: InstanceEntry) =>
+    a.instance.priority - b.instance.priority || a.mark - b.mark;
   for (const member of members.length > 1 ? members.toSorted(byPriority) : members) yield* recordsOf(member);
 }
 

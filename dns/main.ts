@@ -16,8 +16,8 @@ import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import { urlOf } from '../common/serve/client-port.ts';
 import { readServerTls } from '../common/tls/server-tls.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import type { Freshness } from '../registry/catalog/catalog-feed.ts';
 import { HostAddresses } from '../registry/catalog/host-addresses.ts';
+import type { Freshness } from '../registry/catalog/source.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { outdatedMsMax } from './answer-cache.ts';
@@ -84,7 +84,8 @@ export async function serve(
 ): Promise<RunningDns> {
   const settings = readSettings(values);
   const { listen, zone, bootstrap: fixedMembers } = settings;
-  const { catalog, feed, sites } = registry;
+  const { resolver } = registry;
+  const { status } = resolver;
   const stats = createStats();
   const bootstrap = new BootstrapNames(fixedMembers);
   const isOwn = (host: string) => zoneOf(zone, nameFromText(host)) !== undefined;
@@ -99,22 +100,20 @@ export async function serve(
   });
   const follow = (): void => {
     stats.unreadableValues = registry.unreadableValues;
-    hosts.follow(sites.hostNames);
+    hosts.follow(resolver.hostNames);
     threads?.update();
-    if (feed.freshness !== 'loading') registryWasRead();
+    if (status.freshness !== 'loading') registryWasRead();
   };
   const unfollow = registry.onChange(follow);
   follow();
   const members = memberFeed({ service, bootstrap, clock, log });
   const view = {
     zone,
-    catalog,
     bootstrap,
     hosts,
-    sites,
-    need: values.follow === 'all' ? undefined : feed.need.bind(feed),
+    resolver,
     get freshness(): Freshness {
-      return feed.freshness;
+      return status.freshness;
     },
   };
   // Rotating answers needs many random numbers that need not be secret, so a cheap generator with a
@@ -139,14 +138,14 @@ export async function serve(
   registerDnsMetrics(
     metrics,
     () => threads?.stats ?? stats,
-    () => feed.freshness,
+    () => status.freshness,
   );
-  const metricsPort = await openMetricsPort({ values, metrics, feed, isStarting, clock, log });
+  const metricsPort = await openMetricsPort({ values, metrics, feed: status, isStarting, clock, log });
   // Costly answers may be sent for a moment after a change.
   registry.answer({ ttlSeconds: Math.floor(values.ttl / 1000) + outdatedMsMax / 1000 });
   members.start();
   forwarder?.start();
-  if (hasInherited() || registry.hasCopy) {
+  if (hasInherited() || (await registry.hasCopy)) {
     const timer = clock.after(registryMsMax, registryWasRead);
     await registryRead;
     timer.cancel();
@@ -172,8 +171,8 @@ export async function serve(
       isRecursive: forwarder !== undefined,
       responder,
       stats,
-      freshness: () => feed.freshness,
-      sites,
+      freshness: () => status.freshness,
+      sites: resolver,
       isBusy: busyMeter(),
       startThread,
       clock,
@@ -193,9 +192,9 @@ export async function serve(
     get stats() {
       return threads?.stats ?? stats;
     },
-    catalog,
+    catalog: status.catalog,
     get freshness() {
-      return feed.freshness;
+      return status.freshness;
     },
     stop() {
       stopped ??= stopAll();

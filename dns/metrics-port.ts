@@ -13,12 +13,12 @@ import type { ListenAddress } from '../common/serve/client-port.ts';
 import { openOperationsPort } from '../common/serve/operations-port.ts';
 import { type ListenerTlsValues, readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { productVersion } from '../common/version.ts';
-import type { CatalogFeed, Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { Freshness, Source } from '../registry/catalog/source.ts';
 
 export interface MetricsPortOptions {
   readonly values: ListenerTlsValues & { readonly listenMetricsUrls: readonly string[] };
   readonly metrics: MetricsRegistry;
-  readonly feed: Pick<CatalogFeed, 'freshness'>;
+  readonly feed: Pick<Source, 'freshness'>;
   /** See `SharedParts`. */
   readonly isStarting: () => boolean;
   readonly clock: Clock;

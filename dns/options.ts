@@ -19,7 +19,7 @@ import { type BootstrapMember, parseMemberUrl } from './bootstrap.ts';
 import { forwarders } from './forwarding.ts';
 import type { ListenAddress } from './listeners.ts';
 import { nameFromText } from './name.ts';
-import { type Network, parseNetwork } from './recursion/client-networks.ts';
+import { type Network, parseNetwork, privateNetworks } from './recursion/client-networks.ts';
 import { createZone, domainOctetsMax, type Zone } from './zone.ts';
 
 const dns = 'DNS';
@@ -82,7 +82,7 @@ export const options = defineOptions({
   },
   'recursor-clients': {
     kind: 'list',
-    default: '127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,169.254.0.0/16,100.64.0.0/10,::1,fc00::/7,fe80::/10',
+    default: privateNetworks,
     placeholder: 'NETWORK,…',
     section: dns,
     help: 'networks whose clients may use the recursors; this machine always may',

@@ -2,10 +2,10 @@
 
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Versioned } from '../registry/catalog/selection.ts';
-import type { ServiceEntry } from '../registry/catalog/service-entry.ts';
 import type { AnswerRecords } from './answer.ts';
 import type { BootstrapNames } from './bootstrap.ts';
 import type { AnswerRecord, ResourceRecord } from './record.ts';
+import type { RegistryLookup } from './registry-lookup.ts';
 import type { Zone } from './zone.ts';
 
 /** The known addresses of host names outside the zone (registry/catalog/host-addresses.ts). */
@@ -16,23 +16,14 @@ export interface KnownHosts extends Versioned {
   octets(host: string): readonly Buffer[] | undefined;
 }
 
-export type ServiceView = Pick<
-  ServiceEntry,
-  'version' | 'whole' | 'byTag' | 'hasTagBelow' | 'byTransport' | 'bySpoken' | 'byId'
->;
-
-export interface ServiceLookup {
-  service(label: string): ServiceView | undefined;
-}
-
 /** The data from which owners are built. */
 export interface Sources {
   readonly zone: Zone;
-  readonly catalog: Catalog;
-  /** The name of the other datacenter whose catalog that is. */
-  readonly remote?: string;
-  /** The services as their policies give them; default: as the catalog has them. */
-  readonly services?: ServiceLookup;
+  readonly registry: RegistryLookup;
+  /** For serial numbers, and for answers that any change may outdate. */
+  readonly catalog: Pick<Catalog, 'revision' | 'version'>;
+  /** The name of the other datacenter that the query is about. */
+  readonly remote?: string | undefined;
   readonly bootstrap: BootstrapNames;
   readonly hosts: KnownHosts;
 }

@@ -115,8 +115,9 @@ function nodeOwner(sources: Sources, name: Name, labels: readonly string[]): Own
   const { zone, catalog, bootstrap, hosts } = sources;
   if (labels.length === 0) return emptyOwner(catalog);
   const nodeName = labels.join('.');
-  const node = catalog.nodeNamed(nodeName);
-  if (node === undefined) return catalog.hasNodeBelow(nodeName) ? emptyOwner(catalog) : undefined;
+  const nodes = sources.registry.list('nodes');
+  const node = nodes?.nodeNamed(nodeName);
+  if (node === undefined) return nodes?.hasNodeBelow(nodeName) ? emptyOwner(catalog) : undefined;
   const ttl = zone.ttlSeconds;
   return owner(new Versions(catalog, bootstrap, hosts), (type) => {
     if (type === RecordType.TXT) return bare(nodeTexts(name, ttl, node.meta), type);

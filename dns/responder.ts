@@ -6,7 +6,8 @@
 import { Buffer } from 'node:buffer';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
-import type { Freshness } from '../registry/catalog/catalog-feed.ts';
+import type { Freshness } from '../registry/catalog/source.ts';
+import { waitsMax } from '../registry/resolve/resolution.ts';
 import type { Refusal } from './answer.ts';
 import {
   AnswerCache,
@@ -36,7 +37,7 @@ export interface MainThread {
   readonly freshness: Freshness;
   readonly isRecursive: boolean;
   /** The main thread outdates the answers that it has handed out. */
-  readonly sites?: undefined;
+  readonly resolver?: undefined;
   /**
    * The response, or undefined if too many queries are waiting. The promise never rejects. `packet`
    * may change after the call.
@@ -77,9 +78,8 @@ const verdictRcodes: Readonly<Record<Exclude<Verdict, 'ok' | 'drop'>, Rcode>> = 
   badvers: Rcode.BADVERS,
 };
 
-/** Queries that wait for the first read of a service, and how many reads one of them may need. */
+/** Queries that wait for the first read of a service. */
 const waitingMax = 4_096;
-const waitsMax = 3;
 
 const noOpt = Buffer.alloc(0);
 
@@ -102,7 +102,7 @@ export class Responder {
   readonly #query = new Query();
   readonly #opts = new Map<number, Buffer>();
   #cachedFreshness: Freshness;
-  #cachedSites: number | undefined;
+  #cachedVersion: number | undefined;
   #waiting = 0;
 
   constructor({ view, clock, random, stats, udpOctetsMax, isLocal, host, forwarder, cacheBounds }: ResponderOptions) {
@@ -161,12 +161,12 @@ export class Responder {
   #answer(query: Query, client: Client, waits = 0): Buffer | Promise<Buffer> {
     const view = this.#view;
     const { freshness } = view;
-    const sites = view.sites?.version;
-    if (freshness !== this.#cachedFreshness || sites !== this.#cachedSites) {
+    const version = view.resolver?.version;
+    if (freshness !== this.#cachedFreshness || version !== this.#cachedVersion) {
       // Cached answers may have expired, or the catalog has been loaded, or a policy has changed.
       this.#cache.clear();
       this.#cachedFreshness = freshness;
-      this.#cachedSites = sites;
+      this.#cachedVersion = version;
     }
     const opt = query.hasEdns ? this.#opt(query, freshness) : noOpt;
     const recipient = this.#recipient(query, client, opt);
@@ -176,8 +176,13 @@ export class Responder {
       this.#stats.cacheMisses++;
       // The last two octets of the key are the type; the rest is the name.
       const question = { name: query.key.slice(0, -2), type: query.type };
-      const made = this.#cache.add(query.key, question, recipient, () => resolve(view, question));
-      if ('rcode' in made) return this.#wait(query, client, made, waits) ?? this.#decline(query, client, made);
+      const mayWait = waits < waitsMax && this.#waiting < waitingMax;
+      const made = this.#cache.add(query.key, question, recipient, () => resolve(view, question, mayWait));
+      if ('rcode' in made) {
+        return made.until === undefined
+          ? this.#decline(query, client, made)
+          : this.#wait(query, client, made.until, waits);
+      }
       kept = made;
     } else {
       this.#stats.cacheHits++;
@@ -200,17 +205,15 @@ export class Responder {
     return this.#forward(query, client, refusal) ?? this.#refuse(query, refusal);
   }
 
-  /** Undefined if there is nothing to wait for, or no room. */
-  #wait({ packet }: Query, client: Client, refusal: Refusal, waits: number): Promise<Buffer> | undefined {
-    if (refusal.until === undefined || this.#waiting >= waitingMax || waits >= waitsMax) return undefined;
+  #wait({ packet }: Query, client: Client, until: Promise<boolean>, waits: number): Promise<Buffer> {
     // A copy, because the query and its packet are reused.
     const kept = Buffer.from(packet);
     this.#waiting++;
-    return refusal.until.then((isMet) => {
+    return until.then((wasInTime) => {
       this.#waiting--;
       const query = this.#query;
       query.read(kept);
-      return isMet ? this.#answer(query, client, waits + 1) : this.#decline(query, client, refusal);
+      return this.#answer(query, client, wasInTime ? waits + 1 : waitsMax);
     });
   }
 

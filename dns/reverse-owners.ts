@@ -1,16 +1,22 @@
 // Reverse lookups of registered addresses: `5.0.0.10.in-addr.arpa` leads to the node at 10.0.0.5,
 // or to an instance there if no node is registered. That name leads back to the address, which
 // programs check. All other reverse names are not ours: the recursor may know them.
+//
+// A host that follows only some services reads all of them for a private address. Programs look up
+// public addresses all the time, so for those it uses what it has.
 
+import type { Catalog } from '../registry/catalog/catalog.ts';
 import { dnsNamesOf } from '../registry/catalog/node-index.ts';
-import { dnsLabel, instanceLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
-import { isServing } from '../registry/model/instance.ts';
+import { instanceLabel, labelOfService } from '../registry/model/dns-label.ts';
+import { byId } from '../registry/resolve/selector.ts';
 import { labelsAbove, type Name, nameFromText, nameOctetsMax, nameOf } from './name.ts';
 import { bare, type Owner, owner, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';
+import { isInNetwork, parseNetwork, privateNetworks } from './recursion/client-networks.ts';
 import { pointerRecord } from './service-records.ts';
 import { soaRecord } from './zone.ts';
 
+const ownNetworks = privateNetworks.split(',').map((text) => parseNetwork(text)!);
 const reverse4 = nameFromText('in-addr.arpa');
 const reverse6 = nameFromText('ip6.arpa');
 
@@ -18,12 +24,15 @@ const reverse6 = nameFromText('ip6.arpa');
 export function reverseOwner(sources: Sources, name: Name): Owner | undefined {
   const address = reversedAddress(name);
   if (address === undefined || isEverywhere(address)) return undefined;
-  const { zone, catalog } = sources;
-  const [occupant] = catalog.at(address);
-  if (occupant === undefined) return undefined;
+  const { zone, registry } = sources;
+  const catalog = registry.list(
+    ownNetworks.some((network) => isInNetwork(address, network)) ? 'everything' : 'routing',
+  );
+  const [occupant] = catalog?.at(address) ?? [];
+  if (catalog === undefined || occupant === undefined) return undefined;
   return owner(catalog, (type) => {
     if (type === RecordType.SOA) return bare([soaRecord(zone, name, catalog.revision, zone.ttlSeconds)], type);
-    const target = type === RecordType.PTR ? nameAt(sources, address) : undefined;
+    const target = type === RecordType.PTR ? nameAt(sources, catalog, address) : undefined;
     return target === undefined ? [] : bare([pointerRecord(name, zone.ttlSeconds, target)], type);
   });
 }
@@ -52,7 +61,7 @@ export function isLoopback(address: Buffer): boolean {
 }
 
 /** Always the same name while the registry is unchanged, because logs and access rules use it. */
-function nameAt({ zone, catalog }: Sources, address: Buffer): Name | undefined {
+function nameAt({ zone, registry }: Sources, catalog: Catalog, address: Buffer): Name | undefined {
   const nodes: Name[] = [];
   const instances: Name[] = [];
   for (const occupant of catalog.at(address)) {
@@ -63,9 +72,11 @@ function nameAt({ zone, catalog }: Sources, address: Buffer): Name | undefined {
         .map((text) => nameFromText(`${text}.node`) + zone.apex)
         .find((name) => name.length <= nameOctetsMax);
       if (own !== undefined) nodes.push(own);
-    } else if (isServing(occupant.member.instance)) {
+    } else {
       const { instance } = occupant.member;
-      instances.push(nameOf(instanceLabel(instance), dnsLabel(instance.service, serviceOctetsMax)) + zone.instances);
+      const [label, service] = [instanceLabel(instance), labelOfService(instance.service)];
+      if (registry.select(service, byId(label)).serving.length > 0)
+        instances.push(nameOf(label, service) + zone.instances);
     }
   }
   return least(nodes) ?? least(instances);

@@ -13,10 +13,11 @@
 
 import { partOf, type Selection } from '../registry/catalog/selection.ts';
 import { transportOf } from '../registry/catalog/service-entry.ts';
+import { byId, byTagName, type Selector, wholeService } from '../registry/resolve/selector.ts';
 import type { AnswerRecords } from './answer.ts';
 import { browseOwner } from './browse-owners.ts';
 import type { Name } from './name.ts';
-import { emptyOwner, type Owner, owner, type ServiceView, type Sources } from './owner.ts';
+import { emptyOwner, type Owner, owner, type Sources } from './owner.ts';
 import { RecordType } from './protocol.ts';
 import { bindingRecords } from './service-bindings.ts';
 import {
@@ -36,30 +37,37 @@ export function serviceOwner(sources: Sources, name: Name, labels: readonly stri
   const last = labels.at(-1);
   if (last === undefined) return emptyOwner(sources.catalog);
   if (last.startsWith('_')) return underscoreOwner(sources, name, labels);
-  const entry = serviceOf(sources, last);
-  if (entry !== undefined) {
-    if (labels.length === 1) return instancesOwner(sources, name, entry.whole());
-    const tag = labels.slice(0, -1).join('.');
-    const found = instancesOwner(sources, name, entry.byTag(tag));
-    if (found !== undefined) return found;
-    if (entry.hasTagBelow(tag)) return emptyOwner(entry);
-    const spoken = transports.has(labels.at(-2)!) ? spokenOwner(sources, name, entry, labels.slice(0, -1)) : undefined;
-    if (spoken !== undefined) return spoken;
-  }
-  return labels.length > 2 ? taggedSrvOwner(sources, name, labels) : undefined;
+  const { registry } = sources;
+  if (labels.length === 1) return instancesOwner(sources, name, registry.select(last, wholeService));
+  const tag = labels.slice(0, -1).join('.');
+  const tagged = instancesOwner(sources, name, registry.select(last, byTagName(tag)));
+  // Tags that end with this one make the name exist.
+  const found = tagged ?? ownerAbove(registry.select(last, byTagName(`.${tag}`)));
+  if (found !== undefined) return found;
+  const spoken = transports.has(labels.at(-2)!) ? spokenOwner(sources, name, labels) : undefined;
+  return spoken ?? (labels.length > 2 ? taggedSrvOwner(sources, name, labels) : undefined);
 }
 
 /** `labels` are the labels above `instance`. */
 export function instanceOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
   const [id, service] = labels.length === 1 ? [undefined, labels[0]!] : labels;
   if (service === undefined) return emptyOwner(sources.catalog);
-  const entry = sources.catalog.service(service);
-  if (entry === undefined || labels.length > 2) return undefined;
-  return id === undefined ? emptyOwner(entry) : instancesOwner(sources, name, entry.byId(id), true);
+  if (labels.length > 2) return undefined;
+  if (id === undefined) return ownerAbove(sources.registry.selectHere(service, wholeService));
+  return instancesOwner(sources, name, sources.registry.select(service, byId(id)), true);
 }
 
-function serviceOf({ catalog, services = catalog }: Sources, label: string): ServiceView | undefined {
-  return services.service(label);
+function byTransport(transport: string): Selector {
+  return { key: `_${transport}`, select: (entry) => entry.byTransport(transport) };
+}
+
+function bySpoken(protocol: string, transport: string): Selector {
+  return { key: `_${protocol}._${transport}`, select: (entry) => entry.bySpoken(protocol, transport) };
+}
+
+/** A name that exists if these instances do, because they have names below it. */
+function ownerAbove(selection: Selection): Owner | undefined {
+  return selection.size === 0 ? undefined : emptyOwner(selection);
 }
 
 /** Instances by their plain name. If there are none, the name does not exist. */
@@ -85,28 +93,33 @@ function underscoreOwner(sources: Sources, name: Name, labels: readonly string[]
   if (service === undefined) return emptyOwner(undefined);
   if (!transports.has(second)) return labels.length === 2 ? taggedSrvOwner(sources, name, labels) : undefined;
   const transport = second.slice(1);
-  const entry = service.startsWith('_') ? serviceOf(sources, service.slice(1)) : undefined;
-  const selection = entry?.byTransport(transport);
-  if (entry === undefined || selection === undefined || selection.size === 0) return undefined;
+  if (!service.startsWith('_')) return undefined;
+  const label = service.slice(1);
+  const selection = sources.registry.select(label, byTransport(transport));
+  if (selection.size === 0) return undefined;
   if (instance === undefined) {
     return owner(dependenciesOf(sources, selection), (type) => {
       const subject = { sources, name, selection };
       return type === RecordType.PTR ? browseRecords(subject) : placeRecords(subject, type);
     });
   }
-  if (instance === subtypeLabel) return subtypeOwner(sources, name, entry, { transport, labels: labels.slice(0, -3) });
-  return labels.length === 3 ? sdInstanceOwner(sources, name, entry, { transport, id: instance }) : undefined;
+  if (instance !== subtypeLabel) {
+    return labels.length === 3 ? sdInstanceOwner(sources, name, { label, transport, id: instance }) : undefined;
+  }
+  if (labels.length === 3) return hasTags(selection) ? emptyOwner(selection) : undefined;
+  return subtypeOwner(sources, name, { label, transport, tag: labels.slice(0, -3).join('.') });
 }
 
 /**
  * `_http._tcp.web`: clients ask for such a name if they have a host name and know what they want to
  * speak with it (nginx, SIP, XMPP).
  */
-function spokenOwner(sources: Sources, name: Name, entry: ServiceView, labels: readonly string[]): Owner | undefined {
-  const [transport = '', protocol] = labels.toReversed();
-  if (protocol === undefined) return entry.byTransport(transport.slice(1)).size === 0 ? undefined : emptyOwner(entry);
-  const selection = entry.bySpoken(protocol.slice(1), transport.slice(1));
-  if (labels.length > 2 || !protocol.startsWith('_') || selection.size === 0) return undefined;
+function spokenOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+  const [service = '', transport = '', protocol] = labels.toReversed();
+  if (protocol === undefined) return ownerAbove(sources.registry.select(service, byTransport(transport.slice(1))));
+  if (labels.length > 3 || !protocol.startsWith('_')) return undefined;
+  const selection = sources.registry.select(service, bySpoken(protocol.slice(1), transport.slice(1)));
+  if (selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) => placeRecords({ sources, name, selection }, type));
 }
 
@@ -114,8 +127,8 @@ function spokenOwner(sources: Sources, name: Name, entry: ServiceView, labels: r
 function taggedSrvOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
   const [service = '', ...tag] = labels;
   if (!service.startsWith('_') || !tag[0]?.startsWith('_')) return undefined;
-  const selection = serviceOf(sources, service.slice(1))?.byTag(tag.join('.').slice(1));
-  if (selection === undefined || selection.size === 0) return undefined;
+  const selection = sources.registry.select(service.slice(1), byTagName(tag.join('.').slice(1)));
+  if (selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) => placeRecords({ sources, name, selection }, type));
 }
 
@@ -125,30 +138,24 @@ function placeRecords(subject: Subject, type: number): AnswerRecords | 'unknown'
   return type === RecordType.A || type === RecordType.AAAA ? addressRecords(subject, type) : [];
 }
 
-interface Subtype {
+/** A service with one transport: `_web._tcp`. */
+interface ServiceType {
+  readonly label: string;
   readonly transport: string;
-  readonly labels: readonly string[];
 }
 
-function subtypeOwner(sources: Sources, name: Name, entry: ServiceView, subtype: Subtype): Owner | undefined {
-  if (subtype.labels.length === 0) return hasTags(entry.byTransport(subtype.transport)) ? emptyOwner(entry) : undefined;
-  const tag = subtype.labels.join('.');
-  const selection = tag.startsWith('_')
-    ? withTransport(entry, entry.byTag(tag.slice(1)), subtype.transport)
-    : undefined;
-  if (selection === undefined || selection.size === 0) return undefined;
+function subtypeOwner(sources: Sources, name: Name, of: ServiceType & { readonly tag: string }): Owner | undefined {
+  const { label, tag, transport } = of;
+  if (!tag.startsWith('_')) return undefined;
+  const selection = withTransport(sources.registry.select(label, byTagName(tag.slice(1))), transport);
+  if (selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) =>
     type === RecordType.PTR ? browseRecords({ sources, name, selection }) : [],
   );
 }
 
-function sdInstanceOwner(
-  sources: Sources,
-  name: Name,
-  entry: ServiceView,
-  { transport, id }: { transport: string; id: string },
-): Owner | undefined {
-  const selection = withTransport(entry, entry.byId(id), transport);
+function sdInstanceOwner(sources: Sources, name: Name, of: ServiceType & { readonly id: string }): Owner | undefined {
+  const selection = withTransport(sources.registry.select(of.label, byId(of.id)), of.transport);
   if (selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) => {
     const subject = { sources, name, selection };
@@ -157,9 +164,9 @@ function sdInstanceOwner(
   });
 }
 
-function withTransport(entry: ServiceView, selection: Selection, transport: string): Selection {
+function withTransport(selection: Selection, transport: string): Selection {
   return partOf(
-    entry,
+    selection,
     [...selection.members()].filter(({ instance }) => transportOf(instance) === transport),
   );
 }

@@ -5,10 +5,10 @@
 
 import { isIP } from 'node:net';
 import { addressOctets } from '../common/host/address-octets.ts';
-import type { Member, Selection, Versioned } from '../registry/catalog/selection.ts';
+import type { InstanceEntry, Selection, Versioned } from '../registry/catalog/selection.ts';
 import { transportOf } from '../registry/catalog/service-entry.ts';
 import { dnsLabel, instanceLabel, labelOctetsMax, serviceOctetsMax } from '../registry/model/dns-label.ts';
-import type { Instance } from '../registry/model/instance.ts';
+import { type Instance, weightOf } from '../registry/model/instance.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import { type Name, nameFromText, nameOctetsMax, nameOf } from './name.ts';
@@ -36,7 +36,7 @@ export function addressRecords({ sources, name, selection }: Subject, type: numb
   const { serving, traits } = selection;
   const family = type === RecordType.A ? 4 : 6;
   let isUnknown = false;
-  const isFitting = (member: Member): boolean => {
+  const isFitting = (member: InstanceEntry): boolean => {
     if (member.family !== 0) return member.family === family;
     const addresses = octetsOf(sources, member.instance.address);
     isUnknown ||= addresses === undefined;
@@ -52,7 +52,7 @@ export function addressRecords({ sources, name, selection }: Subject, type: numb
     isTiered: traits.isTiered,
     recordsOf({ instance }) {
       const addresses = (octetsOf(sources, instance.address) ?? []).filter((octets) => typeOf(octets) === type);
-      const share = { priority: instance.priority, weight: instance.weight / addresses.length };
+      const share = { priority: instance.priority, weight: weightOf(instance) / addresses.length };
       return addresses.map((octets) => ({ record: octetsRecord(name, octets, ttl), glue: [], share }));
     },
   };
@@ -92,7 +92,7 @@ const browsingOctets = 6;
  * The instances that records may point to. One that does not listen has only addresses, because
  * clients would really use port 0. So has one whose name would be too long with its datacenter.
  */
-export function listening(zone: Zone, selection: Selection): readonly Member[] {
+export function listening(zone: Zone, selection: Selection): readonly InstanceEntry[] {
   const { serving, traits } = selection;
   const members = traits.withoutPort === 0 ? serving : serving.filter(({ instance }) => instance.port !== 0);
   const room = nameOctetsMax - browsingOctets - instancesName(zone, selection).length - 1;
@@ -108,11 +108,12 @@ interface SrvPlace {
 }
 
 function srvRecord({ sources, name, ttl, above }: SrvPlace, instance: Instance): AnswerRecord {
-  const { priority, weight, port } = instance;
+  const { priority, port } = instance;
+  const weight = weightOf(instance);
   const target = targetOf(instance, above);
   const glue = (octetsOf(sources, instance.address) ?? []).map((octets) => octetsRecord(target, octets, ttl));
   const data = { kind: 'srv', priority, weight, port, target } as const;
-  return { record: { name, type: RecordType.SRV, ttl, data }, glue, share: instance };
+  return { record: { name, type: RecordType.SRV, ttl, data }, glue, share: data };
 }
 
 /**

@@ -106,7 +106,7 @@ export async function openServicePorts(
       ...(http === undefined ? [] : [{ address: http.address, allows: 'use every service over HTTP' }]),
     ],
     status: () => ({
-      registry: registry.feed.freshness,
+      registry: registry.resolver.status.freshness,
       ...statusReport(table.routes(), services.balancer, clock.monotonicMs()),
     }),
     async reload() {

@@ -1,30 +1,40 @@
-// The registry as one process has it: one catalog with its feed and its saved copy, one candidacy
-// for the keeper, one record for drains, and its links to other datacenters. Agent, DNS responder
-// and proxy get it as an argument, so in one process they share it, and cannot disagree.
+// The registry as one process has it: its datacenters, the resolver on top of them, one candidacy
+// for the keeper, and one record for drains. Agent, DNS responder and proxy get it as an argument,
+// so in one process they share it, and cannot disagree.
 
+import type { Service } from '../common/api/generated/service.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
-import { Catalog } from './catalog/catalog.ts';
-import { CatalogFeed } from './catalog/catalog-feed.ts';
-import { type OpenTraffic, ReaderPresence } from './catalog/reader-presence.ts';
-import { openRegistryCopy, type RegistryCopy, type RegistryCopyOptions } from './catalog/registry-copy.ts';
+import { type OpenTraffic, openField, ReaderPresence, type ReaderState } from './catalog/reader-presence.ts';
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { createKeeper } from './create-keeper.ts';
+import { Datacenter } from './follow/datacenter.ts';
+import { Datacenters } from './follow/datacenters.ts';
+import { OwnInstances, type OwnRecords } from './follow/own-instances.ts';
+import {
+  type CopyMedium,
+  type CopySource,
+  openRegistryCopy,
+  type RegistryCopyOptions,
+} from './follow/registry-copy.ts';
+import type { RemoteLinkOptions } from './follow/remote-link.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import type { Probes } from './keeper/probe-queue.ts';
+import { Resolver } from './resolve/resolver.ts';
 import { remoteAccess } from './sites/remote-access.ts';
 import { homeOf } from './sites/site-options.ts';
-import { Sites, type SitesOptions } from './sites/sites.ts';
 
 export interface HostRegistryOptions extends RoleEnvironment {
-  readonly service: RegistryCopyOptions['service'];
+  readonly service: Service & CopySource;
   readonly values: RegistryValues & RegistryCopyOptions['values'];
   /** Who this process is, for operators: `dns on host-a`. */
   readonly name: string;
   /** Default: over the network, with the files in --datacenter-dir. */
-  readonly access?: SitesOptions['access'];
+  readonly access?: RemoteLinkOptions['access'];
   /** For the keeper. Default: over the network. */
   readonly probes?: Probes;
+  /** For the saved copies. Default: the disk. */
+  readonly medium?: CopyMedium;
 }
 
 /** What a role adds to the record for drains. */
@@ -35,95 +45,82 @@ export interface Answering {
 }
 
 export class HostRegistry {
-  readonly catalog: Catalog;
-  readonly feed: CatalogFeed;
-  readonly sites: Sites;
-  /** How many values could not be read so far. */
-  unreadableValues = 0;
+  readonly resolver: Resolver;
+  readonly home: Datacenter;
+  readonly datacenters: Datacenters;
+  /** Resolves with whether there may be a saved copy. */
+  readonly hasCopy: Promise<boolean>;
+  readonly #options: HostRegistryOptions;
   readonly #keeper: Keeper;
   readonly #presence: ReaderPresence;
-  readonly #copy: RegistryCopy | undefined;
-  readonly #followServices: readonly string[];
+  readonly #own: OwnInstances;
   readonly #listeners = new Set<() => void>();
   readonly #answering: Answering[] = [];
+  /** The datacenters and services that are followed for good. */
+  readonly #kept = new Set<string>();
+  /** What the keeper and the record for drains have been told. */
+  #told: { readonly hasKeeper?: boolean; readonly drains?: string } = {};
   #isReading = false;
   #leaving: Promise<unknown> | undefined;
 
-  /** Throws a UsageError for invalid prefixes. Nothing is read or written yet. */
-  constructor(options: HostRegistryOptions, copy?: RegistryCopy) {
-    const { log, values } = options;
+  /** Throws a UsageError for invalid prefixes. Nothing is read from the cluster or written yet. */
+  constructor(options: HostRegistryOptions) {
+    const { values } = options;
     const prefix = withSlash(values.prefix);
-    const answering = this.#answering;
-    this.catalog = new Catalog(layoutsOf(values), ({ key, problem, modRevision }) => {
-      this.unreadableValues++;
-      log.warn('cannot read a registry value; omitting it from answers', { key, problem, modRevision });
-    });
-    this.#copy = copy;
-    this.#followServices = values.followServices;
-    this.#keeper = createKeeper({ ...options, prefix }, options.probes);
-    this.#presence = new ReaderPresence({
-      ...options,
-      prefix,
-      get ttlSeconds() {
-        return Math.max(0, ...answering.map(({ ttlSeconds = 0 }) => ttlSeconds));
-      },
-      revision: () => this.catalog.revision,
-      follows: () => this.feed.follower?.drainedRevisions,
-      openTraffic: () => answering.flatMap(({ openTraffic }) => openTraffic?.() ?? []),
-    });
-    const tell = (): void => {
-      for (const listener of this.#listeners) listener();
-    };
-    this.feed = new CatalogFeed({
-      ...options,
-      catalog: this.catalog,
-      copy,
-      follow: values.follow,
-      keeper: this.#keeper,
-      presence: this.#presence,
-      staleForMs: values.staleFor,
-      onChange: () => {
-        this.sites.update();
-        tell();
-      },
-    });
+    const [{ datacenter: name, zone }, layouts] = [homeOf(values), layoutsOf(values)];
+    const copy = openRegistryCopy(options, options.medium);
+    const onChange = (): void => this.#changed();
+    const isCandidate = (): boolean => this.#keeper.isCandidate;
     const files = { directory: values.datacenterDir, readFile: readUserText };
-    this.sites = new Sites({
-      access: (record) => remoteAccess(record, files),
+    const { follow, staleFor: staleForMs } = values;
+    this.#options = options;
+    this.hasCopy = copy.then((opened) => opened !== undefined);
+    this.home = new Datacenter({ ...options, name, layouts, follow, staleForMs, copy, isCandidate, onChange });
+    this.datacenters = new Datacenters(this.home, { access: (it) => remoteAccess(it, files), ...options, onChange });
+    this.resolver = new Resolver({
       ...options,
-      home: homeOf(values),
-      catalog: this.catalog,
-      need: (need) => this.feed.need(need),
-      staleForMs: values.staleFor,
-      usedLabels: () => this.feed.follower?.usedLabels ?? [],
-      onChange: tell,
+      sources: this.datacenters,
+      zone,
+      usedServices: () => this.home.subscriptions.services().map(({ service }) => service),
+      onChange: () => this.#tell(),
     });
+    this.#own = new OwnInstances(this.home);
+    this.#keeper = createKeeper({ ...options, prefix }, options.probes);
+    this.#presence = new ReaderPresence({ ...options, prefix, state: () => this.#readerState() });
   }
 
-  /** With the saved copy in `--data-dir`. */
-  static async open(options: HostRegistryOptions): Promise<HostRegistry> {
-    return new HostRegistry(options, await openRegistryCopy(options));
+  /** How many values could not be read so far. */
+  get unreadableValues(): number {
+    return this.home.unreadableValues;
   }
 
-  get hasCopy(): boolean {
-    return this.#copy !== undefined;
+  /** Whether the catalog of our own datacenter has all services. */
+  get isWhole(): boolean {
+    return this.home.coverage.isWhole;
+  }
+
+  /** See `Datacenter.revisionOf`. */
+  revisionOf(service: string): number {
+    return this.home.revisionOf(service);
   }
 
   /** Starts reading the registry, unless that has been done. */
   read(): void {
     if (this.#isReading) return;
     this.#isReading = true;
-    this.feed.start();
-    for (const name of this.#followServices) this.keep(name);
+    this.home.connect(this.#options.service);
+    this.resolver.start();
+    for (const name of this.#options.values.followServices) this.keep(name);
   }
 
   /**
    * Follows a service before its first use, for as long as this process runs: in the datacenter
    * that is named, or else here and where it may fail over to.
    */
-  keep(service: string, datacenter = this.sites.home.datacenter): void {
-    if (datacenter === this.sites.home.datacenter) this.feed.follower?.keep(service);
-    this.sites.keep(service, datacenter);
+  keep(service: string, datacenter?: string): void {
+    const key = JSON.stringify([service, datacenter]);
+    if (!this.#kept.has(key)) this.resolver.subscribe({ service, datacenter }, () => {});
+    this.#kept.add(key);
   }
 
   /** Like `read`, for a role whose clients a drain must wait for. */
@@ -133,13 +130,18 @@ export class HostRegistry {
     else this.#presence.changed();
   }
 
+  /** The agent of this process wants these changes in the cluster. */
+  setOwn(records: OwnRecords): void {
+    if (this.#own.set(records)) this.#tell();
+  }
+
   /** Becomes a candidate for the keeper. */
   campaign(): void {
     this.#keeper.start();
-    if (this.#followServices.length > 0) this.read();
+    if (this.#options.values.followServices.length > 0) this.read();
   }
 
-  /** Reports each change of the catalog or its freshness, until the result is called. */
+  /** Reports each change of an answer or of its freshness, until the result is called. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -150,13 +152,47 @@ export class HostRegistry {
    * seconds, so roles go on answering meanwhile.
    */
   async leave(): Promise<void> {
-    this.#leaving ??= Promise.all([this.#copy?.close(), this.#keeper.close(), this.#presence.close()]);
+    this.#leaving ??= Promise.all([this.datacenters.saveLast(), this.#keeper.close(), this.#presence.close()]);
     await this.#leaving;
   }
 
   async close(): Promise<void> {
     await this.leave();
-    this.sites.close();
-    this.feed.close();
+    this.resolver.close();
+    this.datacenters.close();
+  }
+
+  #changed(): void {
+    const { catalog } = this.home;
+    this.#own.update();
+    this.datacenters.update();
+    this.resolver.update();
+    this.#tell();
+    if (!catalog.hasLoaded(catalog.layouts[0]!)) return;
+    const told = this.#told;
+    const hasKeeper = catalog.silent?.hasKeeper ?? true;
+    const drains = [this.home, ...this.datacenters.remotes.values()].map((each) => each.positionVersion).join();
+    this.#told = { hasKeeper, drains };
+    if (hasKeeper !== told.hasKeeper) this.#keeper.see(hasKeeper);
+    if (drains !== (told.drains ?? '0')) this.#presence.changed();
+  }
+
+  #tell(): void {
+    for (const listener of this.#listeners) listener();
+  }
+
+  #readerState(): ReaderState {
+    const open = this.#answering.flatMap(({ openTraffic }) => openTraffic?.() ?? []);
+    const openIn = (name: string | undefined) => openField(open.filter(({ datacenter }) => datacenter === name));
+    return {
+      ...this.home.position,
+      ...openIn(undefined),
+      ttlSeconds: Math.max(0, ...this.#answering.map(({ ttlSeconds = 0 }) => ttlSeconds)),
+      remotes: Array.from(this.datacenters.links, ([name, { clusterId, datacenter }]) => ({
+        clusterId,
+        ...datacenter.position,
+        ...openIn(name),
+      })),
+    };
   }
 }

@@ -9,11 +9,11 @@ import { registerProcessMetrics } from '../common/operations/process-metrics.ts'
 import { Closers } from '../common/runtime/closers.ts';
 import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
-import { registerRegistryMetrics } from './catalog/registry-metrics.ts';
 import { type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { HostRegistry } from './host-registry.ts';
 import { withFormatGuard } from './model/format-guard.ts';
-import { registerSiteMetrics } from './sites/site-metrics.ts';
+import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
+import { registerSiteMetrics } from './resolve/site-metrics.ts';
 
 /** What the roles of one process share. */
 export interface SharedParts {
@@ -67,11 +67,11 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
         )
       : own;
     const client = withFormatGuard(own, { ...options, prefix: withSlash(values.prefix) });
-    const registry = closers.own(await HostRegistry.open({ ...options, name: prepared[0]!.name, service: client }));
+    const registry = closers.own(new HostRegistry({ ...options, name: prepared[0]!.name, service: client }));
     const metrics = new MetricsRegistry();
     const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
-    if (usesRegistry) registerRegistryMetrics(metrics, registry.feed);
-    if (usesRegistry) registerSiteMetrics(metrics, registry.sites);
+    if (usesRegistry) registerRegistryMetrics(metrics, registry.home);
+    if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     closers.add(registerProcessMetrics(metrics, clock));
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
     for (const role of prepared) running.push(await role.start({ upstream, client, registry, metrics, isStarting }));

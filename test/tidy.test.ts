@@ -104,7 +104,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/client/server-facts.ts', 'connections to endpoints'],
   ['registry/keeper/tcp-reach.ts', 'connections to instances'],
   ['registry/keeper/repeat-check.ts', 'connections to instances'],
-  ['registry/catalog/registry-copy.ts', 'a file'],
+  ['registry/follow/registry-copy.ts', 'a file'],
   ['common/client/srv-lookup.ts', 'name lookups'],
   ['common/serve/client-port.ts', 'a listening socket'],
   ['common/host/marked-processes.ts', 'the process table'],

@@ -1,12 +1,12 @@
 // What each of Consul's catalog and health endpoints answers, and which part of the catalog wakes
 // its blocked clients. Pure: the catalog and the query in, JSON values out.
 
-import type { Catalog, Need } from '../../registry/catalog/catalog.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
-import type { Member } from '../../registry/catalog/selection.ts';
-import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
+import type { Topic } from '../../registry/catalog/source.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { isInZone } from '../../registry/model/locality.ts';
 import { nodeNameOf } from '../../registry/model/node.ts';
 import {
   type CatalogCheck,
@@ -24,8 +24,8 @@ import { type ReadQuery, readOption } from './read-query.ts';
 export interface CatalogQuery extends ReadQuery {
   /** The name of the catalog's datacenter, for the answer. */
   readonly datacenter: string;
-  /** Only the instances in this zone. */
-  readonly zone?: string | undefined;
+  /** With `?policy`: the instances that it gives. */
+  readonly chosen?: Selection | undefined;
 }
 
 export interface CatalogRead {
@@ -44,7 +44,7 @@ export interface CatalogRead {
 }
 
 interface Entry {
-  readonly member: Member;
+  readonly member: InstanceEntry;
   readonly node: CatalogNode;
 }
 
@@ -104,8 +104,10 @@ export const catalogReads: readonly CatalogRead[] = [
       (query.peer === '' ? entriesOf(catalog, name, query) : [])
         .map((entry) => ({ entry, checks: [...checksOfNode(entry), ...checksOf(entry)] }))
         .filter(
-          onlyIf(readOption('passing', query.passing), ({ checks }) =>
-            checks.every(({ Status }) => Status === 'passing'),
+          onlyIf(
+            readOption('passing', query.passing),
+            ({ checks, entry: { member } }) =>
+              member.instance.isAdmitted === true || checks.every(({ Status }) => Status === 'passing'),
           ),
         )
         .map(({ entry: { member, node }, checks }) => ({
@@ -186,10 +188,9 @@ export function unchangedTest(catalog: Catalog, read: CatalogRead, name: string)
   };
 }
 
-/** Calls `listener` when the index may have changed. Returns a function that ends this. */
+/** For a read that is not about one service. Calls `listener` when the index may have changed. Returns a function that ends this. */
 export function subscribeTo(catalog: Catalog, { wakes }: CatalogRead, name: string, listener: () => void): () => void {
-  if (wakes === 'service' || wakes === 'definition') return catalog.changes.subscribe(labelOf(name), listener);
-  if (wakes === 'node') return catalog.changes.subscribeToNode(name, listener);
+  if (typeof wakes === 'string') return catalog.changes.subscribeToNode(name, listener);
   const ends = wakes.map((part) => catalog.changes.subscribeToPart(part, listener));
   return () => {
     for (const end of ends) end();
@@ -197,28 +198,30 @@ export function subscribeTo(catalog: Catalog, { wakes }: CatalogRead, name: stri
 }
 
 /** What the catalog must have for the answer. */
-export function needOf({ wakes }: CatalogRead, name: string): Need {
-  if (wakes === 'service' || wakes === 'definition') return { service: name };
+export function needOf({ wakes }: CatalogRead, name: string): Topic {
+  if (wakes === 'service' || wakes === 'definition') return { service: name.replaceAll('/', '-') };
   return wakes !== 'node' && wakes.every((part) => part === 'nodes') ? 'nodes' : 'everything';
 }
 
 /** The catalog's name for all services that look the same in DNS. */
 function labelOf(service: string): string {
-  return dnsLabel(service.replaceAll('/', '-'), serviceOctetsMax);
+  return labelOfService(service.replaceAll('/', '-'));
 }
 
 /** In DNS, `a.b` and `a-b` are one service. Clients of this API mean only one of them. */
-function hasName(name: string): (member: Member) => boolean {
+function hasName(name: string): (member: InstanceEntry) => boolean {
   const wanted = name.replaceAll('/', '-').toLowerCase();
   return ({ instance }) => instance.service.toLowerCase() === wanted;
 }
 
 function entriesOf(catalog: Catalog, name: string, query: CatalogQuery): readonly Entry[] {
-  const service = catalog.service(labelOf(name));
-  const members = [...(service?.whole().members() ?? [])]
-    .filter(hasName(name))
-    .filter(onlyIf(query.zone !== undefined, ({ instance }) => isInZone(instance, query.zone!)));
-  const entries = members.map((member) => entry(catalog, member));
+  const label = labelOf(name);
+  const members = [...((query.chosen ?? catalog.service(label)?.whole())?.members() ?? [])];
+  const failed = query.chosen === undefined ? catalog.failed.instances(label) : [];
+  const entries = [
+    ...members.filter(hasName(name)).map((member) => entry(catalog, member)),
+    ...failed.filter(hasName(name)).map((member) => failedEntry(catalog, member)),
+  ];
   const found = sorted(entries).filter(({ member, node }) => hasTags(member.instance, query) && hasMeta(node, query));
   return nearestFirst(found, ({ node }) => node.name, query);
 }
@@ -234,8 +237,16 @@ function onlyIf<T>(isWanted: boolean, accepts: (row: T) => boolean): (row: T) =>
   return isWanted ? accepts : () => true;
 }
 
-function entry(catalog: Catalog, member: Member): Entry {
+function entry(catalog: Catalog, member: InstanceEntry): Entry {
   return { member, node: nodeOf(catalog, member) };
+}
+
+function failedEntry(catalog: Catalog, member: InstanceEntry): Entry {
+  return { member, node: { ...nodeOf(catalog, member), isFailed: true } };
+}
+
+function failedNodes(catalog: Catalog): readonly CatalogNode[] {
+  return catalog.failed.nodes().map((node) => ({ ...node, isFailed: true }));
 }
 
 /** As in Consul: by node, then by id. */
@@ -272,20 +283,25 @@ function entriesWith(catalog: Catalog, isWanted: (instance: Instance) => boolean
       if (isWanted(member.instance)) entries.push(entry(catalog, member));
     }
   }
-  return entries;
+  const failed = catalog.failed.instances().filter(({ instance }) => isWanted(instance));
+  return entries.concat(failed.map((member) => failedEntry(catalog, member)));
 }
 
 /** Filters apply to the instances, as `catalog/service` shows them. */
 function serviceTags(catalog: Catalog, query: CatalogQuery): Record<string, readonly string[]> {
   const { filter = () => true } = query;
-  const isChosen = (member: Member): boolean => {
+  const isChosen = (member: InstanceEntry): boolean => {
     const node = nodeOf(catalog, member);
     return hasMeta(node, query) && filter(catalogServiceEntry(member, node, query.datacenter));
   };
   const isWhole = query.nodeMeta.length === 0 && query.filter === undefined;
   const tagsOf = new Map<string, Set<string>>();
-  for (const service of catalog.services()) {
-    for (const member of service.whole().members()) {
+  const groups = [
+    ...Array.from(catalog.services(), (service) => service.whole().members()),
+    catalog.failed.instances(),
+  ];
+  for (const members of groups) {
+    for (const member of members) {
       if (!isWhole && !isChosen(member)) continue;
       const { service: name, tags } = member.instance;
       const known = tagsOf.get(name) ?? new Set();
@@ -298,13 +314,17 @@ function serviceTags(catalog: Catalog, query: CatalogQuery): Record<string, read
 }
 
 function recordedNodes(catalog: Catalog, query: CatalogQuery): readonly CatalogNode[] {
-  return [...catalog.nodes()].filter((node) => hasMeta(node, query)).sort((a, b) => compareNames(a.name, b.name));
+  return [...catalog.nodes(), ...failedNodes(catalog)]
+    .filter((node) => hasMeta(node, query))
+    .sort((a, b) => compareNames(a.name, b.name));
 }
 
 function onNode(catalog: Catalog, name: string) {
   const wanted = name.toLowerCase();
   const entries = sorted(entriesWith(catalog, (instance) => nodeNameOf(instance).toLowerCase() === wanted));
-  return { node: catalog.node(name) ?? entries[0]?.node, entries };
+  const failed = catalog.failed.node(name);
+  const node: CatalogNode | undefined = catalog.node(name) ?? (failed && { ...failed, isFailed: true });
+  return { node: node ?? entries[0]?.node, entries };
 }
 
 /** Filters apply to the services. */

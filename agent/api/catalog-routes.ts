@@ -13,15 +13,7 @@ import type { HotAnswers } from './hot-answers.ts';
 import type { LongPoll } from './long-polls.ts';
 import { datacenterIn, otherDatacenter } from './other-datacenters.ts';
 import { type ReadQuery, readOption, readQuery } from './read-query.ts';
-import {
-  type Asked,
-  ownSource,
-  policySource,
-  type ReadSource,
-  type ReadState,
-  type RegistrySource,
-  remoteSource,
-} from './read-sources.ts';
+import { type Asked, type ReadSource, type ReadState, type RegistrySource, sourceOf } from './read-sources.ts';
 import { Refusal } from './refusal.ts';
 import { checkFilter } from './sample-rows.ts';
 
@@ -69,11 +61,17 @@ export function addCatalogRoutes(
       const query = readQuery(isNearAgent ? { ...context.query, near: ownNode() } : context.query);
       checkFilter(read, query.filter);
       const other = otherDatacenter(datacenterIn(context.query), datacenter);
-      const source = sourceOf(registry, { read, name, query }, other);
+      const source = sourceOf(
+        registry,
+        { read, name, query },
+        usesPolicy({ read, query }, other) ? undefined : (other ?? datacenter),
+      );
       await source.prepare();
-      if (query.index > 0) await waiting.whileKnown(source, query, context);
-      // The cluster may have gone in the meantime.
-      await source.prepare();
+      if (query.index > 0) {
+        await waiting.whileKnown(source, query, context);
+        // The answer may now need something else.
+        await source.prepare();
+      }
       const { near, nodeMeta, passing, peer, pretty, tags } = query;
       const asked = JSON.stringify([
         read.path,
@@ -86,15 +84,15 @@ export function addCatalogRoutes(
         context.query.filter,
         pretty,
       ]);
-      const keyOf = ({ zone }: ReadState): string => (zone === undefined ? asked : `zone ${asked}`);
+      const keyOf = ({ chosen }: ReadState): string => (chosen === undefined ? asked : `${chosen.key} ${asked}`);
       const isCached = (state: ReadState): boolean => cacheOf(state.catalog).has(state.catalog.version, keyOf(state));
       if (!isCached(source.state()) && !turns.hasRoom()) await turns.next();
       if (!context.writable) return;
       const state = source.state();
-      const { catalog, lostForMs, zone } = state;
+      const { catalog, chosen, lostForMs } = state;
       if (lostForMs > 0 && query.consistency === 'consistent') throw new Refusal(500, 'No cluster leader');
       // An agent that has read the registry later may have given the client a greater index.
-      const index = Math.max(state.index, source.hasRevisions ? Math.min(query.index, catalog.revision) : 0);
+      const index = Math.max(source.index(), source.hasRevisions ? Math.min(query.index, catalog.revision) : 0);
       const headers = {
         'X-Consul-Index': String(index),
         'X-Consul-KnownLeader': String(lostForMs === 0),
@@ -105,7 +103,7 @@ export function addCatalogRoutes(
       context.set(headers);
       const answer = cacheOf(catalog).get(catalog.version, keyOf(state), () =>
         JSON.stringify(
-          answerTo(read, catalog, name, { ...query, datacenter: state.datacenter, zone }),
+          answerTo(read, catalog, name, { ...query, datacenter: state.datacenter, chosen: chosen?.selection }),
           null,
           pretty ? 4 : 0,
         ),
@@ -144,9 +142,12 @@ export function addCatalogRoutes(
     context.body = [datacenter, ...(await registry.otherDatacenters())];
   });
   router.get('/v1/agent/members', 'read', async (context) => {
-    const nodes = [...(await registry.current('nodes')).nodes()];
-    const withAgents = nodes.filter(({ external }) => external === undefined);
-    context.body = withAgents.map((node) => agentMember(node, datacenter));
+    const catalog = await registry.current('nodes');
+    const withAgents = [...catalog.nodes()].filter(({ external }) => external === undefined);
+    context.body = [
+      ...withAgents.map((node) => agentMember(node, datacenter)),
+      ...catalog.failed.nodes().map((node) => agentMember({ ...node, isFailed: true }, datacenter)),
+    ];
   });
 }
 
@@ -156,13 +157,11 @@ function cacheHeaders({ query }: Context, ageMs: number): Record<string, string>
 }
 
 /** `other`: the datacenter that the client names, unless it is ours. */
-function sourceOf(registry: RegistrySource, asked: Asked, other: string | undefined): ReadSource {
-  if (!readOption('policy', asked.query.policy)) {
-    return other === undefined ? ownSource(registry, asked) : remoteSource(registry, asked, other);
-  }
+function usesPolicy(asked: Omit<Asked, 'name'>, other: string | undefined): boolean {
+  if (!readOption('policy', asked.query.policy)) return false;
   if (asked.read.path !== 'health/service') throw new Refusal(400, '?policy is only for /v1/health/service');
   if (other !== undefined) throw new Refusal(400, 'Cannot specify ?policy with ?dc of another datacenter');
-  return policySource(registry, asked);
+  return true;
 }
 
 class WaitingReads {
@@ -173,14 +172,12 @@ class WaitingReads {
     this.#polls = polls;
   }
 
-  /** Waits until the answer has a greater index than the client's, or the wait is over. */
+  /** Waits until the answer is newer than the client's, or the wait is over. Rejects with a Refusal. */
   async whileKnown(source: ReadSource, query: ReadQuery, context: Context): Promise<void> {
-    const before = source.state().index;
-    // An index that falls means that the cluster was wiped or restored.
-    const isKnown = (): boolean => {
-      const { index } = source.state();
-      return source.hasRevisions ? index <= query.index && index >= before : index === query.index;
-    };
+    const before = source.index();
+    // The client may have a greater index from another process. Every change from now on is news.
+    const isKnown = (): boolean =>
+      source.index() === before && (source.hasRevisions ? before <= query.index : before === query.index);
     if (!isKnown()) return;
     // Each has a key of its own, so a change costs one call for each client that it concerns.
     const key = `:catalog:${this.#count++}`;

@@ -3,7 +3,7 @@
 
 import { isIP } from 'node:net';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
-import type { Member, Revisions } from '../../registry/catalog/selection.ts';
+import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
 import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/instance.ts';
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
@@ -14,7 +14,10 @@ import { nodeId } from './node-id.ts';
 type Fields = Record<string, unknown>;
 
 /** A node that has a record, instances, or both. */
-export interface CatalogNode extends Node, Revisions {}
+export interface CatalogNode extends Node, Revisions {
+  /** Its agent went silent. */
+  readonly isFailed?: true;
+}
 
 interface CheckedService {
   /** Empty for a check of a node. */
@@ -30,11 +33,12 @@ export interface CatalogCheck extends CheckedService, Fields {
 }
 
 /** An instance with the revisions of its key. */
-export type InstanceRow = Pick<Member, 'instance' | keyof Revisions>;
+export type InstanceRow = Pick<InstanceEntry, 'instance' | keyof Revisions>;
 
-export function nodeOf(catalog: Catalog, { instance, createRevision, modRevision }: Member): CatalogNode {
+/** A held instance is returned, so its node does not count as failed for it. */
+export function nodeOf(catalog: Catalog, { instance, createRevision, modRevision }: InstanceEntry): CatalogNode {
   const { node, address } = instance;
-  const record = node === '' ? undefined : catalog.node(node);
+  const record = node === '' ? undefined : (catalog.node(node) ?? catalog.failed.node(node));
   const name = nodeNameOf(instance);
   // Nearly always. A copy for each instance would take longer than the rest of an answer.
   if (record?.name === name) return record;
@@ -63,7 +67,7 @@ export function nodeEntry(node: CatalogNode, datacenter: string): Fields {
 }
 
 /** An element of `catalog/service`. */
-export function catalogServiceEntry(member: Member, node: CatalogNode, datacenter: string): Fields {
+export function catalogServiceEntry(member: InstanceEntry, node: CatalogNode, datacenter: string): Fields {
   const { instance } = member;
   const { ID, Node, Address, Datacenter, TaggedAddresses, Meta } = nodeEntry(node, datacenter);
   const own = place(instance, node);
@@ -140,13 +144,15 @@ export function serviceChecks({ instance, ...member }: InstanceRow, node: Catalo
 }
 
 /**
- * The checks of a node. Unless it is external, it is in the catalog only while its agent keeps its
- * lease alive. `checks` may come from the node's record or from that of an instance.
+ * The checks of a node. Unless it is external, `serfHealth` says whether its agent keeps its lease
+ * alive. `checks` may come from the node's record or from that of an instance.
  */
 export function nodeChecks(node: CatalogNode, checks: readonly InstanceCheck[] = []): readonly CatalogCheck[] {
   const none = { ServiceID: '', ServiceName: '', ServiceTags: [] };
-  const output = 'Agent alive and reachable';
-  const alive: InstanceCheck = { id: 'serfHealth', name: 'Serf Health Status', status: 'passing', output };
+  const health = node.isFailed
+    ? ({ status: 'critical', output: 'Agent not live or unreachable' } as const)
+    : ({ status: 'passing', output: 'Agent alive and reachable' } as const);
+  const alive: InstanceCheck = { id: 'serfHealth', name: 'Serf Health Status', ...health };
   return [...(node.external === undefined ? [alive] : []), ...checks]
     .map((check) => checkEntry(node, node, check, none))
     .sort((a, b) => compareText(a.CheckID, b.CheckID));

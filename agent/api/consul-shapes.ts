@@ -213,13 +213,13 @@ const gossipVersions = {
 };
 
 /**
- * The role is that of Consul's agents that are not servers. The status is serf's "alive": other
- * agents are not in the registry. The port would be that of gossip.
+ * The role is that of Consul's agents that are not servers. The status is serf's "alive" or "failed".
+ * The port would be that of gossip.
  */
 export function agentMember(
-  { name, address }: Pick<Node, 'name' | 'address'>,
+  { name, address, isFailed }: Pick<Node, 'name' | 'address'> & { readonly isFailed?: true },
   datacenter: string,
 ): Record<string, unknown> {
   const Tags = { build: `${apiVersion}:`, dc: datacenter, id: nodeId(name), role: 'node', segment: '' };
-  return { Name: name, Addr: address, Port: 0, Tags, Status: 1, ...gossipVersions };
+  return { Name: name, Addr: address, Port: 0, Tags, Status: isFailed ? 4 : 1, ...gossipVersions };
 }

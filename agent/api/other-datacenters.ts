@@ -1,7 +1,10 @@
 // Which requests may name another datacenter (`?dc=`), and what the others get. Clients match the
 // beginning of Consul's two texts for an unknown and an unreachable one.
 
+import type { Obstacle } from '../../registry/catalog/source.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
+import { obstacleText } from '../../registry/resolve/resolution.ts';
+import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { first, type QueryFields } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 
@@ -43,11 +46,22 @@ export function refuseOtherDatacenter(
 }
 
 /** `known` begins with our own. */
-export function noPathTo(name: string, [own, ...others]: readonly string[]): Refusal {
+function noPathTo(name: string, [own, ...others]: readonly string[]): Refusal {
   const known = others.length === 0 ? 'its only one' : `and knows ${others.join(', ')}`;
   return new Refusal(500, `No path to datacenter: this cluster is ${own}, ${known}, not ${quoted(name)}`);
 }
 
-export function unreachable(name: string, reason: string | undefined): Refusal {
-  return new Refusal(500, `Remote DC has no server currently reachable: ${name}: ${reason ?? 'no answer yet'}`);
+/** Why a read of the registry has no answer. */
+export function refusalFor(obstacle: Obstacle, { home, others }: Pick<Resolver, 'home' | 'others'>): Refusal {
+  const { cause, datacenter, problem } = obstacle;
+  if (cause === 'unknown') return noPathTo(datacenter!, [home.datacenter, ...others]);
+  if (cause === 'undecided') return new Refusal(500, obstacleText(obstacle));
+  if (datacenter !== undefined) {
+    return new Refusal(
+      500,
+      `Remote DC has no server currently reachable: ${datacenter}: ${problem ?? 'no answer yet'}`,
+    );
+  }
+  const advice = /permission denied/.test(problem ?? '') ? '; "rollcall auth setup" lets every agent read it' : '';
+  return new Refusal(500, `the agent cannot read the registry: ${problem ?? 'it has not arrived yet'}${advice}`);
 }

@@ -1,24 +1,24 @@
-// Where the answer to a read of the catalog comes from, and when it changes: from our own
-// datacenter, from the one that the client names, or from the tier that a policy gives.
+// Where the answer to a read of the catalog comes from, and when it changes. The resolver says
+// whether it is known: for a listing, for a service in one datacenter, or for what its policy gives.
 
-import type { Catalog, Need } from '../../registry/catalog/catalog.ts';
-import { partOf } from '../../registry/catalog/selection.ts';
-import { labelOfService } from '../../registry/follow/name-directory.ts';
-import { byTag, type Selector, wholeService } from '../../registry/sites/choice.ts';
-import type { Link } from '../../registry/sites/link.ts';
-import type { Sites } from '../../registry/sites/sites.ts';
+import type { Catalog } from '../../registry/catalog/catalog.ts';
+import type { Selection } from '../../registry/catalog/selection.ts';
+import type { Need } from '../../registry/catalog/source.ts';
+import { type Query, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
+import type { Resolver } from '../../registry/resolve/resolver.ts';
+import { byTagName, byTest, type Selector, wholeService } from '../../registry/resolve/selector.ts';
 import { type CatalogRead, hasTags, indexOf, needOf, subscribeTo } from './catalog-reads.ts';
-import { noPathTo, unreachable } from './other-datacenters.ts';
+import { refusalFor } from './other-datacenters.ts';
 import type { ReadQuery } from './read-query.ts';
 
 export interface RegistrySource {
-  /** Rejects with a Refusal if the registry cannot be read. Needs everything by default. */
+  readonly resolver: Resolver;
+  /** Starts reading, and waits a moment for the changes of this agent, so that its clients see them. */
+  ownChanges(need: Need): Promise<void>;
+  /** The catalog of our own datacenter. Rejects with a Refusal. Needs everything by default. */
   current(need?: Need): Promise<Catalog>;
   /** Their names; none if the registry cannot be read. */
   otherDatacenters(): Promise<readonly string[]>;
-  readonly sites: Sites;
-  /** For how long the cluster has been unavailable; 0 while it is not. */
-  readonly lostForMs: number;
   /** Whether an answer that was built before is still right if the catalog has not changed. */
   readonly isCurrent: boolean;
 }
@@ -27,16 +27,17 @@ export interface RegistrySource {
 export interface ReadState {
   readonly catalog: Catalog;
   readonly datacenter: string;
-  /** Only the instances in this zone. */
-  readonly zone?: string | undefined;
   readonly lostForMs: number;
-  readonly index: number;
+  /** With `?policy`: the instances that it gives, and what tells them from those of other tiers. */
+  readonly chosen?: { readonly selection: Selection; readonly key: string };
 }
 
 export interface ReadSource {
-  /** Resolves when `state` may be called. Rejects with a Refusal. */
+  /** Resolves when the answer is known, and rejects with a Refusal if it cannot be. */
   prepare(): Promise<void>;
+  /** Throws a Refusal if the answer is not known. */
   state(): ReadState;
+  index(): number;
   /** Calls `listener` when the index may have changed. Returns a function that ends this. */
   subscribe(listener: () => void): () => void;
   /** Its indexes are revisions of the catalog, so clients may bring those of other agents. */
@@ -49,86 +50,76 @@ export interface Asked {
   readonly query: ReadQuery;
 }
 
-export function ownSource(registry: RegistrySource, { name, read }: Asked): ReadSource {
+/** `datacenter`: undefined for what the policy of the service gives. */
+export function sourceOf(registry: RegistrySource, asked: Asked, datacenter: string | undefined): ReadSource {
+  const need = needOf(asked.read, asked.name);
+  if (typeof need === 'string') return listSource(registry, asked, datacenter!);
+  return serviceSource(registry, asked, { service: need.service, selector: selectorOf(asked.query), datacenter });
+}
+
+function listSource(registry: RegistrySource, { name, read }: Asked, datacenter: string): ReadSource {
+  const { resolver } = registry;
+  const need = needOf(read, name);
   let catalog: Catalog;
-  const { datacenter } = registry.sites.home;
   return {
     hasRevisions: true,
     async prepare() {
-      catalog = await registry.current(needOf(read, name));
+      await registry.ownChanges(datacenter === resolver.home.datacenter ? need : 'routing');
+      await settled((mayWait) => resolver.list(need, datacenter, mayWait));
+      this.state();
     },
-    state: () => ({ catalog, datacenter, lostForMs: registry.lostForMs, index: indexOf(catalog, read, name) }),
+    state() {
+      const listing = known(resolver, resolver.list(need, datacenter, false));
+      ({ catalog } = listing);
+      return { catalog, datacenter, lostForMs: listing.lostForMs };
+    },
+    index: () => indexOf(catalog, read, name),
     subscribe: (listener) => subscribeTo(catalog, read, name, listener),
   };
 }
 
-export function remoteSource(registry: RegistrySource, { name, read }: Asked, datacenter: string): ReadSource {
-  let link: Link;
+function serviceSource(registry: RegistrySource, { name, read }: Asked, query: Query): ReadSource {
+  const { resolver } = registry;
+  const { datacenter, service } = query;
+  let catalog: Catalog;
   return {
-    hasRevisions: true,
+    hasRevisions: datacenter !== undefined,
     async prepare() {
-      const { sites } = registry;
-      if (!sites.has(datacenter)) await registry.current('routing');
-      const found = sites.link(datacenter);
-      if (found === undefined) throw noPathTo(datacenter, [sites.home.datacenter, ...sites.others]);
-      link = found;
-      // Instances are shown with their nodes, but can do without.
-      const [isMet] = await Promise.all([link.need(needOf(read, name)), link.need('nodes')]);
-      if (!isMet) throw unreachable(datacenter, link.problem);
+      await registry.ownChanges(
+        (datacenter ?? resolver.home.datacenter) === resolver.home.datacenter ? { service } : 'routing',
+      );
+      // Instances are shown with their nodes and beside those that have failed, but can do without.
+      const context = (where: string | undefined): Promise<unknown>[] =>
+        (['nodes', { service, isFailed: true }] as const).map((need) =>
+          settled((mayWait) => resolver.list(need, where, mayWait)),
+        );
+      const [resolution] = await Promise.all([resolver.settle(query), ...context(datacenter)]);
+      // A failover must not wait for them.
+      for (const tier of resolution.tiers.slice(1)) resolver.list('nodes', tier.datacenter, false);
+      this.state();
     },
     state() {
-      const { catalog, lostForMs } = link;
-      return { catalog, datacenter, lostForMs, index: indexOf(catalog, read, name) };
+      const { tier } = known(resolver, resolver.resolve(query, false));
+      const { source } = tier.place;
+      ({ catalog } = source);
+      const state = { catalog, datacenter: tier.datacenter, lostForMs: source.lostForMs };
+      if (datacenter !== undefined) return state;
+      return { ...state, chosen: { selection: tier.selection, key: `${tier.zone} ${tier.passing}` } };
     },
-    subscribe: (listener) => subscribeTo(link.catalog, read, name, listener),
+    index: () => (datacenter === undefined ? resolver.indexOf(query) : indexOf(catalog, read, name)),
+    subscribe: (listener) => resolver.subscribe(query, listener),
   };
 }
 
-/** The revisions of several clusters have no order, so the index is the placement's version. */
-export function policySource(registry: RegistrySource, asked: Asked): ReadSource {
-  const { sites } = registry;
-  const own = ownSource(registry, asked);
-  const label = labelOfService(asked.name.replaceAll('/', '-'));
-  const selector = selectorOf(asked.query);
-  return {
-    hasRevisions: false,
-    async prepare() {
-      await own.prepare();
-      const tier = sites.placement(label)?.choose(selector).tier;
-      if ((tier?.passing ?? 0) === 0) await sites.awaitFallbacks(label);
-      for (const link of sites.placement(label)?.options.links ?? []) void link.need('nodes');
-    },
-    state() {
-      const placement = sites.placement(label);
-      if (placement === undefined) {
-        const state = own.state();
-        return { ...state, index: Math.max(state.index, state.catalog.routing.revision) };
-      }
-      const { catalog, datacenter, zone } = placement.choose(selector).tier;
-      const { lostForMs } = sites.links.get(datacenter) ?? registry;
-      return { catalog, datacenter, zone, lostForMs, index: placement.version };
-    },
-    subscribe(listener) {
-      const ends = [own.subscribe(listener), sites.subscribe(label, listener)];
-      return () => {
-        for (const end of ends) end();
-      };
-    },
-  };
+function known<T extends { readonly kind: 'found' | 'absent' }>(resolver: Resolver, answer: T | Unavailable): T {
+  if (answer.kind === 'unavailable') throw refusalFor(answer.obstacle, resolver);
+  return answer;
 }
 
 /** Tags count when the tier is chosen; other filters apply to its instances. */
 function selectorOf(query: ReadQuery): Selector {
   const [tag, ...more] = query.tags;
   if (tag === undefined) return wholeService;
-  if (more.length === 0 && /^[a-z0-9]+$/.test(tag)) return byTag(tag);
-  return {
-    key: JSON.stringify(query.tags),
-    tag: query.tags.join(),
-    select: (entry) =>
-      partOf(
-        entry,
-        [...entry.whole().members()].filter(({ instance }) => hasTags(instance, query)),
-      ),
-  };
+  if (more.length === 0 && /^[a-z0-9]+$/.test(tag)) return byTagName(tag);
+  return byTest((instance) => hasTags(instance, query), { key: JSON.stringify(query.tags), tag: query.tags.join() });
 }

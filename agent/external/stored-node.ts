@@ -5,7 +5,7 @@
 import { PutRequest, RequestOp } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
-import type { Member, Revisions } from '../../registry/catalog/selection.ts';
+import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
 import { heldKey } from '../../registry/model/held-record.ts';
 import { type Instance, instanceBytesMax } from '../../registry/model/instance.ts';
 import { instanceKey, nodeKey, parseInstance } from '../../registry/model/key-layout.ts';
@@ -54,8 +54,8 @@ export async function readStoredNode(service: Service, catalog: Catalog, name: s
 }
 
 /** By key. */
-function membersOn(catalog: Catalog, name: string): ReadonlyMap<string, Member> {
-  const members = new Map<string, Member>();
+function membersOn(catalog: Catalog, name: string): ReadonlyMap<string, InstanceEntry> {
+  const members = new Map<string, InstanceEntry>();
   for (const service of name === '' ? [] : catalog.services()) {
     for (const member of service.whole().members()) {
       const { node, service: serviceName, slot } = member.instance;

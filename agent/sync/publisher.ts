@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { isRecovered } from '../definitions/recovered-fields.ts';
 import type { NodeDetails } from '../node-details.ts';
 import type { ServiceTable } from '../state/service-table.ts';
-import { nodeRecord } from './desired-records.ts';
+import { nodeRecord, type RecordChanges } from './desired-records.ts';
 import type { Registrar } from './registrar.ts';
 
 /**
@@ -28,6 +28,8 @@ export interface PublisherOptions {
 export class Publisher {
   /** Called once at the end of a turn in which something has changed. */
   onChange: () => void = () => {};
+  /** Called with the records that have changed, when the registrar gets them. */
+  onRecords: (records: RecordChanges) => void = () => {};
   readonly #options: PublisherOptions;
   readonly #problems = new Map<ProblemSubject, readonly string[]>();
   #registrar: Registrar | undefined;
@@ -101,8 +103,14 @@ export class Publisher {
     const report = { checks: table.nodeReports, problems: this.#allProblems(), details };
     const own = hostAddress.current === undefined ? [] : [nodeRecord(node, hostAddress.current, report)];
     const ofNode = own.map(({ key, record }) => [key, record] as const);
-    if (this.#phase === 'published') this.#registrar.change(new Map([...changes, ...ofNode]));
-    else this.#registrar.setDesired(new Map([...table.records(), ...ofNode]));
+    if (this.#phase === 'published') {
+      this.#registrar.change(new Map([...changes, ...ofNode]));
+      this.onRecords(new Map(changes));
+    } else {
+      const all = new Map([...table.records(), ...ofNode]);
+      this.#registrar.setDesired(all);
+      this.onRecords(all);
+    }
     this.#phase = 'published';
   }
 

@@ -92,8 +92,8 @@ async function failoverFindings(session: Session, routing: RoutingTable, all: re
     const policy = routing.policyOf(service);
     return policy !== undefined && policy.failover.length > 0 && own.filter(isServing).length < policy.minInstances;
   });
-  const findings = short.slice(0, placedMax).map(async ([service, own]) => {
-    const { chosen, tiers } = (await placeInstances(session, { service, routing, own }))!;
+  const findings = short.slice(0, placedMax).map(async ([service]) => {
+    const { chosen, tiers } = await placeInstances(session, service);
     if (chosen === undefined || chosen.datacenter === tiers[0]!.datacenter) return [];
     return [
       warning('failover', `${service} is answered from ${chosen.datacenter}`, `"rollcall explain ${service}" says why`),

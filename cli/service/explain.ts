@@ -2,10 +2,13 @@
 // the instances that disappeared in the last day.
 
 import { type Explanation, explain as explainService, goneForMs } from '../../registry/journal/explanation.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import { deniedServices } from '../../registry/model/node.ts';
+import { obstacleText } from '../../registry/resolve/resolution.ts';
 import { exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
-import { placeInstances } from '../sites/placed-instances.ts';
+import { type PlacedInstances, placeInstances } from '../sites/placed-instances.ts';
 import { placementJson, placementText } from '../sites/placement-text.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, noOptions } from '../verb.ts';
@@ -44,27 +47,31 @@ async function explainOne(session: Session, service: string, id: string | undefi
   const nowMs = clock.wallMs();
   const entries = await readJournalIfPossible(session, nowMs - goneForMs);
   const serviceNames = instances.length === 0 ? await readServiceNames(session) : [];
-  // As in DNS, the case of a name does not matter.
+  // As in DNS, the spelling of a name does not matter.
   const sameName = [...serviceNames, ...instances.map(({ instance }) => instance.service).slice(0, 1)].find(
-    (name) => instances.length > 0 || name.toLowerCase() === service.toLowerCase(),
+    (name) => instances.length > 0 || labelOfService(name) === labelOfService(service),
   );
   if (sameName !== undefined && sameName !== service) return explainOne(session, sameName, id);
-  const known = instances.map(({ instance, lease, isUnchecked }) => ({ instance, leaseId: lease, isUnchecked }));
+  const placed = await placeInstances(session, service);
+  const known = instances.map(({ instance, lease, isUnchecked }) => ({
+    instance: asPlaced(instance, placed),
+    leaseId: lease,
+    isUnchecked,
+  }));
   const explanation = explainService({ service, id, instances: known, entries, serviceNames, nowMs });
   const routing = await readRoutingIfAllowed(session);
-  const question = { service, routing: routing.table, own: known.map(({ instance }) => instance), readsAll: true };
-  const placed = id === undefined ? await placeInstances(session, question) : undefined;
-  const isElsewhere = placed?.tiers.some((tier) => tier.instances.length > 0) === true;
+  const policy = id === undefined ? placed.policy : undefined;
+  const isElsewhere = policy !== undefined && placed.tiers.some((tier) => tier.instances.length > 0);
   const isFound = isElsewhere || explanation.instances.length + explanation.gone.length + unreadable.length > 0;
   const explained = explanation.instances.map(({ instance }) => instance);
   const { probed } = await probePorts(explained, probesMax);
   const refusing = new Set(probed.filter(({ isListening }) => !isListening).map(({ instance }) => instance));
   if (printer.format === 'json') {
-    const placement = placed && placementJson(placed, explanation);
+    const placement = policy && placementJson(placed, explanation);
     const slots = [...refusing].map(({ slot }) => slot);
     out.write(`${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement })}\n`);
   } else if (isFound) {
-    if (placed !== undefined) out.write(`${placementText(placed, explanation)}\n`);
+    if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation)}\n`);
     out.write(explanationText(explanation, { id, nowMs, refusing }));
   }
   for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);
@@ -76,8 +83,17 @@ async function explainOne(session: Session, service: string, id: string | undefi
     );
   }
   if (isFound) return 0;
-  out.complain(`Error: ${await nothingFound(session, explanation, id)}`);
+  const obstacle = id === undefined ? placed.obstacle : undefined;
+  const doubt = obstacle && `cannot tell whether service "${service}" exists: ${obstacleText(obstacle)}`;
+  out.complain(`Error: ${doubt ?? (await nothingFound(session, explanation, id))}`);
   return exitCodes.error;
+}
+
+/** Under `--warning last`, only the resolver knows whether an instance passes in another datacenter. */
+function asPlaced(instance: Instance, { tiers }: PlacedInstances): Instance {
+  const { isAdmitted, ...rest } = instance;
+  const isStill = isAdmitted && tiers.some(({ instances }) => instances.some((each) => each.isAdmitted));
+  return isStill ? instance : rest;
 }
 
 /** The services that have a problem. */

@@ -1,19 +1,23 @@
 // Reads the registry: the instances of one service or of all, page by page at one revision, and the
-// entries that cannot be parsed. registry defines the format of keys and values.
+// entries that cannot be parsed. A catalog applies holds and drains, as it does on a host.
 
 import { type KeyValue, RangeRequest } from '../../common/api/generated/messages.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isUnchecked } from '../../dashboard/instance-state.ts';
-import { drained, drainedPrefix, keyOfDrained } from '../../registry/model/drained-instances.ts';
-import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../registry/model/held-record.ts';
+import { Catalog } from '../../registry/catalog/catalog.ts';
+import { drainedNodesPrefix, drainedPrefix } from '../../registry/model/drained-instances.ts';
+import { heldKey, heldPrefix } from '../../registry/model/held-record.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import {
   instanceKey,
-  parseInstance,
   parseKey,
+  rollcallLayout,
   servicePrefix,
   servicesPrefix,
 } from '../../registry/model/key-layout.ts';
+import { policiesPrefix } from '../../registry/model/routing-keys.ts';
+import { asAnswered } from '../../registry/resolve/selector.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 
@@ -40,47 +44,59 @@ export interface RegistryContent {
   readonly unreadable: readonly UnreadableInstance[];
 }
 
+export interface Rows {
+  readonly rows: readonly KeyValue[];
+  readonly revision: number;
+}
+
 /** Reads all services, or one, in key order; held instances come last. */
 export async function readRegistry(session: Session, service?: string): Promise<RegistryContent> {
-  const instances: ListedInstance[] = [];
-  const unreadable: UnreadableInstance[] = [];
-  const stored = await readRows(session, service === undefined ? servicesPrefix() : servicePrefix(service));
-  for (const { key, value, lease, createRevision, modRevision } of stored.rows) {
-    const text = key.toString();
-    const parsed = parseInstance(text, value);
-    if ('problem' in parsed) unreadable.push({ key: text, problem: parsed.problem });
-    else {
-      const { instance } = parsed;
-      const isNew = isUnchecked({ instance, createRevision, modRevision });
-      instances.push({ key: text, instance, lease, isUnchecked: isNew });
-    }
-  }
-  const present = new Set(instances.map(({ key }) => key));
-  const held = await readRows(session, heldPrefix(service), stored.revision);
-  for (const { key, value } of held.rows) {
-    const instanceKey = keyOfHeld(key.toString());
-    const record = parseHeldRecord(value);
-    if (instanceKey === undefined || record === undefined || present.has(instanceKey)) continue;
-    const { value: text, ...hold } = record;
-    const parsed = parseInstance(instanceKey, text);
-    if ('problem' in parsed) continue;
-    instances.push({ key: key.toString(), instance: { ...parsed.instance, hold }, lease: 0n, isUnchecked: false });
-  }
-  const marks = await readRows(session, drainedPrefix(service), stored.revision);
-  const drains = new Map(marks.rows.map(({ key, value }) => [keyOfDrained(key.toString()), value]));
-  const marked = instances.map((listed) => {
-    const mark = drains.get(instanceKey(listed.instance.service, listed.instance.slot));
-    return mark === undefined ? listed : { ...listed, instance: drained(listed.instance, mark) };
+  const layout = rollcallLayout();
+  const { rows, revision } = await readServiceRows(session, service);
+  const policies = await readRowsIfAllowed(session, policiesPrefix(), revision);
+  const catalog = new Catalog([layout]);
+  catalog.load(layout, [...rows, ...policies], revision);
+  const leases = new Map(rows.map(({ key, lease }) => [key.toString(), lease]));
+  const answered = [...catalog.services()].flatMap((entry) => [
+    ...asAnswered(entry, catalog.routing.policyOf(entry.label)).members(),
+  ]);
+  const instances = answered.map((entry): ListedInstance => {
+    const { instance } = entry;
+    const isHeld = instance.hold !== undefined;
+    const key = (isHeld ? heldKey : instanceKey)(instance.service, instance.slot);
+    return { key, instance, lease: isHeld ? 0n : leases.get(key)!, isUnchecked: !isHeld && isUnchecked(entry) };
   });
-  return { instances: marked, unreadable };
+  const places = new Map([...leases.keys()].map((key, place) => [key, place]));
+  return {
+    instances: instances.sort((a, b) => places.get(a.key)! - places.get(b.key)!),
+    unreadable: [...catalog.unreadable()]
+      .filter(({ key }) => key.startsWith(servicesPrefix()))
+      .map(({ key, problem }) => ({ key, problem })),
+  };
+}
+
+/** What a catalog needs for all services or one, at one revision: instances, holds and drains. */
+export async function readServiceRows(session: Session, service?: string, atRevision = 0): Promise<Rows> {
+  const prefix = service === undefined ? servicesPrefix() : servicePrefix(service);
+  const { rows, revision } = await readRows(session, prefix, atRevision);
+  const [held, marks, nodeMarks] = await Promise.all([
+    readRows(session, heldPrefix(service), revision),
+    readRows(session, drainedPrefix(service), revision),
+    readRowsIfAllowed(session, drainedNodesPrefix(), revision),
+  ]);
+  return { rows: [...rows, ...held.rows, ...marks.rows, ...nodeMarks], revision };
+}
+
+/** Like `readRows`, for keys that a role for an earlier release may not cover. */
+export function readRowsIfAllowed(session: Session, prefix: string, atRevision = 0): Promise<readonly KeyValue[]> {
+  return readRows(session, prefix, atRevision).then(
+    ({ rows }) => rows,
+    (error: Error) => (isDenied(error.cause) ? [] : Promise.reject(error)),
+  );
 }
 
 /** Reads everything below a prefix, at one revision; default: the present one. */
-export async function readRows(
-  session: Session,
-  prefix: string,
-  atRevision = 0,
-): Promise<{ readonly rows: readonly KeyValue[]; readonly revision: number }> {
+export async function readRows(session: Session, prefix: string, atRevision = 0): Promise<Rows> {
   const rows: KeyValue[] = [];
   let { key, rangeEnd } = prefixRange(prefix);
   let revision = atRevision;

@@ -1,15 +1,14 @@
-// `service resolve`: prints host:port of each passing instance, one per line, for scripts. Like DNS
-// and the proxy, it applies the policy of the service.
+// `service resolve`: prints host:port of each passing instance, one per line, for scripts. It asks
+// the resolver that DNS and the proxy ask.
 
 import { printableLine } from '../../common/printable-text.ts';
-import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
-import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { routingPrefix } from '../../registry/model/routing-keys.ts';
+import { type Known, obstacleText, type Unavailable } from '../../registry/resolve/resolution.ts';
+import { byTag } from '../../registry/resolve/selector.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
-import { placeInstances, readRemoteInstances } from '../sites/placed-instances.ts';
-import { ownDatacenterText, readRoutingIfAllowed } from '../sites/routing-read.ts';
+import { withResolver } from '../sites/command-resolver.ts';
 import { defineVerb, textFlag } from '../verb.ts';
-import { readAllLayouts } from './all-layouts.ts';
 import { serviceNameOf } from './arguments.ts';
 import { serviceHint } from './known-names.ts';
 import { placeOf } from './place.ts';
@@ -24,42 +23,54 @@ export const serviceResolve = defineVerb({
   },
   async run({ args, values, session }) {
     const service = serviceNameOf(args, 'service resolve');
-    const { table: routing, unreadable: badRouting } = await readRoutingIfAllowed(session);
-    const isWanted = ({ tags }: Instance): boolean => values.tag === '' || tags.includes(values.tag);
-    const { instances, unreadable } = await readAllLayouts(session, service);
-    for (const { key, problem } of [...unreadable, ...badRouting])
-      session.out.complain(`unreadable: ${key}: ${problem}`);
-    const own = instances.map(({ instance }) => instance);
-    const datacenter = values.datacenter.toLowerCase();
-    const placed = datacenter === '' ? await placeInstances(session, { service, routing, own, isWanted }) : undefined;
-    for (const { datacenter: name, problem } of placed?.tiers ?? []) {
-      if (problem !== undefined) session.out.complain(`Warning: cannot read ${name}: ${problem}`);
-    }
-    const named = datacenter === '' ? undefined : await readNamed(session, routing, { service, datacenter });
-    const passing = (named ?? placed?.chosen?.instances ?? own).filter((each) => isServing(each) && isWanted(each));
-    if (passing.length === 0) {
+    const datacenter = values.datacenter.toLowerCase() || undefined;
+    const resolution = await resolve(session, { service, datacenter, tag: values.tag });
+    if (resolution.kind === 'unavailable')
+      throw new ExitError(exitCodes.error, whyUnknown(resolution, service, datacenter));
+    const { tier } = resolution;
+    if (resolution.kind === 'absent') {
       const tagged = values.tag === '' ? '' : ` with tag "${values.tag}"`;
-      const hint = tagged !== '' && own.length > 0 ? '' : await serviceHint(session, service);
-      const end = named === undefined ? hint : ` in ${datacenter}`;
+      const isKnown = tagged !== '' && resolution.tiers[0]!.whole.size > 0;
+      const end =
+        datacenter !== undefined && !tier.place.isHome
+          ? ` in ${datacenter}`
+          : isKnown
+            ? ''
+            : await serviceHint(session, service);
       throw new ExitError(exitCodes.error, `service "${service}" has no passing instance${tagged}${end}`);
     }
-    const addresses = passing.map(placeOf);
+    const addresses = tier.selection.serving.map(({ instance }) => placeOf(instance));
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(addresses)}\n`);
     else session.out.write(addresses.map((address) => `${printableLine(address)}\n`).join(''));
     return 0;
   },
 });
 
-/** Undefined if the datacenter is our own. */
-async function readNamed(
+/** Reports on stderr what could not be read on the way. */
+function resolve(
   session: Session,
-  routing: RoutingTable,
-  { service, datacenter }: { readonly service: string; readonly datacenter: string },
-): Promise<readonly Instance[] | undefined> {
-  const record = routing.datacenters.get(datacenter);
-  if (record !== undefined) {
-    return orExit(readRemoteInstances(session, record, service), exitCodes.error, `cannot read ${datacenter}`);
-  }
-  if (datacenter === (await ownDatacenterText(session, routing))) return undefined;
-  throw new ExitError(exitCodes.error, `there is no datacenter "${datacenter}"; see "rollcall datacenter list"`);
+  {
+    datacenter,
+    service,
+    tag,
+  }: { readonly service: string; readonly tag: string; readonly datacenter: string | undefined },
+): Promise<Known | Unavailable> {
+  return withResolver(session, { service, namesDatacenter: datacenter !== undefined }, async (resolver) => {
+    const resolution = await resolver.settle({ service, datacenter, selector: byTag(tag) });
+    for (const { key, problem } of resolver.status.catalog.unreadable()) {
+      const isConcerned = key.startsWith(routingPrefix()) || key.split('/').includes(service);
+      if (isConcerned) session.out.complain(`unreadable: ${key}: ${problem}`);
+    }
+    for (const [name, { problem }] of datacenter === undefined ? resolver.remotes : []) {
+      if (problem !== undefined) session.out.complain(`Warning: cannot read ${name}: ${problem}`);
+    }
+    return resolution;
+  });
+}
+
+function whyUnknown({ obstacle }: Unavailable, service: string, datacenter: string | undefined): string {
+  if (obstacle.cause === 'unknown') return `there is no datacenter "${datacenter}"; see "rollcall datacenter list"`;
+  if (datacenter !== undefined && obstacle.problem !== undefined)
+    return `cannot read ${datacenter}: ${obstacle.problem}`;
+  return `cannot tell whether "${service}" has a passing instance: ${obstacleText(obstacle)}`;
 }

@@ -1,81 +1,70 @@
-// The tiers of a service under its policy, as a command on this host reads them. Unlike a running
-// host, it has no history and no last known state: it sees what is best at this moment.
+// What each tier of a service's policy has, and which one the resolver gives, for operators.
 
-import { messageOf } from '../../common/runtime/error-text.ts';
-import type { RoutingTable } from '../../registry/catalog/routing-table.ts';
-import type { DatacenterRecord } from '../../registry/model/datacenter-record.ts';
-import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { isInZone } from '../../registry/model/locality.ts';
-import { gradeOf, rankTiers, type Tier, tierPlaces } from '../../registry/model/nearest-tier.ts';
-import { remoteInstance } from '../../registry/model/remote-reading.ts';
-import { policyName } from '../../registry/model/routing-keys.ts';
+import type { Obstacle } from '../../registry/catalog/source.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import type { TierPlace } from '../../registry/model/nearest-tier.ts';
 import type { ServicePolicy } from '../../registry/model/service-policy.ts';
-import { checkedZone } from '../../registry/sites/site-options.ts';
-import { readRegistry, readServiceNames } from '../service/registry-read.ts';
+import type { Resolver } from '../../registry/resolve/resolver.ts';
+import { byTag } from '../../registry/resolve/selector.ts';
 import type { Session } from '../session.ts';
-import { inRemote } from './remote-session.ts';
-import { ownDatacenterText } from './routing-read.ts';
+import { withResolver } from './command-resolver.ts';
 
-export interface ReadTier extends Tier {
+const tagsMax = 100;
+
+export interface ReadTier extends TierPlace {
   readonly instances: readonly Instance[];
+  /** How many of them clients may get. */
+  readonly passing: number;
   /** Why another datacenter could not be read. */
   readonly problem: string | undefined;
 }
 
 export interface PlacedInstances {
-  readonly policy: ServicePolicy;
-  /** The nearest first. Other datacenters are missing if they were not needed. */
+  /** Undefined if the service has none. */
+  readonly policy: ServicePolicy | undefined;
+  /** The nearest first. */
   readonly tiers: readonly ReadTier[];
-  /** Undefined if no instance passes anywhere. */
+  /** Undefined if clients get no instance. */
   readonly chosen: ReadTier | undefined;
+  /** Why it is not known whether there is one. */
+  readonly obstacle: Obstacle | undefined;
+  /** Where each tag is answered from. */
+  readonly tags: ReadonlyMap<string, TierPlace>;
 }
 
-export interface PlacementQuestion {
-  readonly service: string;
-  readonly routing: RoutingTable;
-  /** Its instances in this datacenter. */
-  readonly own: readonly Instance[];
-  readonly isWanted?: (instance: Instance) => boolean;
-  /** Read the other datacenters even if this one has enough. */
-  readonly readsAll?: boolean;
-}
-
-/** Undefined if the service has no policy. */
-export async function placeInstances(
-  session: Session,
-  { isWanted = () => true, own, readsAll = false, routing, service }: PlacementQuestion,
-): Promise<PlacedInstances | undefined> {
-  const policy = routing.policyOf(policyName(service));
-  if (policy === undefined) return undefined;
-  const zone = checkedZone(session.global.zone).toLowerCase();
-  const home = { datacenter: await ownDatacenterText(session, routing), zone };
-  const places = tierPlaces(policy, home);
-  const tierOf = (place: (typeof places)[number], all: readonly Instance[], problem?: string): ReadTier => {
-    const instances = all.filter((each) => isWanted(each) && (place.zone === undefined || isInZone(each, place.zone)));
-    return { ...place, instances, passing: instances.filter(isServing).length, isStale: false, problem };
-  };
-  const near = places.filter(({ datacenter }) => datacenter === home.datacenter).map((place) => tierOf(place, own));
-  const isEnough = !readsAll && near.some((tier) => gradeOf(tier, policy) === 0);
-  const far = (isEnough ? [] : places.slice(near.length)).map(async (place) => {
-    const record = routing.datacenters.get(place.datacenter);
-    if (record === undefined) return tierOf(place, [], 'this cluster does not know it');
-    return readRemoteInstances(session, record, service).then(
-      (instances) => tierOf(place, instances),
-      (error: unknown) => tierOf(place, [], messageOf(error)),
-    );
+/** Reads the other datacenters of the policy even if this one has enough. */
+export function placeInstances(session: Session, service: string): Promise<PlacedInstances> {
+  return withResolver(session, { service }, async (resolver) => {
+    const policy = resolver.status.catalog.routing.policyOf(labelOfService(service));
+    const failover = policy?.failover ?? [];
+    await Promise.all(failover.map((datacenter) => resolver.settle({ service, datacenter })));
+    const resolution = await resolver.settle({ service });
+    const tiers = resolution.tiers.map(({ datacenter, passing, place, selection, zone }) => {
+      const instances = Array.from(selection.members(), ({ instance }) => instance);
+      return { datacenter, zone, instances, passing, problem: place.source.problem };
+    });
+    const unknown = failover
+      .filter((name) => name !== resolver.home.datacenter && !resolver.isOther(name))
+      .map((datacenter) => ({ datacenter, zone: undefined, instances: [], passing: 0, problem: unknownProblem }));
+    return {
+      policy,
+      tiers: [...tiers, ...unknown],
+      chosen: resolution.kind === 'found' ? tiers[resolution.tiers.indexOf(resolution.tier)] : undefined,
+      obstacle: resolution.kind === 'unavailable' ? resolution.obstacle : undefined,
+      tags: placesOfTags(resolver, service, tiers),
+    };
   });
-  const tiers = [...near, ...(await Promise.all(far))];
-  return { policy, tiers, chosen: rankTiers(tiers, policy)[0] };
 }
 
-/** As in DNS, the service may be spelled differently there. */
-export function readRemoteInstances(session: Session, record: DatacenterRecord, service: string): Promise<Instance[]> {
-  return inRemote(session, record, async (remote) => {
-    let { instances } = await readRegistry(remote, service);
-    if (instances.length === 0) {
-      const name = (await readServiceNames(remote)).find((each) => policyName(each) === policyName(service));
-      if (name !== undefined) ({ instances } = await readRegistry(remote, name));
-    }
-    return instances.map(({ instance }) => remoteInstance(instance, record));
-  });
+const unknownProblem = 'this cluster does not know it';
+
+function placesOfTags(resolver: Resolver, service: string, tiers: readonly ReadTier[]): Map<string, TierPlace> {
+  const tags = new Set(tiers.flatMap(({ instances }) => instances.flatMap((instance) => instance.tags)));
+  return new Map(
+    [...tags].slice(0, tagsMax).flatMap((tag) => {
+      const resolution = resolver.resolve({ service, selector: byTag(tag) }, false);
+      return resolution.kind === 'found' ? [[tag, resolution.tier] as const] : [];
+    }),
+  );
 }

@@ -3,17 +3,16 @@
 import { formatDuration } from '../../common/config/units.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import type { Explanation } from '../../registry/journal/explanation.ts';
-import { isServing } from '../../registry/model/instance.ts';
 import { isLost } from '../../registry/model/journal-entry.ts';
-import { rankTiers, tierName } from '../../registry/model/nearest-tier.ts';
-import { policyText } from '../../registry/model/service-policy.ts';
+import { tierName } from '../../registry/model/nearest-tier.ts';
+import { policyText, type ServicePolicy } from '../../registry/model/service-policy.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { PlacedInstances, ReadTier } from './placed-instances.ts';
 
-const tagsMax = 100;
+type UnderPolicy = PlacedInstances & { readonly policy: ServicePolicy };
 
 /** `answered from dc2: dc1 has 0 of 3 passing since …` */
-function placementSummary({ chosen, tiers }: PlacedInstances, explanation: Explanation): string {
+function placementSummary({ chosen, obstacle, tiers }: PlacedInstances, explanation: Explanation): string {
   const passed = chosen === undefined ? tiers : tiers.slice(0, tiers.indexOf(chosen));
   // A zone is no reason to leave its datacenter.
   const isWithin = chosen?.datacenter === tiers[0]!.datacenter;
@@ -22,10 +21,11 @@ function placementSummary({ chosen, tiers }: PlacedInstances, explanation: Expla
     .map((tier) =>
       tierText(tier, tier.datacenter === tiers[0]!.datacenter && tier !== chosen ? explanation : undefined),
     );
-  return `${chosen === undefined ? 'not answered' : `answered from ${tierName(chosen)}`}: ${reasons.join('; ')}`;
+  const without = obstacle === undefined ? 'not answered' : 'not answered, and clients get an error';
+  return `${chosen === undefined ? without : `answered from ${tierName(chosen)}`}: ${reasons.join('; ')}`;
 }
 
-export function placementText(placed: PlacedInstances, explanation: Explanation): string {
+export function placementText(placed: UnderPolicy, explanation: Explanation): string {
   const { chosen, policy, tiers } = placed;
   const hasNoZone = policy.preferZone && tiers[0]!.zone === undefined;
   const lines = [
@@ -39,17 +39,10 @@ export function placementText(placed: PlacedInstances, explanation: Explanation)
 }
 
 /** The tags that clients get from another place than the whole service. */
-function tagLines({ chosen, policy, tiers }: PlacedInstances): string[] {
-  const serving = tiers.map((tier) => ({ tier, instances: tier.instances.filter(isServing) }));
-  const tags = [...new Set(serving.flatMap(({ instances }) => instances.flatMap((each) => each.tags)))];
-  return tags.slice(0, tagsMax).flatMap((tag) => {
-    const counted = serving.map(({ tier, instances }) => ({
-      ...tier,
-      passing: instances.filter((each) => each.tags.includes(tag)).length,
-    }));
-    const name = tierName(rankTiers(counted, policy)[0]!);
-    return name === tierName(chosen!) ? [] : [`  the tag ${tag} is answered from ${name}`];
-  });
+function tagLines({ chosen, tags }: PlacedInstances): string[] {
+  return [...tags]
+    .filter(([, place]) => chosen !== undefined && tierName(place) !== tierName(chosen))
+    .map(([tag, place]) => `  the tag ${tag} is answered from ${tierName(place)}`);
 }
 
 export function placementJson(placed: PlacedInstances, explanation: Explanation): object {
@@ -68,7 +61,7 @@ function tierText(tier: ReadTier, explanation?: Explanation): string {
   const ends = zone === undefined ? (explanation?.gone.map(({ end }) => end) ?? []) : [];
   const total = instances.length + ends.filter(isLost).length;
   const failed = explanation?.instances.filter(
-    ({ instance, verdict }) => !verdict.isServing && instances.includes(instance),
+    ({ instance, verdict }) => !verdict.isServing && instances.some(({ slot }) => slot === instance.slot),
   );
   const times = [...ends.map(({ atMs }) => atMs), ...(failed ?? []).flatMap(({ sinceMs }) => sinceMs ?? [])];
   const since = times.length === 0 ? '' : ` since ${timeText(times.reduce((a, b) => Math.max(a, b)))}`;

@@ -28,6 +28,8 @@ export interface PaceOptions {
   readonly service: Pick<Service, 'range'>;
   readonly clock: Clock;
   readonly random: Random;
+  /** So much of the quickest answer may be the way to a distant cluster, and not its queue. */
+  readonly distanceMsMax?: number;
 }
 
 export class Pace {
@@ -60,7 +62,7 @@ export class Pace {
   }
 
   async #wait(key: Buffer): Promise<void> {
-    const { clock, random } = this.#options;
+    const { clock, distanceMsMax = 0, random } = this.#options;
     const begunMs = clock.monotonicMs();
     let quickestMs = Number.POSITIVE_INFINITY;
     for (let attempts = 0; !this.#isClosed; attempts++) {
@@ -68,7 +70,8 @@ export class Pace {
       await this.#read(key);
       const tookMs = clock.monotonicMs() - sentMs;
       quickestMs = Math.min(quickestMs, tookMs);
-      if (this.#isClosed || tookMs <= promptMs + Math.min(quickestMs, (sentMs - begunMs) * patienceShare)) break;
+      const excusedMs = Math.min(quickestMs, distanceMsMax + (sentMs - begunMs) * patienceShare);
+      if (this.#isClosed || tookMs <= promptMs + excusedMs) break;
       // All reads in a long queue are answered together. The longer it was, the more hosts must spread.
       const pauseMs = backoffMs(attempts, { ...pauses, random }) + 2 * tookMs * random.next();
       await new Promise<void>((end) => {

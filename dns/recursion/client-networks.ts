@@ -10,6 +10,9 @@ export interface Network {
   readonly bits: number;
 }
 
+export const privateNetworks =
+  '127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,169.254.0.0/16,100.64.0.0/10,::1,fc00::/7,fe80::/10';
+
 /** `10.0.0.0/8`, `fd00::/8`, `192.0.2.1`; undefined for anything else. */
 export function parseNetwork(text: string): Network | undefined {
   const [host = '', bits, ...more] = text.split('/');
@@ -26,7 +29,7 @@ export function isInNetworks(client: string, networks: readonly Network[]): bool
   return address !== undefined && networks.some((network) => isInNetwork(address, network));
 }
 
-function isInNetwork(client: Buffer, { address, bits }: Network): boolean {
+export function isInNetwork(client: Buffer, { address, bits }: Network): boolean {
   if (client.length !== address.length) return false;
   const whole = bits >> 3;
   if (client.compare(address, 0, whole, 0, whole) !== 0) return false;

@@ -2,8 +2,8 @@
 // gives each answer that it hands out a number in shared memory, and changes the number when the
 // source of the answer changes. It shares the freshness of the catalog in the same way.
 
-import type { Freshness } from '../../registry/catalog/catalog-feed.ts';
 import type { Versioned } from '../../registry/catalog/selection.ts';
+import type { Freshness } from '../../registry/catalog/source.ts';
 
 /** How many answers the threads may cache; the oldest are outdated first. */
 const answersMax = 20_000;

@@ -2,6 +2,7 @@
 // for programs in Proxy-Status (RFC 9209), which also shows that the answer is not the service's.
 
 import { STATUS_CODES } from 'node:http';
+import { obstacleText } from '../../registry/resolve/resolution.ts';
 import type { Failure, Target } from '../routes/attempts.ts';
 import type { Absence, Destination } from '../routes/balancer.ts';
 import type { ClientRequest } from './client-request.ts';
@@ -34,19 +35,18 @@ export function refusalOfFailure({ kind, cause, absence }: Failure, target: Targ
 }
 
 /** `cause` is why the last instance failed. */
-function noInstance({ service, tag, id, datacenter }: Destination, absence: Absence, cause: string): Refusal {
+function noInstance({ service, tag, id }: Destination, absence: Absence, cause: string): Refusal {
   const selected = tag === undefined ? service : `${service} with the tag ${tag}`;
   const name = id === undefined ? selected : `${service} with the id ${id}`;
   const unavailable = { status: 503, error: 'destination_unavailable' };
+  if (typeof absence !== 'string') {
+    // The errors of the cluster are for operators, not for every client.
+    const message = obstacleText({ ...absence, problem: undefined });
+    return absence.cause === 'unknown'
+      ? { status: 503, error: 'destination_not_found', message }
+      : { ...unavailable, message };
+  }
   switch (absence) {
-    case 'loading':
-      return { ...unavailable, message: 'the registry has not been read yet' };
-    case 'expired':
-      return { ...unavailable, message: 'the cluster has been unavailable for too long (--stale-for)' };
-    case 'unknown datacenter':
-      return { status: 503, error: 'destination_not_found', message: `there is no datacenter ${datacenter}` };
-    case 'datacenter unavailable':
-      return { ...unavailable, message: `the datacenter ${datacenter} cannot be read` };
     case 'not registered':
       return { status: 503, error: 'destination_not_found', message: `there is no service ${name}` };
     case 'not passing':

@@ -41,7 +41,7 @@ export class ServiceNames {
     const at = kinds.has(labels.at(-1)!) ? labels.length - 1 : labels.length - 2;
     const [kind, datacenter] = labels.slice(Math.max(0, at));
     if (at < 1 || kind === undefined || !kinds.has(kind)) return undefined;
-    const service = { service: labels[at - 1]!, ...(datacenter && { datacenter, isAnyDatacenter: true }) };
+    const service = { service: labels[at - 1]!, ...(datacenter && { datacenter }) };
     if (kind === 'instance') return at === 2 ? { ...service, id: labels[0]! } : undefined;
     return at === 1 ? service : { ...service, tag: labels.slice(0, at - 1).join('.') };
   }

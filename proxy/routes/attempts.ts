@@ -113,20 +113,14 @@ export class Attempts implements LegOwner {
 
   start(): void {
     const { target } = this.#plan;
-    const begin = (isKnown: boolean): void => {
+    const begin = (): void => {
       if (this.#isOver) return;
       this.#scheduleTick();
-      if (!isKnown)
-        this.#abort({
-          kind: 'no instance',
-          cause: '',
-          absence: this.#context.balancer.whyUnknown(target as Destination),
-        });
-      else if (!this.#openNext()) this.#giveUp('');
+      if (!this.#openNext()) this.#giveUp('');
     };
-    const known = 'service' in target ? this.#context.balancer.knows(target) : true;
-    if (typeof known === 'boolean') begin(known);
-    else void known.then(begin);
+    const pending = 'service' in target ? this.#context.balancer.pending(target) : undefined;
+    if (pending === undefined) begin();
+    else void pending.then(begin);
   }
 
   answered(leg: Leg): void {

@@ -1,38 +1,23 @@
 // Chooses an instance of a destination for each attempt. TCP routes and the HTTP port share one
-// balancer, so both see the same failures. Pure: destination.ts finds the instances, rotation.ts
+// balancer, so both see the same failures. Pure: the resolver finds the instances, rotation.ts
 // decides whose turn it is, and the callers report to each `Attempt` what happened.
 
 import type { OpenTraffic } from '../../registry/catalog/reader-presence.ts';
-import { dnsLabel, instanceLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
+import { dnsLabel, instanceLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
+import type { SelectedTier } from '../../registry/resolve/choice.ts';
+import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
-import {
-  type Destination,
-  type DestinationSources,
-  Destinations,
-  destinationOf,
-  type Found,
-  type Unavailability,
-} from './destination.ts';
+import { type Absence, absenceOf, type Destination, queryOf } from './destination.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import { priorityValueMax, type Rotation, type Wish } from './rotation.ts';
 import { ServiceLoad } from './service-load.ts';
 
-export type { Destination };
+export type { Absence, Destination };
 
-/** Why there is no instance for a client. */
-export type Absence =
-  | Unavailability
-  /** No such service, or no instance with this tag. */
-  | 'not registered'
-  /** There are instances, but none is passing. */
-  | 'not passing'
-  /** There are passing instances, but they were registered without a port. */
-  | 'no port'
-  /** All passing instances have been tried. */
-  | 'unreachable';
-
-export interface BalancerOptions extends AttemptEnvironment, DestinationSources {
+export interface BalancerOptions extends AttemptEnvironment {
+  readonly resolver: Resolver;
   /** The IP addresses of a host name; undefined while they are not known. */
   readonly resolve: (host: string) => readonly string[] | undefined;
 }
@@ -42,23 +27,19 @@ const sweepSlack = 64;
 
 export class Balancer {
   readonly #options: BalancerOptions;
-  readonly #destinations: Destinations;
+  /** By the label of the service; in another datacenter, followed by a dot and its name. */
   readonly #services = new Map<string, ServiceLoad>();
   #sweepAt = sweepSlack;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
-    this.#destinations = new Destinations(options);
   }
 
-  /** Whether the catalog has the service, or a promise of that while it is being read. */
-  knows(destination: Destination): boolean | Promise<boolean> {
-    return this.#destinations.knows(destination);
-  }
-
-  /** Why `knows` has returned false. */
-  whyUnknown(destination: Destination): Absence {
-    return this.#destinations.unavailability(destination) ?? 'loading';
+  /** Resolves when the resolver has an answer. Undefined if it has one now. */
+  pending(destination: Destination): Promise<unknown> | undefined {
+    const { resolver } = this.#options;
+    const query = queryOf(destination);
+    return resolver.resolve(query).kind === 'pending' ? resolver.settle(query) : undefined;
   }
 
   /**
@@ -66,22 +47,27 @@ export class Balancer {
    * service has already received this request, and its retry budget must allow another one.
    */
   pick(destination: Destination, wish: Wish, isRepetition = false): Attempt | undefined {
-    if (this.#options.isExpired()) return undefined;
-    const tiers = this.#destinations.find(destination);
+    const tiers = this.#tiersOf(destination);
     // A hedge stays near. Otherwise a farther instance is better than one that has just failed.
-    if (tiers.length < 2 || wish.priorityMax !== undefined) return this.#pickOf(tiers[0], wish, isRepetition);
+    if (tiers.length < 2 || wish.priorityMax !== undefined)
+      return this.#pickOf(destination, tiers[0], wish, isRepetition);
     for (const each of [{ ...wish, priorityMax: priorityValueMax }, wish]) {
-      for (const found of tiers) {
-        const attempt = this.#pickOf(found, each, isRepetition);
+      for (const tier of tiers) {
+        const attempt = this.#pickOf(destination, tier, each, isRepetition);
         if (attempt !== undefined) return attempt;
       }
     }
     return undefined;
   }
 
-  #pickOf(found: Found | undefined, wish: Wish, isRepetition: boolean): Attempt | undefined {
-    if (found === undefined) return undefined;
-    const { service, rotation } = this.#instancesOf(found);
+  #pickOf(
+    destination: Destination,
+    tier: SelectedTier | undefined,
+    wish: Wish,
+    isRepetition: boolean,
+  ): Attempt | undefined {
+    if (tier === undefined) return undefined;
+    const { service, rotation } = this.#instancesOf(destination, tier);
     const nowMs = this.#options.clock.monotonicMs();
     if (isRepetition && service.budget.isEmpty) return undefined;
     const load = rotation.next(wish, nowMs);
@@ -93,27 +79,23 @@ export class Balancer {
 
   /** Whether the destination still leads to the instance of this attempt. */
   matches(destination: Destination, { load }: Attempt): boolean {
-    const [found] = this.#destinations.find(destination);
-    return found !== undefined && this.#instancesOf(found).rotation.has(load);
+    const resolution = this.#options.resolver.resolve(queryOf(destination), false);
+    // Not knowing is no reason to end a connection.
+    if (resolution.kind === 'unavailable') return true;
+    return resolution.kind === 'found' && this.#instancesOf(destination, resolution.tier).rotation.has(load);
   }
 
   /** Why `pick` has returned undefined for this destination. */
   absence(destination: Destination): Absence {
-    const unavailability = this.#destinations.unavailability(destination);
-    if (unavailability !== undefined) return unavailability;
-    const [found] = this.#destinations.find(destination);
-    if (found === undefined || found.selection.size === 0) return 'not registered';
-    const { serving, traits } = found.selection;
-    if (serving.length === 0) return 'not passing';
-    return serving.length === traits.withoutPort ? 'no port' : 'unreachable';
+    return absenceOf(this.#options.resolver.resolve(queryOf(destination), false));
   }
 
   /** The instances that new connections may get, and others that still have connections. */
   loads(destination: Destination): readonly InstanceLoad[] {
-    const [found] = this.#destinations.find(destination);
-    if (found === undefined) return [];
+    const resolution = this.#options.resolver.resolve(queryOf(destination), false);
+    if (resolution.kind === 'unavailable' || resolution.tier.whole.size === 0) return [];
     const tag = destination.tag === undefined ? '' : dnsLabel(destination.tag);
-    const { service, rotation } = this.#instancesOf(found);
+    const { service, rotation } = this.#instancesOf(destination, resolution.tier);
     const loads = new Set(rotation.loads());
     for (const load of service.loads()) {
       const isSelected = tag === '' || load.instance.tags.some((each) => dnsLabel(each) === tag);
@@ -123,29 +105,28 @@ export class Balancer {
   }
 
   /** The same for all instances of one of the `services`, whatever its policy. */
-  loadsOf({ service }: ServiceLoad): readonly InstanceLoad[] {
-    const { datacenter = this.#options.sites?.home.datacenter, ...destination } = destinationOf(service);
-    return this.loads({ ...destination, datacenter });
+  loadsOf({ service: name }: ServiceLoad): readonly InstanceLoad[] {
+    const [service = '', remote] = name.split('.');
+    const datacenter = remote ?? this.#options.resolver.home.datacenter;
+    return this.#entryOf(service, remote) === undefined ? [] : this.loads({ service, datacenter });
   }
 
   /** The status that an instance has now; undefined if it is no longer registered. */
   statusOf(instance: Instance): InstanceStatus | undefined {
-    const entry = this.#destinations
-      .catalogOf(instance.datacenter)
-      ?.service(dnsLabel(instance.service, serviceOctetsMax));
+    const entry = this.#entryOf(labelOfService(instance.service), instance.datacenter);
     for (const { instance: now } of entry?.byId(instanceLabel(instance)).members() ?? []) {
       if (now.slot === instance.slot) return now.status;
     }
     return undefined;
   }
 
-  /** What is still open at instances of this datacenter that are draining, or no longer registered. */
+  /** What is still open at instances that are draining, or no longer registered. */
   leftOpen(): OpenTraffic[] {
     return [...this.#services.values()].flatMap((service) =>
       [...service.loads()].flatMap(({ instance, open, requests }) => {
-        if (open === 0 || instance.datacenter !== undefined || (this.statusOf(instance) ?? 'draining') !== 'draining')
-          return [];
-        return { service: instance.service, slot: instance.slot, requests, connections: open - requests };
+        if (open === 0 || (this.statusOf(instance) ?? 'draining') !== 'draining') return [];
+        const { datacenter, service, slot } = instance;
+        return { service, slot, datacenter, requests, connections: open - requests };
       }),
     );
   }
@@ -155,17 +136,31 @@ export class Balancer {
     return this.#services.values();
   }
 
-  #instancesOf({ label, key, selection, whole }: Found): { service: ServiceLoad; rotation: Rotation } {
-    const service = this.#services.get(label) ?? this.#follow(label);
-    return { service, rotation: service.rotation(key, selection, whole) };
+  /** The first has the instances that clients get. The others are for when those all fail. */
+  #tiersOf(destination: Destination): readonly SelectedTier[] {
+    const resolution = this.#options.resolver.resolve(queryOf(destination), false);
+    return resolution.kind === 'unavailable' ? [] : resolution.ranked;
+  }
+
+  /** Looks without asking, so it does not count as a use. Without a datacenter, in our own. */
+  #entryOf(label: string, datacenter: string | undefined): ServiceEntry | undefined {
+    const { remotes, status } = this.#options.resolver;
+    return (datacenter === undefined ? status : remotes.get(datacenter))?.catalog.service(label);
+  }
+
+  #instancesOf(destination: Destination, tier: SelectedTier): { service: ServiceLoad; rotation: Rotation } {
+    const { datacenter, label, place, selection, whole, zone } = tier;
+    const { key } = queryOf(destination).selector!;
+    const name = place.isHome ? label : `${label}.${datacenter}`;
+    const service = this.#services.get(name) ?? this.#follow(name);
+    return { service, rotation: service.rotation(zone === undefined ? key : `zone/${key}`, selection, whole) };
   }
 
   #follow(label: string): ServiceLoad {
     if (this.#services.size > this.#sweepAt) {
       for (const [known, { open }] of this.#services) {
-        const { service, datacenter } = destinationOf(known);
-        const entry = this.#destinations.catalogOf(datacenter)?.service(service);
-        if (open === 0 && entry === undefined) this.#services.delete(known);
+        const [service = '', datacenter] = known.split('.');
+        if (open === 0 && this.#entryOf(service, datacenter) === undefined) this.#services.delete(known);
       }
       this.#sweepAt = 2 * this.#services.size + sweepSlack;
     }

@@ -5,6 +5,7 @@
 //   weights 3 and 1:  a a b a  a a b a  …
 
 import type { Random } from '../../common/runtime/random.ts';
+import { weightOf } from '../../registry/model/instance.ts';
 import type { InstanceLoad } from './instance-load.ts';
 
 export interface Wish {
@@ -81,6 +82,7 @@ function rankOf(load: InstanceLoad, nowMs: number): number {
 }
 
 /** RFC 2782: weight 0 means a very small chance compared with others. */
-function shareOf({ instance: { weight } }: InstanceLoad): number {
+function shareOf({ instance }: InstanceLoad): number {
+  const weight = weightOf(instance);
   return weight === 0 ? 0.0001 : weight;
 }

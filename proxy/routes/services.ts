@@ -5,7 +5,6 @@ import { lookUpHost } from '../../common/host/look-up-host.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { HostAddresses } from '../../registry/catalog/host-addresses.ts';
 import type { HostRegistry } from '../../registry/host-registry.ts';
 import { Balancer } from './balancer.ts';
@@ -20,17 +19,14 @@ export interface Services {
 
 /** Starts reading the registry, and does not wait for it. */
 export function followServices(registry: HostRegistry, { clock, random, log }: RoleEnvironment): Services {
-  const { catalog, feed, sites } = registry;
+  const { resolver } = registry;
   const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log });
-  const unfollow = registry.onChange(() => hosts.follow(sites.hostNames));
-  hosts.follow(sites.hostNames);
+  const unfollow = registry.onChange(() => hosts.follow(resolver.hostNames));
+  hosts.follow(resolver.hostNames);
   const probes = new FrozenProbes(clock);
   const balancer = new Balancer({
-    catalog,
-    sites,
-    need: (need) => !catalog.complete || feed.need(need),
+    resolver,
     thawed: (place) => probes.thawed(place),
-    isExpired: () => feed.freshness === 'expired',
     resolve: (host) => hosts.addresses(host.toLowerCase()),
     clock,
     // Choosing an instance needs many random numbers that need not be secret.
@@ -40,7 +36,7 @@ export function followServices(registry: HostRegistry, { clock, random, log }: R
   registry.answer({ openTraffic: () => balancer.leftOpen() });
   return {
     balancer,
-    loaded: (timeoutMs) => loaded(catalog, timeoutMs, clock),
+    loaded: (timeoutMs) => loaded(registry, timeoutMs, clock),
     close() {
       probes.close();
       unfollow();
@@ -49,18 +45,18 @@ export function followServices(registry: HostRegistry, { clock, random, log }: R
   };
 }
 
-function loaded(catalog: Catalog, timeoutMs: number, clock: Clock): Promise<void> {
-  if (catalog.complete) return Promise.resolve();
+function loaded(registry: HostRegistry, timeoutMs: number, clock: Clock): Promise<void> {
+  const isLoaded = (): boolean => registry.resolver.status.freshness !== 'loading';
+  if (isLoaded()) return Promise.resolve();
   return new Promise((resolve) => {
     const done = (): void => {
       timer.cancel();
-      unsubscribe();
+      unfollow();
       resolve();
     };
     const timer = clock.after(timeoutMs, done);
-    // No service has this label, so the listener is called only when a layout has been read.
-    const unsubscribe = catalog.changes.subscribe('', () => {
-      if (catalog.complete) done();
+    const unfollow = registry.onChange(() => {
+      if (isLoaded()) done();
     });
   });
 }

@@ -7,7 +7,7 @@ import { bind, unbind } from '../../common/listener/bind.ts';
 import type { LogFields, Logger } from '../../common/log.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { AttemptsContext, Failure } from './attempts.ts';
-import type { Absence } from './balancer.ts';
+import { causeOf } from './destination.ts';
 import { resetSocket } from './joined-sockets.ts';
 import { keepAliveMs } from './open-instance.ts';
 import { proxyHeaderFor } from './proxy-protocol.ts';
@@ -27,7 +27,7 @@ export class TcpRoute {
   readonly #clients = new Set<Socket>();
   #closed: Promise<void> | undefined;
   /** Why the latest connection found no instance; logged when it changes. */
-  #absence: Absence | undefined;
+  #absence: string | undefined;
   route: Route;
   address: HostPort;
   /** Connections accepted, and those refused because there was no instance or no room. */
@@ -123,9 +123,10 @@ export class TcpRoute {
   #refuse(client: Socket, { absence }: Failure): void {
     resetSocket(client);
     this.refused++;
-    if (absence === undefined || absence === this.#absence) return;
-    this.#context.log.warn('a route has no instance: closing its connections', { ...this.#fields(), cause: absence });
-    this.#absence = absence;
+    const cause = absence && causeOf(absence);
+    if (cause === undefined || cause === this.#absence) return;
+    this.#context.log.warn('a route has no instance: closing its connections', { ...this.#fields(), cause });
+    this.#absence = cause;
   }
 
   #fields(): LogFields {

@@ -3,11 +3,11 @@
 
 import { addressOctets } from '../../common/host/address-octets.ts';
 import type { Node } from '../model/node.ts';
-import type { Member } from './selection.ts';
+import type { InstanceEntry } from './selection.ts';
 
 /** A node or an instance at an address. */
 export type Occupant =
-  | { readonly kind: 'instance'; readonly member: Member }
+  | { readonly kind: 'instance'; readonly member: InstanceEntry }
   | { readonly kind: 'node'; readonly node: Node };
 
 export class AddressIndex {

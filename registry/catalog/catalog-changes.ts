@@ -1,20 +1,30 @@
-// When which part of the catalog changed last, and who waits for that: blocked HTTP queries, load
-// balancers, pages. Revisions are those of the store. They are never too low, but may be too high
-// after the store has been read again, because deletions were not seen then. They decrease only if
-// the cluster was wiped or restored.
+// The index of each answer, and who waits for it to grow: blocked HTTP queries, placements, pages.
+// An index is the store revision of the latest change. A change can also arrive late, because
+// watches have no order, or have no revision, such as the end of the wait for a keeper. It then gets
+// an index above every one that a client may have, so each changed answer has a greater index.
+// Indexes decrease only if the cluster was wiped or restored.
+//
+// Worked example: the catalog is at revision 12, and web has the index 9. A deletion of revision 11
+// arrives -> web has the index 13.
 
 import { dnsLabel } from '../model/dns-label.ts';
-import { type CatalogPart, nodeTopic, PartRevisions, partLabel } from './catalog-parts.ts';
+import type { CatalogPart } from './catalog-parts.ts';
+import type { ServiceEntry } from './service-entry.ts';
 import { ServiceRevisions } from './service-revisions.ts';
 import { Subscribers } from './subscribers.ts';
 
+/** Topics that are not services begin with a colon, which no DNS label has. */
+const partTopics = { definitions: ':definitions', nodes: ':nodes', instances: ':instances' } as const;
+
 export class CatalogChanges {
-  /** Only of services that are not in the catalog; the others know theirs. */
-  readonly #services = new ServiceRevisions();
-  readonly #parts = new PartRevisions();
+  /** The indexes of services that are not in the catalog; the others have their own. */
+  readonly #absent = new ServiceRevisions();
+  readonly #parts: Record<CatalogPart, number> = { definitions: 0, nodes: 0, instances: 0 };
   /** By the node's label; exists once somebody has asked, because DNS and proxy never do. */
   #nodes: ServiceRevisions | undefined;
   readonly #subscribers = new Subscribers();
+  /** The topics whose index has grown in this batch. */
+  readonly #grown = new Set<string>();
   #version = 0;
   #revision = 0;
 
@@ -28,16 +38,16 @@ export class CatalogChanges {
     return this.#revision;
   }
 
-  /** The greatest revision that touched a service that is gone, or never existed. */
+  /** The index of a service that is gone, or never existed. */
   ofAbsentService(label: string): number {
-    return this.#services.ofAbsent(label);
+    return this.#absent.ofAbsent(label);
   }
 
   ofPart(part: CatalogPart): number {
-    return this.#parts.of(part);
+    return this.#parts[part];
   }
 
-  /** The greatest revision that touched a node or one of its instances. */
+  /** The index of a node and its instances. */
   ofNode(name: string): number {
     if (this.#nodes === undefined) {
       this.#nodes = new ServiceRevisions();
@@ -55,64 +65,86 @@ export class CatalogChanges {
     return this.#subscribers.add(label, listener);
   }
 
-  /** Whether anybody has subscribed to this service. */
-  isAwaited(label: string): boolean {
-    return this.#subscribers.has(label);
-  }
-
   /** Like `subscribe`, for a part of the catalog. */
   subscribeToPart(part: CatalogPart, listener: () => void): () => void {
-    return this.#subscribers.add(partLabel(part), listener);
+    return this.#subscribers.add(partTopics[part], listener);
   }
 
-  /** Like `subscribe`, for a node and the instances on it. Ask for its revision first. */
+  /** Like `subscribe`, for a node and the instances on it. Ask for its index first. */
   subscribeToNode(name: string, listener: () => void): () => void {
     return this.#subscribers.add(nodeTopic(dnsLabel(name)), listener);
   }
 
   // Called by the catalog.
 
-  touchService(label: string, revision: number): void {
-    this.#subscribers.touch(label);
-    this.touchPart('instances', revision);
+  touchService(service: ServiceEntry, revision: number): void {
+    service.revision = this.#next(service.label, service.revision, revision);
+  }
+
+  /** More than the health of its instances has changed. */
+  touchDefinition(service: ServiceEntry, revision: number): void {
+    service.definitionRevision = this.#next(`:definition:${service.label}`, service.definitionRevision, revision);
+  }
+
+  touchAbsentService(label: string, revision: number): void {
+    this.#absent.left(label, this.#next(label, this.#absent.ofAbsent(label), revision));
   }
 
   touchPart(part: CatalogPart, revision: number): void {
-    this.#parts.touch(part, revision);
-    this.#subscribers.touch(partLabel(part));
+    this.#parts[part] = this.#next(partTopics[part], this.#parts[part], revision);
   }
 
-  /** `name` is called only if somebody follows nodes. */
-  touchNode(name: () => string, revision: number): void {
+  touchNode(name: string, revision: number): void {
     if (this.#nodes === undefined) return;
-    const label = dnsLabel(name());
-    this.#nodes.left(label, Math.max(revision, this.#nodes.ofAbsent(label)));
-    this.#subscribers.touch(nodeTopic(label));
+    const label = dnsLabel(name);
+    this.#nodes.left(label, this.#next(nodeTopic(label), this.#nodes.ofAbsent(label), revision));
   }
 
-  /** The service has lost its last instance. */
-  serviceLeft(label: string, revision: number): void {
-    this.#services.left(label, revision);
+  /** The service has lost its last instance, and had this index then. */
+  serviceLeft(label: string, index: number): void {
+    this.#absent.left(label, index);
+  }
+
+  /** All listeners are called at the end of this batch. */
+  wakeAll(): void {
+    this.#subscribers.touchAll();
   }
 
   /** The catalog has applied a batch of changes. Calls those who wait for one of them. */
   applied(revision: number): void {
     this.#revision = Math.max(this.#revision, revision);
+    this.#grown.clear();
     this.#version++;
     this.#subscribers.callTouched();
   }
 
-  /** The store has been read at `revision`. After `hasRestarted`, it counts from a lower one. */
+  /**
+   * The store has been read at `revision`, so what was deleted before is unknown. After
+   * `hasRestarted`, the store counts from a lower revision.
+   */
   loaded(revision: number, hasRestarted: boolean): void {
-    for (const revisions of [this.#services, this.#nodes]) {
+    for (const revisions of [this.#absent, this.#nodes]) {
       if (hasRestarted) revisions?.restarted(revision);
       else revisions?.loaded(revision);
     }
-    this.#parts.loaded(revision, hasRestarted);
+    for (const part of ['definitions', 'nodes', 'instances'] as const) {
+      this.#parts[part] = hasRestarted ? revision : Math.max(this.#parts[part], revision);
+    }
     // Not the maximum, because a cluster that was wiped restarts at 1.
     this.#revision = revision;
-    this.#version++;
-    this.#subscribers.touchAll();
-    this.#subscribers.callTouched();
+    this.wakeAll();
+    this.applied(revision);
   }
+
+  /** A client may have the topic's index, or any revision of the catalog from another agent. */
+  #next(topic: string, index: number, revision: number): number {
+    if (this.#grown.has(topic)) return Math.max(index, revision);
+    this.#grown.add(topic);
+    this.#subscribers.touch(topic);
+    return Math.max(revision, index + 1, this.#revision + 1);
+  }
+}
+
+function nodeTopic(label: string): string {
+  return `:node:${label}`;
 }

@@ -27,20 +27,18 @@ const openMax = 1_000;
 export interface OpenTraffic {
   readonly service: string;
   readonly slot: string;
+  /** Only for an instance in another datacenter, and never stored. */
+  readonly datacenter?: string | undefined;
   /** HTTP requests and gRPC calls, which end by themselves. */
   readonly requests: number;
   /** Connections of routes, tunnels and upgrades, which may stay forever. */
   readonly connections: number;
 }
 
-/** What a reader says about itself. */
-export interface ReaderRecord {
-  /** `dns on host-a`. */
-  readonly name: string;
+/** How far a reader is with one cluster. */
+export interface ReadPosition {
   /** Its answers contain all changes up to this revision. */
   readonly revision: number;
-  /** How long clients may go on using an answer. */
-  readonly ttlSeconds: number;
   /**
    * If it follows only these services: for each, the revision of the newest mark that its answers
    * contain. That counts instead of `revision`.
@@ -50,16 +48,31 @@ export interface ReaderRecord {
   readonly open?: readonly OpenTraffic[];
 }
 
-export interface ReaderPresenceOptions extends Pick<ReaderRecord, 'name' | 'ttlSeconds'> {
+export interface RemotePosition extends ReadPosition {
+  /** In hex; empty if the reader has never reached that cluster. */
+  readonly clusterId: string;
+}
+
+export interface ReaderState extends ReadPosition {
+  /** The other datacenters that it uses. Readers before version 0.3 do not say. */
+  readonly remotes?: readonly RemotePosition[];
+  /** How long clients may go on using an answer. */
+  readonly ttlSeconds: number;
+}
+
+/** What a reader says about itself, in its own cluster. */
+export interface ReaderRecord extends ReaderState {
+  /** `dns on host-a`. */
+  readonly name: string;
+}
+
+export interface ReaderPresenceOptions extends Pick<ReaderRecord, 'name'> {
   readonly service: Service;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly prefix?: string;
-  /** The revision of the answers at this moment; 0 before there are any. */
-  readonly revision: () => number;
-  readonly follows?: () => ReaderRecord['follows'];
-  readonly openTraffic?: () => readonly OpenTraffic[];
+  readonly state: () => ReaderState;
 }
 
 export function readersPrefix(prefix: string = defaultPrefix): string {
@@ -74,20 +87,43 @@ export function readerRecordsOf(name: string, prefix: string = defaultPrefix): s
 /** Undefined if the value is not a record. */
 export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
   try {
-    const { name, revision, ttlSeconds, open, follows } = JSON.parse(value.toString()) as Partial<
-      Record<string, unknown>
-    >;
-    if (typeof name !== 'string' || typeof revision !== 'number') return undefined;
-    const record = {
-      name,
-      revision,
-      ttlSeconds: typeof ttlSeconds === 'number' ? ttlSeconds : 0,
-      ...(typeof follows === 'object' && follows !== null && { follows: follows as Record<string, number> }),
+    const fields = JSON.parse(value.toString()) as Fields;
+    const { name, remotes, ttlSeconds } = fields;
+    const position = positionOf(fields);
+    if (typeof name !== 'string' || position === undefined) return undefined;
+    const record = { name, ...position, ttlSeconds: typeof ttlSeconds === 'number' ? ttlSeconds : 0 };
+    if (!Array.isArray(remotes)) return record;
+    const read = (remote: Fields): RemotePosition[] => {
+      const there = positionOf(remote);
+      return there === undefined ? [] : [{ ...there, clusterId: String(remote.clusterId) }];
     };
-    return Array.isArray(open) ? { ...record, open: open.filter(isOpenTraffic) } : record;
+    return { ...record, remotes: remotes.flatMap(read) };
   } catch {
     return undefined;
   }
+}
+
+type Fields = Partial<Record<string, unknown>>;
+
+function positionOf({ follows, open, revision }: Fields): ReadPosition | undefined {
+  if (typeof revision !== 'number') return undefined;
+  return {
+    revision,
+    ...(typeof follows === 'object' && follows !== null && { follows: follows as Record<string, number> }),
+    ...(Array.isArray(open) && { open: open.filter(isOpenTraffic) }),
+  };
+}
+
+/** The field `open` of a position. */
+export function openField(open: readonly OpenTraffic[]): Pick<ReadPosition, 'open'> {
+  const first = open.toSorted((a, b) => b.requests - a.requests).slice(0, openMax);
+  const traffic = first.map(({ service, slot, requests, connections }) => ({ service, slot, requests, connections }));
+  return traffic.length === 0 ? {} : { open: traffic };
+}
+
+/** Empty if nothing is open. */
+function openText({ open, remotes = [] }: ReaderState): string {
+  return [open, ...remotes.map((remote) => remote.open)].map((each) => (each ? JSON.stringify(each) : '')).join('');
 }
 
 function isOpenTraffic(value: unknown): value is OpenTraffic {
@@ -136,38 +172,27 @@ export class ReaderPresence {
     await lease?.revoke(callTimeoutMs).catch(() => {}); // otherwise, it expires
   }
 
-  #openTraffic(): readonly OpenTraffic[] {
-    const open = [...(this.#options.openTraffic?.() ?? [])];
-    return open.sort((a, b) => b.requests - a.requests).slice(0, openMax);
-  }
-
   #recount(written: string): void {
     this.#retry = this.#options.clock.every(recountMs, () => {
-      if (JSON.stringify(this.#openTraffic()) !== written) this.changed();
+      if (openText(this.#options.state()) !== written) this.changed();
     });
   }
 
   async #write(): Promise<void> {
-    const { clock, log, name, prefix, revision, service, ttlSeconds } = this.#options;
+    const { clock, log, name, prefix, service, state } = this.#options;
     this.#isWriting = true;
     this.#retry?.cancel();
     while (this.#isWanted && this.#lease?.leaseId !== undefined) {
       this.#isWanted = false;
       const lease = this.#lease.leaseId;
-      const open = this.#openTraffic();
-      const record: ReaderRecord = {
-        name,
-        revision: revision(),
-        ttlSeconds,
-        follows: this.#options.follows?.(),
-        ...(open.length > 0 && { open }),
-      };
+      const record: ReaderRecord = { name, ...state() };
+      const open = openText(record);
       const key = Buffer.from(readerRecordsOf(name, prefix) + lease.toString(16));
       const put = PutRequest.create({ key, value: Buffer.from(JSON.stringify(record)), lease });
       try {
         await service.put(put, outgoingCall({ timeoutMs: callTimeoutMs }));
         this.#backoff.reset();
-        if (open.length > 0 && !this.#isWanted && this.#lease !== undefined) this.#recount(JSON.stringify(open));
+        if (open !== '' && !this.#isWanted && this.#lease !== undefined) this.#recount(open);
       } catch (error) {
         if (isApiError(error, 'permissionDenied')) {
           log.info('operators cannot wait for this process when they drain instances: run "rollcall auth setup"');

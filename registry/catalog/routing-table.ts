@@ -3,7 +3,7 @@
 import type { KeyValue } from '../../common/api/generated/messages.ts';
 import { type DatacenterRecord, parseDatacenter } from '../model/datacenter-record.ts';
 import { quoted } from '../model/dns-label.ts';
-import type { Reading } from '../model/key-layout.ts';
+import { hasPrefix, type Reading } from '../model/key-layout.ts';
 import { datacentersPrefix, everyService, policiesPrefix, policyName, routingPrefix } from '../model/routing-keys.ts';
 import { parsePolicy, type ServicePolicy } from '../model/service-policy.ts';
 
@@ -20,8 +20,6 @@ const readable: Reading = { kind: 'other' };
 export class RoutingTable {
   /** Increases with every change. */
   version = 0;
-  /** The greatest store revision that changed it. */
-  revision = 0;
   readonly #prefix: string;
   readonly #octets: Buffer;
   readonly #rows = new Map<string, Row>();
@@ -50,11 +48,11 @@ export class RoutingTable {
   }
 
   owns(key: Buffer): boolean {
-    return key.length > this.#octets.length && this.#octets.compare(key, 0, this.#octets.length) === 0;
+    return hasPrefix(key, this.#octets);
   }
 
   /** Returns whether the value is readable. */
-  put({ key, value, modRevision }: Pick<KeyValue, 'key' | 'value' | 'modRevision'>): Reading {
+  put({ key, value }: Pick<KeyValue, 'key' | 'value'>): Reading {
     const [name, text] = [key.toString(), value.toString()];
     const known = this.#rows.get(name);
     if (known?.value === text) return known.reading;
@@ -62,20 +60,20 @@ export class RoutingTable {
     const problem = this.#read(name, text);
     const reading: Reading = problem === undefined ? readable : { kind: 'problem', problem };
     this.#rows.set(name, { value: text, reading });
-    this.#changed(modRevision);
+    this.version++;
     return reading;
   }
 
-  delete(key: string, revision: number): void {
+  delete(key: string): void {
     if (!this.#rows.delete(key)) return;
     this.#forget(key);
-    this.#changed(revision);
+    this.version++;
   }
 
   /** Deletes the keys that a snapshot lacks. `present` has them in latin1. */
-  retain(present: Pick<ReadonlySet<string>, 'has'>, revision: number): void {
+  retain(present: Pick<ReadonlySet<string>, 'has'>): void {
     for (const key of this.#rows.keys()) {
-      if (!present.has(Buffer.from(key).toString('latin1'))) this.delete(key, revision);
+      if (!present.has(Buffer.from(key).toString('latin1'))) this.delete(key);
     }
   }
 
@@ -83,8 +81,8 @@ export class RoutingTable {
     return Array.from(this.#rows, ([key, { value }]) => [key, value]);
   }
 
-  restore(rows: readonly RoutingRow[], modRevision: number): void {
-    for (const [key, value] of rows) this.put({ key: Buffer.from(key), value: Buffer.from(value), modRevision });
+  restore(rows: readonly RoutingRow[]): void {
+    for (const [key, value] of rows) this.put({ key: Buffer.from(key), value: Buffer.from(value) });
   }
 
   /** Returns the problem, if there is one. Other keys are those of a newer version. */
@@ -106,11 +104,6 @@ export class RoutingTable {
   #forget(key: string): void {
     this.#datacenters.delete(below(datacentersPrefix(this.#prefix), key) ?? '');
     this.#policies.delete(below(policiesPrefix(this.#prefix), key) ?? '');
-  }
-
-  #changed(revision: number): void {
-    this.version++;
-    this.revision = Math.max(this.revision, revision);
   }
 }
 

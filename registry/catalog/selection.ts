@@ -2,6 +2,8 @@
 // service may have thousands of instances and change a hundred times a second, so the cost of a
 // change must not depend on its size.
 
+import { isIP } from 'node:net';
+import { slotMark } from '../model/dns-label.ts';
 import { type Instance, isServing } from '../model/instance.ts';
 
 /**
@@ -19,7 +21,7 @@ export interface Revisions {
 }
 
 /** An instance with values that are computed once, because choosing among thousands needs them. */
-export interface Member extends Revisions {
+export interface InstanceEntry extends Revisions {
   readonly instance: Instance;
   /** A 32-bit hash of its slot, equal on every node that reads the same registry. */
   readonly mark: number;
@@ -27,12 +29,21 @@ export interface Member extends Revisions {
   readonly family: 4 | 6 | 0;
 }
 
+/** `mark`: that of its slot, if the caller has it. */
+export function instanceEntry(
+  instance: Instance,
+  { createRevision, modRevision }: Revisions,
+  mark = slotMark(instance.slot),
+): InstanceEntry {
+  return { instance, mark, family: isIP(instance.address) as InstanceEntry['family'], createRevision, modRevision };
+}
+
 /** Instances that share a property. If it is empty, the corresponding name does not exist. */
 export interface Selection extends Versioned {
   readonly size: number;
-  members(): Iterable<Member>;
+  members(): Iterable<InstanceEntry>;
   /** The instances that discovery may return, in any order. Valid until the next change. */
-  readonly serving: readonly Member[];
+  readonly serving: readonly InstanceEntry[];
   /**
    * The `mark` of each instance in `serving`, contiguous in memory because choosing reads them all.
    * The array may be longer than the list.
@@ -43,10 +54,12 @@ export interface Selection extends Versioned {
 
 /** Counts the serving instances with unusual properties. */
 export class Traits {
-  /** Numbers of instances by `Member.family`. */
+  /** Numbers of instances by `InstanceEntry.family`. */
   readonly families = { 4: 0, 6: 0, 0: 0 };
   withoutPort = 0;
   withTtl = 0;
+  /** Instances with a warning, which serve only if a policy admits them. */
+  warnings = 0;
   #priority: number | undefined;
   #otherPriorities = 0;
 
@@ -55,7 +68,7 @@ export class Traits {
     return this.#otherPriorities > 0;
   }
 
-  count({ instance, family }: Member, by: 1 | -1): void {
+  count({ instance, family }: InstanceEntry, by: 1 | -1): void {
     this.#priority ??= instance.priority;
     this.families[family] += by;
     if (instance.port === 0) this.withoutPort += by;
@@ -72,7 +85,7 @@ const unseenChangesMax = 64;
 
 export class Group implements Selection {
   readonly traits = new Traits();
-  readonly #members = new Set<Member>();
+  readonly #members = new Set<InstanceEntry>();
   #serving: ServingList | undefined;
   #unseenChanges = 0;
   version = 0;
@@ -81,11 +94,11 @@ export class Group implements Selection {
     return this.#members.size;
   }
 
-  members(): Iterable<Member> {
+  members(): Iterable<InstanceEntry> {
     return this.#members;
   }
 
-  get serving(): readonly Member[] {
+  get serving(): readonly InstanceEntry[] {
     return this.#list().members;
   }
 
@@ -94,11 +107,12 @@ export class Group implements Selection {
   }
 
   /** Removes `before` and adds `after`; either may be undefined. */
-  replace(before: Member | undefined, after: Member | undefined): void {
+  replace(before: InstanceEntry | undefined, after: InstanceEntry | undefined): void {
     this.version++;
     if (++this.#unseenChanges > unseenChangesMax) this.#serving = undefined;
     if (before !== undefined) {
       this.#members.delete(before);
+      if (before.instance.status === 'warning') this.traits.warnings--;
       if (isServing(before.instance)) {
         this.traits.count(before, -1);
         this.#serving?.remove(before);
@@ -106,6 +120,7 @@ export class Group implements Selection {
     }
     if (after !== undefined) {
       this.#members.add(after);
+      if (after.instance.status === 'warning') this.traits.warnings++;
       if (isServing(after.instance)) {
         this.traits.count(after, 1);
         this.#serving?.add(after);
@@ -120,22 +135,22 @@ export class Group implements Selection {
   }
 }
 
-export function marksOf(members: readonly Member[]): Int32Array {
+export function marksOf(members: readonly InstanceEntry[]): Int32Array {
   const marks = new Int32Array(members.length);
   for (let index = 0; index < marks.length; index++) marks[index] = members[index]!.mark;
   return marks;
 }
 
 class ServingList {
-  readonly members: Member[];
+  readonly members: InstanceEntry[];
   marks: Int32Array;
 
-  constructor(members: Member[]) {
+  constructor(members: InstanceEntry[]) {
     this.members = members;
     this.marks = marksOf(members);
   }
 
-  add(member: Member): void {
+  add(member: InstanceEntry): void {
     const at = this.members.push(member) - 1;
     if (at === this.marks.length) {
       const marks = new Int32Array(2 * at + 1);
@@ -146,7 +161,7 @@ class ServingList {
   }
 
   /** Moves the last member into its place. */
-  remove(member: Member): void {
+  remove(member: InstanceEntry): void {
     let at = this.marks.indexOf(member.mark);
     while (this.members[at] !== member) at = this.marks.indexOf(member.mark, at + 1);
     const last = this.members.pop()!;
@@ -176,7 +191,7 @@ export function versioned(group: Selection, by: Versioned): Selection {
  * A selection with these members of a larger one as they are now. It has the version of the larger
  * one.
  */
-export function partOf(whole: Versioned, members: Iterable<Member>): Selection {
+export function partOf(whole: Versioned, members: Iterable<InstanceEntry>): Selection {
   const part = new Group();
   for (const member of members) part.replace(undefined, member);
   return versioned(part, whole);

@@ -2,13 +2,13 @@
 // (by tag, transport, protocol and id). Each kind of group is indexed on first use and then follows
 // every change.
 
-import { isIP } from 'node:net';
-import { dnsLabel, instanceLabel, namesBelow, slotMark } from '../model/dns-label.ts';
+import { dnsLabel, instanceLabel, namesBelow } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import {
   emptySelection,
   Group,
-  type Member,
+  type InstanceEntry,
+  instanceEntry,
   partOf,
   type Revisions,
   type Selection,
@@ -28,9 +28,9 @@ export class ServiceEntry implements Versioned {
   readonly label: string;
   /** The name in its original spelling, for display. */
   readonly name: string;
-  /** The greatest store revision that touched it; kept by the catalog. */
+  /** The index of its latest change; kept by `CatalogChanges`. */
   revision = 0;
-  /** The same, but for the health of its instances. */
+  /** Like `revision`, except that changes of health do not count. */
   definitionRevision = 0;
   readonly #whole = new Group();
   #byTag: GroupIndex | undefined;
@@ -52,15 +52,13 @@ export class ServiceEntry implements Versioned {
   }
 
   /** Adds `instance`, replacing `before` if given. */
-  put(before: Member | undefined, instance: Instance, { createRevision, modRevision }: Revisions): Member {
-    const mark = before === undefined ? slotMark(instance.slot) : before.mark;
-    const family = isIP(instance.address) as Member['family'];
-    const member: Member = { instance, mark, family, createRevision, modRevision };
+  put(before: InstanceEntry | undefined, instance: Instance, revisions: Revisions): InstanceEntry {
+    const member = instanceEntry(instance, revisions, before?.mark);
     this.#replace(before, member);
     return member;
   }
 
-  delete(member: Member): void {
+  delete(member: InstanceEntry): void {
     this.#replace(member, undefined);
   }
 
@@ -69,15 +67,10 @@ export class ServiceEntry implements Versioned {
     return this.#whole;
   }
 
-  /** `name`: a tag as a single label (`v1-2`) or in its original form (`v1.2`). */
+  /** `name`: a tag as a single label (`v1-2`) or in its original form (`v1.2`). `.2` selects all tags that end so. */
   byTag(name: string): Selection {
     this.#byTag ??= new GroupIndex(this.#whole.members(), ({ tags }) => tags.flatMap((tag) => namesBelow(tag)));
     return this.#byTag.get(name);
-  }
-
-  /** Whether any tags end with `.name`, so that there are names below this one. */
-  hasTagBelow(name: string): boolean {
-    return this.byTag(`.${name}`).size > 0;
   }
 
   /** `transport`: `tcp`, `udp`, `sctp` or `dccp`. */
@@ -114,16 +107,12 @@ export class ServiceEntry implements Versioned {
     return found instanceof Group ? versioned(found, own) : partOf(own, [found]);
   }
 
-  transports(): Iterable<string> {
-    return this.#transports().names();
-  }
-
   #transports(): GroupIndex {
     this.#byTransport ??= new GroupIndex(this.#whole.members(), (instance) => [transportOf(instance)]);
     return this.#byTransport;
   }
 
-  #replace(before: Member | undefined, after: Member | undefined): void {
+  #replace(before: InstanceEntry | undefined, after: InstanceEntry | undefined): void {
     this.#whole.replace(before, after);
     this.#byTag?.replace(before, after);
     this.#byTransport?.replace(before, after);
@@ -140,7 +129,7 @@ class GroupIndex {
   readonly #groups = new Map<string, Group>();
   readonly #namesOf: (instance: Instance) => readonly string[];
 
-  constructor(members: Iterable<Member>, namesOf: (instance: Instance) => readonly string[]) {
+  constructor(members: Iterable<InstanceEntry>, namesOf: (instance: Instance) => readonly string[]) {
     this.#namesOf = namesOf;
     for (const member of members) this.replace(undefined, member);
   }
@@ -149,11 +138,7 @@ class GroupIndex {
     return this.#groups.get(name) ?? emptySelection;
   }
 
-  names(): Iterable<string> {
-    return this.#groups.keys();
-  }
-
-  replace(before: Member | undefined, after: Member | undefined): void {
+  replace(before: InstanceEntry | undefined, after: InstanceEntry | undefined): void {
     const left = new Set(before === undefined ? [] : this.#namesOf(before.instance));
     for (const name of new Set(after === undefined ? [] : this.#namesOf(after.instance))) {
       let group = this.#groups.get(name);
@@ -177,28 +162,28 @@ class GroupIndex {
  * one with the second instance, and keeps it.
  */
 class IdIndex {
-  readonly #places = new Map<string, Member | Group>();
+  readonly #places = new Map<string, InstanceEntry | Group>();
 
-  constructor(members: Iterable<Member>) {
+  constructor(members: Iterable<InstanceEntry>) {
     for (const member of members) this.replace(undefined, member);
   }
 
-  get(name: string): Member | Group | undefined {
+  get(name: string): InstanceEntry | Group | undefined {
     return this.#places.get(name);
   }
 
-  replace(before: Member | undefined, after: Member | undefined): void {
+  replace(before: InstanceEntry | undefined, after: InstanceEntry | undefined): void {
     if (before !== undefined) for (const name of idNames(before.instance)) this.#remove(name, before);
     if (after !== undefined) for (const name of idNames(after.instance)) this.#add(name, after);
   }
 
-  #remove(name: string, member: Member): void {
+  #remove(name: string, member: InstanceEntry): void {
     const place = this.#places.get(name);
     if (place instanceof Group) place.replace(member, undefined);
     if (place === member || (place instanceof Group && place.size === 0)) this.#places.delete(name);
   }
 
-  #add(name: string, member: Member): void {
+  #add(name: string, member: InstanceEntry): void {
     const place = this.#places.get(name);
     if (place instanceof Group) {
       place.replace(undefined, member);

@@ -10,16 +10,34 @@
 import { Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
 import type { Hold } from '../model/instance.ts';
-import { keeperKey, progressKey, registryPrefix } from '../model/keeper-keys.ts';
-import { servicesPrefix } from '../model/key-layout.ts';
+import { isCatchingUp, keeperKey, progressKey, registryPrefix } from '../model/keeper-keys.ts';
+import { hasPrefix, servicesPrefix } from '../model/key-layout.ts';
 import { progressOf } from '../model/progress.ts';
 import { expiries } from '../model/registry-change.ts';
+import { namesPrefix } from '../model/service-names.ts';
+import { UndecidedNames } from './undecided-names.ts';
 
 /**
- * How long to wait for the keeper's decision about instances whose leases expired. It takes
- * milliseconds, or some seconds if the keeper has died at the same time.
+ * How long readers wait for a decision about instances whose leases expired, if no keeper is in sight.
+ * A decision takes milliseconds, or some seconds if the keeper has died at the same time.
  */
 export const decisionMaxMs = 10_000;
+/** A keeper that exists or is being elected is held up by a busy cluster. It gets as long as a hold lasts. */
+const keeperPatience = 60;
+/** While a name is in doubt, clients get errors, so that ends after a minute. */
+const namesPatience = 6;
+
+/** How much of `decisionMaxMs` this time of waiting uses up. */
+export function patienceSpentMs(waitedMs: number, expectsKeeper: boolean): number {
+  return expectsKeeper ? waitedMs / keeperPatience : waitedMs;
+}
+
+/** An instance whose lease has expired. */
+interface Expiry {
+  readonly revision: number;
+  /** `#waitedMs` at that time. */
+  readonly sinceMs: number;
+}
 
 /** Keys as the catalog has them: bytes in latin1. */
 type Key = string;
@@ -27,11 +45,13 @@ type Key = string;
 export class SilentInstances {
   /** Whether there is a keeper. */
   hasKeeper = false;
+  readonly names = new UndecidedNames();
   readonly #prefix: string;
   readonly #registry: Buffer;
-  /** Expired, but not decided yet: the revision in which each of them vanished. */
-  readonly #undecided = new Map<Key, number>();
+  readonly #undecided = new Map<Key, Expiry>();
   readonly #holds = new Map<Key, Hold>();
+  /** A clock that runs only while the reader waits for the keeper. */
+  #waitedMs = 0;
 
   /** `prefix`: that of the registry, `/rollcall/`. */
   constructor(prefix: string) {
@@ -39,8 +59,8 @@ export class SilentInstances {
     this.#registry = Buffer.from(registryPrefix(prefix));
   }
 
-  get undecidedCount(): number {
-    return this.#undecided.size;
+  get isWaiting(): boolean {
+    return this.#undecided.size + this.names.size > 0;
   }
 
   get heldCount(): number {
@@ -69,7 +89,7 @@ export class SilentInstances {
       const key = kv.key.toString('latin1');
       const isSilent =
         type === EventEventType.DELETE && expired.has(kv.modRevision) && key.startsWith(servicesPrefix(this.#prefix));
-      if (isSilent) this.#undecided.set(key, kv.modRevision);
+      if (isSilent) this.#undecided.set(key, { revision: kv.modRevision, sinceMs: this.#waitedMs });
       else this.#undecided.delete(key);
       // The agent has registered it again, or somebody has deregistered it: an earlier hold is
       // void.
@@ -86,6 +106,7 @@ export class SilentInstances {
     this.#undecided.clear();
     this.#holds.clear();
     this.hasKeeper = false;
+    this.names.clear();
     return own.flatMap((kv) => {
       const events = this.#ownChange(true, kv);
       if (events === undefined) return kv;
@@ -99,14 +120,20 @@ export class SilentInstances {
     });
   }
 
-  /** Nobody decides: the deletions of all that are undecided. */
-  giveUp(): readonly Event[] {
-    return this.#deletions(Number.POSITIVE_INFINITY);
+  /**
+   * Returns the deletions of the instances about which nobody has decided in time. `isCandidate`:
+   * this process tries to become the keeper.
+   */
+  waited(ms: number, isCandidate: boolean): readonly Event[] {
+    this.#waitedMs += patienceSpentMs(ms, this.hasKeeper || isCandidate);
+    const overdueMs = this.#waitedMs - decisionMaxMs;
+    this.names.waited(this.hasKeeper || isCandidate ? ms / namesPatience : ms, decisionMaxMs);
+    return this.#deletions(({ sinceMs }) => sinceMs <= overdueMs);
   }
 
   /** Whether the key is one of those that the keeper and operators write. */
   isOurs(key: Buffer): boolean {
-    return key.length > this.#registry.length && this.#registry.compare(key, 0, this.#registry.length) === 0;
+    return hasPrefix(key, this.#registry);
   }
 
   /** Undefined if the key does not concern silent instances. */
@@ -114,8 +141,14 @@ export class SilentInstances {
     const name = kv.key.toString();
     if (name === keeperKey(this.#prefix)) {
       this.hasKeeper = isPut;
+      this.names.keeperIs(isPut && !isCatchingUp(kv.value));
     } else if (name === progressKey(this.#prefix)) {
-      if (isPut) return this.#deletions(progressOf(kv.value), kv.modRevision);
+      const decided = isPut ? progressOf(kv.value) : 0;
+      return this.#deletions(({ revision }) => revision <= decided, kv.modRevision);
+    } else if (name.startsWith(namesPrefix(this.#prefix))) {
+      const service = name.slice(namesPrefix(this.#prefix).length);
+      if (isPut) this.names.listed(service);
+      else this.names.unlisted(service);
     } else if (name.startsWith(heldPrefix(undefined, this.#prefix))) {
       return this.#heldChange(isPut, kv, keyOfHeld(name, this.#prefix));
     } else {
@@ -138,11 +171,10 @@ export class SilentInstances {
     return [Event.create({ type: EventEventType.PUT, kv: { ...kv, lease: 0n } })];
   }
 
-  /** Deletes what vanished up to `decided` and is not held. */
-  #deletions(decided: number, modRevision?: number): Event[] {
-    const dropped = [...this.#undecided].filter(([, revision]) => revision <= decided);
+  #deletions(isOver: (expiry: Expiry) => boolean, modRevision?: number): Event[] {
+    const dropped = [...this.#undecided].filter(([, expiry]) => isOver(expiry));
     for (const [key] of dropped) this.#undecided.delete(key);
-    return dropped.map(([key, revision]) => deletion(Buffer.from(key, 'latin1'), modRevision ?? revision));
+    return dropped.map(([key, { revision }]) => deletion(Buffer.from(key, 'latin1'), modRevision ?? revision));
   }
 }
 

@@ -17,7 +17,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { decisionMaxMs, deletion } from '../catalog/silent-instances.ts';
+import { decisionMaxMs, deletion, patienceSpentMs } from '../catalog/silent-instances.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { progressKey } from '../model/keeper-keys.ts';
@@ -38,6 +38,7 @@ export interface FollowedServiceOptions {
   readonly prefix: string;
   readonly holdsExpired: boolean;
   readonly service: Service;
+  readonly expectsKeeper: () => boolean;
   readonly open: OpenMirror;
   /** From `isLoaded` on. The first call has all contents, and may have no events. */
   readonly onChange: (events: readonly m.Event[], isFirst: boolean) => void;
@@ -53,7 +54,10 @@ interface Deletion {
   readonly revision: number;
   /** The key of its lease's record; undefined once it is known that the lease has expired. */
   record: Buffer | undefined;
-  waitsSinceMs?: number;
+  /** The history is compacted, so only the record as it is now can be read. */
+  hasNoHistory?: boolean;
+  /** When it was last found undecided, and how much of the patience for the keeper has been spent. */
+  waiting?: { readonly atMs: number; readonly spentMs: number };
 }
 
 /** Each event makes a new one, so an answer counts only for the doubt that it was asked for. */
@@ -63,8 +67,7 @@ interface Doubt {
 
 export class FollowedService {
   isLoaded = false;
-  /** The revision of the newest mark that has been passed on. */
-  drainedRevision = 0;
+  readonly name: string;
   readonly #options: FollowedServiceOptions;
   readonly #prefixes: Readonly<Record<'instances' | 'held' | 'marks', Buffer>>;
   readonly #mirrors: readonly Mirror[];
@@ -83,6 +86,7 @@ export class FollowedService {
   constructor(options: FollowedServiceOptions) {
     const { holdsExpired, name, prefix, random } = options;
     this.#options = options;
+    this.name = name;
     this.#backoff = createBackoff({ ...pauses, random });
     const [instances, held, marks] = [servicePrefix, heldPrefix, drainedPrefix].map((of) =>
       Buffer.from(of(name, prefix)),
@@ -198,7 +202,6 @@ export class FollowedService {
     if (mark !== undefined) change(this.#marks, marks, mark);
     change(this.#shown, instances, kv);
     if (mark === undefined) change(this.#marks, marks, mark);
-    this.drainedRevision = Math.max(this.drainedRevision, mark?.modRevision ?? 0);
   }
 
   /** Passes on what has changed, and asks about what is in doubt. */
@@ -236,9 +239,9 @@ export class FollowedService {
     this.#isAsking = false;
     if (this.#isClosed) return;
     if (answer instanceof Error) {
-      // Without the history, wait for the keeper as if the leases had expired.
       const hasNoHistory = isApiError(answer, 'compacted') || isApiError(answer, 'futureRevision');
-      for (const [, { deletion }] of hasNoHistory ? asked : []) if (deletion !== undefined) deletion.record = undefined;
+      for (const [, { deletion }] of hasNoHistory ? asked : [])
+        if (deletion !== undefined) deletion.hasNoHistory = true;
       this.#askLater();
       return;
     }
@@ -265,27 +268,39 @@ export class FollowedService {
     const { instances, held, marks } = this.#prefixes;
     const now = [instances, held, marks].map((prefix) => read(keyOf(prefix, slot)));
     if (deletion?.record === undefined) return now;
+    if (deletion.hasNoHistory) return [...now, read(deletion.record)];
     return [...now, read(deletion.record, deletion.revision - 1), read(deletion.record, deletion.revision)];
   }
 
   #settle(
     slot: Slot,
     { deletion }: Doubt,
-    [instance, held, mark, recordBefore, recordAfter]: readonly (m.KeyValue | undefined)[],
+    [instance, held, mark, ...records]: readonly (m.KeyValue | undefined)[],
     store: { readonly revision: number; readonly decided: number },
   ): void {
     const kv = instance ?? (this.#options.holdsExpired ? held : undefined);
-    const hasExpired = deletion?.record === undefined || (recordBefore !== undefined && recordAfter === undefined);
-    if (kv === undefined && deletion !== undefined && hasExpired && !(store.decided >= deletion.revision)) {
-      const nowMs = this.#options.clock.monotonicMs();
+    if (
+      kv === undefined &&
+      deletion !== undefined &&
+      mayHaveExpired(records) &&
+      !(store.decided >= deletion.revision)
+    ) {
+      const atMs = this.#options.clock.monotonicMs();
+      const { waiting = { atMs, spentMs: 0 } } = deletion;
+      const spentMs = waiting.spentMs + patienceSpentMs(atMs - waiting.atMs, this.#options.expectsKeeper());
       deletion.record = undefined;
-      deletion.waitsSinceMs ??= nowMs;
-      if (nowMs < deletion.waitsSinceMs + decisionMaxMs) return;
+      deletion.waiting = { atMs, spentMs };
+      if (spentMs < decisionMaxMs) return;
     }
     this.#doubts.delete(slot);
     this.#due.delete(slot);
     this.#set(slot, kv, mark, store.revision);
   }
+}
+
+/** `records`: that of the lease before and after the deletion, or only as it is now, or nothing. */
+function mayHaveExpired(records: readonly (m.KeyValue | undefined)[]): boolean {
+  return records.at(-1) === undefined && (records.length < 2 || records[0] !== undefined);
 }
 
 function read(key: Buffer, revision = 0): m.RequestOp {

@@ -1,31 +1,35 @@
 // A mirror of a part of the registry. To its receiver it looks like the mirror of the whole: one
 // snapshot, then changes. It always follows the directory of names, the keeper's key, the format,
-// and datacenters and policies; services and nodes are added on demand.
+// drained nodes, and datacenters and policies; services and nodes are added on demand.
 
-import { Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import { Event, EventEventType, KeyValue } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
 import { silentLogger } from '../../common/log.ts';
 import { deletion } from '../catalog/silent-instances.ts';
+import type { ServiceTopic, Topic } from '../catalog/source.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import { drainedNodesPrefix } from '../model/drained-instances.ts';
+import { failedNodesPrefix, failedPrefix } from '../model/failed-records.ts';
 import { keeperKey } from '../model/keeper-keys.ts';
 import { formatKey } from '../model/key-format.ts';
 import { nodesPrefix } from '../model/key-layout.ts';
 import { routingPrefix } from '../model/routing-keys.ts';
 import { namesPrefix } from '../model/service-names.ts';
 import { FollowedService, type OpenMirror } from './followed-service.ts';
-import { labelOfService, NameDirectory } from './name-directory.ts';
+import { NameFinder, type NameFinderOptions } from './name-finder.ts';
+import { keyOfTopic } from './subscriptions.ts';
 
-export interface PartialMirrorOptions extends MirrorOptions {
+export interface PartialMirrorOptions extends MirrorOptions, Pick<NameFinderOptions, 'onFound' | 'onLookedFor'> {
   readonly service: Service;
   readonly prefix: string;
   readonly holdsExpired: boolean;
+  readonly isCandidate?: () => boolean;
   /** The directory has been read: the receiver now says what belongs to the snapshot. */
   readonly onDirectory: () => void;
-  /** A name has been added to the directory. */
-  readonly onListed: (name: string) => void;
-  /** After the snapshot: a service, or else the nodes, have been read at this revision. */
-  readonly onRead: (label: string | undefined, revision: number) => void;
+  /** After the snapshot: `keysRead` has changed. `label`: the service that was read, if it is one. */
+  readonly onCoverage: (label: string | undefined, revision: number) => void;
   /** The store counts its revisions from a lower one. The receiver must replace this mirror. */
   readonly onRestart: () => void;
 }
@@ -41,35 +45,29 @@ export class PartialMirror implements Mirror {
   revision = 0;
   /** The snapshot has been delivered. */
   isLoaded = false;
-  directory: NameDirectory | undefined;
+  /** The keys of the topics that the snapshot had. */
+  keysOfSnapshot: readonly string[] = [];
+  readonly names: NameFinder;
   readonly #options: PartialMirrorOptions;
   readonly #stream: WatchStream;
   readonly #mirrors = new Set<Mirror>();
   /** By label, then by name. */
   readonly #services = new Map<string, Map<string, FollowedService>>();
-  readonly #keeper: Copied;
-  readonly #format: Copied;
-  readonly #routing: Copied;
-  #nodes: Copied | undefined;
+  /** By the key of their topic, then by prefix. The empty key has those that are always followed. */
+  readonly #copies = new Map<string, Map<string, Copied>>();
+  #hasDirectory = false;
   #isClosed = false;
 
   constructor(options: PartialMirrorOptions) {
     const { prefix } = options;
     this.#options = options;
     this.#stream = new WatchStream(options.service, { ...options, asksProgress: true });
-    const only = (key: string) => ({
-      prefix: key,
-      range: { key: Buffer.from(key), rangeEnd: Buffer.from(`${key}\0`) },
-    });
-    this.#keeper = this.#copy(only(keeperKey(prefix)));
-    this.#format = this.#copy(only(formatKey(prefix)));
-    this.#routing = this.#copy({ prefix: routingPrefix(prefix) });
+    this.names = new NameFinder({ ...options, onFound: (...found) => this.#isClosed || options.onFound(...found) });
+    for (const key of [keeperKey(prefix), formatKey(prefix)]) {
+      this.#copy('', key, { key: Buffer.from(key), rangeEnd: Buffer.from(`${key}\0`) });
+    }
+    for (const each of [routingPrefix(prefix), drainedNodesPrefix(prefix)]) this.#copy('', each);
     this.#followDirectory();
-  }
-
-  /** Whether a name that the directory lacks is no service, or only just became one. */
-  get hasAllNames(): boolean {
-    return this.directory?.isComplete === true && this.#keeper.kvs.size > 0;
   }
 
   /** The names that are followed for a label, with their progress. */
@@ -77,45 +75,48 @@ export class PartialMirror implements Mirror {
     return [...(this.#services.get(label)?.values() ?? [])];
   }
 
-  /** For each service that has been read, the revision of its newest mark of a drained instance. */
-  drainedRevisions(): Record<string, number> {
-    const all = [...this.#services.values()].flatMap((byName) => [...byName]);
-    return Object.fromEntries(all.map(([name, { drainedRevision }]) => [name, drainedRevision]));
+  /** Whether a name with this label is being looked for or read. */
+  isReading(label: string): boolean {
+    return this.names.isLookingFor(label) || this.followed(label).some(({ isLoaded }) => !isLoaded);
   }
 
-  follow(name: string): void {
-    const label = labelOfService(name);
-    const byName = this.#services.get(label) ?? new Map<string, FollowedService>();
-    if (byName.has(name)) return;
-    const followed: FollowedService = new FollowedService({
-      ...this.#options,
-      name,
-      open: (options) => this.#open(options),
-      onChange: (events, isFirst) => {
-        this.#pass(events);
-        if (isFirst && this.isLoaded) this.#options.onRead(label, this.revision);
-        if (isFirst) this.#review();
-      },
+  /** The keys of the topics that have been delivered. */
+  keysRead(): readonly string[] {
+    const labels = [...this.#services.keys()].filter((label) => this.followed(label).some(({ isLoaded }) => isLoaded));
+    const copied = [...this.#copies].filter(([, byPrefix]) => [...byPrefix.values()].every(isRead));
+    return [...labels, ...copied.map(([key]) => key).filter((key) => key !== '')];
+  }
+
+  /** Does nothing before the directory has been read. Follows all spellings of a service's name. */
+  follow(topic: 'nodes' | ServiceTopic): void {
+    const { prefix } = this.#options;
+    if (!this.#hasDirectory) return;
+    const key = keyOfTopic(topic);
+    if (topic === 'nodes') {
+      for (const each of [nodesPrefix(prefix), failedNodesPrefix(prefix)]) this.#copy(key, each);
+      return;
+    }
+    const label = labelOfService(topic.service);
+    const listed = this.names.namesOf(label);
+    if (listed.length === 0 && this.names.isUnkept && !this.#services.has(label)) this.names.lookFor(topic.service);
+    for (const name of listed.length > 0 ? listed : [topic.service]) {
+      if (topic.isFailed === true) this.#copy(key, failedPrefix(name, prefix));
+      else this.#followService(label, name);
+    }
+  }
+
+  drop(topics: readonly Topic[]): void {
+    const events = topics.map(keyOfTopic).flatMap((key) => {
+      const services = this.followed(key).flatMap((followed) => followed.close());
+      const copies = [...(this.#copies.get(key)?.values() ?? [])];
+      for (const { mirror } of copies) mirror.close();
+      this.#services.delete(key);
+      this.#copies.delete(key);
+      return [...services, ...copies.flatMap(({ kvs }) => [...kvs.values()].map((kv) => deletion(kv.key, 0)))];
     });
-    this.#services.set(label, byName.set(name, followed));
-  }
-
-  /** Returns whether the nodes have been read. */
-  followNodes(): boolean {
-    this.#nodes ??= this.#copy({ prefix: nodesPrefix(this.#options.prefix) });
-    return this.#nodes.mirror.revision > 0;
-  }
-
-  drop(label: string): void {
-    const events = this.followed(label).flatMap((followed) => followed.close());
-    this.#services.delete(label);
+    this.#options.onCoverage(undefined, this.revision);
     this.#pass(events);
     this.#review();
-  }
-
-  /** Delivers the service once more, so that cached answers about it are made again. */
-  repeat(label: string): void {
-    this.#pass(this.followed(label).flatMap((followed) => followed.contents().map(put)));
   }
 
   close(): void {
@@ -124,49 +125,74 @@ export class PartialMirror implements Mirror {
     for (const mirror of this.#mirrors) mirror.close();
   }
 
-  #followDirectory(): void {
-    const prefix = Buffer.from(namesPrefix(this.#options.prefix));
-    const nameOf = ({ key }: KeyValue): string => key.toString('utf8', prefix.length);
-    this.#open(
-      {
-        prefix,
-        onSnapshot: (kvs) => {
-          const directory = new NameDirectory();
-          for (const kv of kvs) directory.set(nameOf(kv), true);
-          this.directory = directory;
-          this.#options.onDirectory();
-        },
-        onChange: (events) => {
-          for (const { type, kv } of events) {
-            this.directory!.set(nameOf(kv!), type === EventEventType.PUT);
-            if (type === EventEventType.PUT && nameOf(kv!) !== '') this.#options.onListed(nameOf(kv!));
-          }
-        },
-      },
-      this.#options.log,
-    );
+  get #hasKeeper(): boolean {
+    return (this.#copies.get('')?.get(keeperKey(this.#options.prefix))?.kvs.size ?? 0) > 0;
   }
 
-  #copy(keys: Pick<MirrorOptions, 'prefix' | 'range'>): Copied {
+  #followService(label: string, name: string): void {
+    const byName = this.#services.get(label) ?? new Map<string, FollowedService>();
+    if (byName.has(name)) return;
+    const followed = new FollowedService({
+      ...this.#options,
+      name,
+      expectsKeeper: () => this.#hasKeeper || this.#options.isCandidate?.() === true,
+      open: (options) => this.#open(options),
+      onChange: (events, isFirst) => {
+        this.#pass(isFirst ? [...events, ...this.#listings(label).map(put)] : events);
+        if (isFirst && this.isLoaded) this.#options.onCoverage(label, this.revision);
+        if (isFirst) this.#review();
+      },
+    });
+    this.#services.set(label, byName.set(name, followed));
+  }
+
+  /** The keys that the directory has for a label. The catalog needs them: undecided-names.ts. */
+  #listings(label: string): readonly KeyValue[] {
+    const prefix = namesPrefix(this.#options.prefix);
+    return this.names.listedFor(label).map((name) => KeyValue.create({ key: Buffer.from(prefix + name) }));
+  }
+
+  #followDirectory(): void {
+    const { log, onDirectory, onFound } = this.#options;
+    const prefix = Buffer.from(namesPrefix(this.#options.prefix));
+    const nameOf = ({ key }: KeyValue): string => key.toString('utf8', prefix.length);
+    const onSnapshot = (kvs: readonly KeyValue[]): void => {
+      this.names.load(kvs.map(nameOf));
+      this.#hasDirectory = true;
+      onDirectory();
+    };
+    const onChange = (events: readonly Event[]): void => {
+      for (const event of events) {
+        const [name, isListed] = [nameOf(event.kv!), event.type === EventEventType.PUT];
+        this.names.set(name, isListed);
+        if (isListed && name !== '') onFound(name, false);
+        if (!isListed && this.#services.has(labelOfService(name))) this.#pass([event]);
+      }
+    };
+    this.#open({ prefix, onSnapshot, onChange }, log);
+  }
+
+  /** `topicKey`: that of the topic to which these keys belong. */
+  #copy(topicKey: string, prefix: string, range?: MirrorOptions['range']): void {
+    const byPrefix = this.#copies.get(topicKey) ?? new Map<string, Copied>();
+    if (byPrefix.has(prefix)) return;
     const kvs = new Map<string, KeyValue>();
     const apply = (events: readonly Event[]): void => {
       for (const { type, kv } of events) {
         if (type === EventEventType.PUT) kvs.set(kv!.key.toString('latin1'), kv!);
         else kvs.delete(kv!.key.toString('latin1'));
       }
+      this.names.keeperIs(this.#hasKeeper);
       this.#pass(events);
     };
-    const mirror = this.#open({
-      ...keys,
-      onSnapshot: (now, revision) => {
-        const present = new Set(now.map(({ key }) => key.toString('latin1')));
-        const gone = [...kvs].filter(([key]) => !present.has(key));
-        apply([...gone.map(([, { key }]) => deletion(key, revision)), ...now.map(put)]);
-        if (this.isLoaded && mirror === this.#nodes?.mirror) this.#options.onRead(undefined, revision);
-      },
-      onChange: apply,
-    });
-    return { mirror, kvs };
+    const onSnapshot = (now: readonly KeyValue[], revision: number): void => {
+      const present = new Set(now.map(({ key }) => key.toString('latin1')));
+      const gone = [...kvs].filter(([key]) => !present.has(key));
+      apply([...gone.map(([, { key }]) => deletion(key, revision)), ...now.map(put)]);
+      if (this.isLoaded) this.#options.onCoverage(undefined, revision);
+    };
+    const mirror = this.#open({ prefix, range, onSnapshot, onChange: apply });
+    this.#copies.set(topicKey, byPrefix.set(prefix, { mirror, kvs }));
   }
 
   /** A host has many mirrors, so only that of the directory logs. */
@@ -178,7 +204,7 @@ export class PartialMirror implements Mirror {
       log,
       pace,
       // The directory has waited for room already, and later a client waits.
-      isAwaited: this.directory !== undefined,
+      isAwaited: this.#hasDirectory,
       stream: this.#stream,
       ...(refusalOf && { refusalOf }),
       clock,
@@ -234,11 +260,19 @@ export class PartialMirror implements Mirror {
     const services = [...this.#services.keys()].flatMap((label) => this.followed(label));
     if (!services.every(({ isLoaded }) => isLoaded)) return;
     this.isLoaded = true;
-    const copied = [this.#keeper, this.#format, this.#routing, this.#nodes].flatMap((each) => [
-      ...(each?.kvs.values() ?? []),
-    ]);
-    this.#options.onSnapshot([...copied, ...services.flatMap((followed) => followed.contents())], this.revision);
+    this.keysOfSnapshot = this.keysRead();
+    const copies = [...this.#copies.values()].flatMap((byPrefix) => [...byPrefix.values()]);
+    const kvs = [
+      ...copies.flatMap((copied) => [...copied.kvs.values()]),
+      ...services.flatMap((followed) => followed.contents()),
+      ...['', ...this.#services.keys()].flatMap((label) => this.#listings(label)),
+    ];
+    this.#options.onSnapshot(kvs, this.revision);
   }
+}
+
+function isRead({ mirror }: Copied): boolean {
+  return mirror.revision > 0;
 }
 
 function put(kv: KeyValue): Event {

@@ -78,6 +78,11 @@ export class Election {
     return this.#term !== undefined;
   }
 
+  /** It tries to become the keeper whenever there is none, and has not been denied that. */
+  get isCandidate(): boolean {
+    return this.#isStarted && !this.#closed && !this.#isDenied;
+  }
+
   start(): void {
     this.#isStarted = true;
     this.#lookAfter(this.#headStartMs());

@@ -46,6 +46,10 @@ export class Keeper {
     return this.#election.isKeeper;
   }
 
+  get isCandidate(): boolean {
+    return this.#election.isCandidate;
+  }
+
   /** Becomes a candidate. */
   start(): void {
     this.#election.start();

@@ -25,6 +25,11 @@ export function dnsLabel(name: string, octetsMax: number = labelOctetsMax): stri
   return `${clean.slice(0, octetsMax - 9)}-${fnv1a(lower)}`;
 }
 
+/** The label under which a catalog has all services whose names look the same in DNS. */
+export function labelOfService(name: string): string {
+  return dnsLabel(name, serviceOctetsMax);
+}
+
 /**
  * The label of exactly one instance. It does not depend on other instances, so an SRV target stays
  * valid in caches. An id that is a valid label and unique in its service is its own label; others

@@ -69,6 +69,10 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality {
   readonly checks: readonly InstanceCheck[];
   /** Why it is returned although its lease has expired. Never stored with it. */
   readonly hold?: Hold;
+  /** It is draining because its whole node is. Never stored with it. */
+  readonly isNodeDrained?: true;
+  /** It has a warning, and the policy of its service returns it. Never stored with it. */
+  readonly isAdmitted?: true;
   /** Only if it is in another one (remote-reading.ts). Never stored with it. */
   readonly datacenter?: string;
   /** Where it is within that datacenter, if address and port are those for clients outside. */
@@ -100,12 +104,14 @@ export const metaValueCharsMax = 1024;
 export const checksMax = 64;
 export const checkOutputCharsMax = 4096;
 
-/**
- * Whether the instance may get new work. This function alone decides what discovery returns: only
- * instances that are `passing`.
- */
+/** Whether the instance may get new work. */
 export function isServing(instance: Instance): boolean {
-  return instance.status === 'passing';
+  return instance.status === 'passing' || instance.isAdmitted === true;
+}
+
+/** Its share of the clients. As in Consul, an instance with a warning has a weight of its own. */
+export function weightOf({ status, warningWeight = 1, weight }: Instance): number {
+  return status === 'warning' ? warningWeight : weight;
 }
 
 /**

@@ -111,6 +111,11 @@ export function rollcallLayout(prefix: string = defaultPrefix, holdsExpired = tr
   };
 }
 
+/** Whether the key begins with this prefix, and goes on after it. */
+export function hasPrefix(key: Buffer, prefix: Buffer): boolean {
+  return key.length > prefix.length && prefix.compare(key, 0, prefix.length) === 0;
+}
+
 /** Converts a parsed instance to a reading. */
 export function instanceReading(parsed: ParsedInstance): Reading {
   return 'problem' in parsed

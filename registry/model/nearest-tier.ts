@@ -1,5 +1,4 @@
-// Which instances of a service a client gets under a policy. DNS, proxy, the agent's API and the
-// client commands all decide here. Pure.
+// Ranks the zone and the datacenters of a service under its policy, for the resolver. Pure.
 //
 // With --min-instances 2, for these numbers of passing instances:
 //
@@ -31,13 +30,6 @@ export interface Home {
 
 export type TierPlace = Pick<Tier, 'datacenter' | 'zone'>;
 
-/** The tiers that a policy gives this client, the nearest first. */
-export function tierPlaces({ preferZone, failover }: ServicePolicy, home: Home): readonly TierPlace[] {
-  const datacenters = [home.datacenter, ...failover.filter((name) => name !== home.datacenter)];
-  const whole = datacenters.map((datacenter) => ({ datacenter, zone: undefined }));
-  return preferZone && home.zone !== '' ? [home, ...whole] : whole;
-}
-
 /**
  * Lower is better. A site that we cannot read is probably one that clients cannot reach, so one
  * instance that is known to run counts for more than many that once did.
@@ -55,7 +47,7 @@ export interface TierHistory<T> {
 }
 
 /**
- * `tiers` are in the order of `tierPlaces`. Returns those that have a passing instance, the best
+ * `tiers` come with the nearest first. Returns those that have a passing instance, the best
  * first; clients get the first. They leave a tier at once, but go back only to a settled one.
  * Among stale tiers they stay where they are, or else get the one that was lost last.
  */

@@ -15,7 +15,7 @@ export function remoteReading(reading: Reading, datacenter: DatacenterRecord): R
 }
 
 /** Its own tagged address `wan` comes first. That of its host counts if it has no address itself. */
-export function remoteInstance(instance: Instance, { name, lanAddresses }: DatacenterRecord): Instance {
+function remoteInstance(instance: Instance, { name, lanAddresses }: DatacenterRecord): Instance {
   const { address, port, taggedAddresses, wanAddress } = instance;
   const tagged = wanOf(taggedAddresses);
   if (lanAddresses || (tagged === undefined && wanAddress === undefined)) return { ...instance, datacenter: name };

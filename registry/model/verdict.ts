@@ -145,7 +145,10 @@ function maintenanceFinding(instance: Instance): Finding {
     };
   }
   if (status !== 'draining') return { isBad: false, evidence: 'neither in maintenance nor draining' };
-  const command = `rollcall service drain ${instance.service} ${instance.id} --undo`;
+  const what = instance.isNodeDrained
+    ? `node drain ${instance.node}`
+    : `service drain ${instance.service} ${instance.id}`;
+  const command = `rollcall ${what} --undo`;
   const advice = `nothing, if it is about to stop; to return it again: ${command}`;
   return { isBad: true, sinceMs: since, evidence: 'is draining: it gets no new work', advice };
 }

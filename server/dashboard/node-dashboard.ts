@@ -12,8 +12,8 @@ import type { Guard, Guards, Routes } from '../../common/serve/routes.ts';
 import { productVersion } from '../../common/version.ts';
 import { Dashboard, type PageCaller } from '../../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
-import { RegistryFollower } from '../../dashboard/registry-follower.ts';
 import { defaultPrefix, type KeyLayout } from '../../registry/model/key-layout.ts';
+import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { LentCredentials } from './lent-credentials.ts';
 import { statusOf } from './member-status.ts';
@@ -38,7 +38,7 @@ export function nodeDashboard(
   const { service } = node;
   const credentials = new LentCredentials();
   const lent = credentials.over(service);
-  const registry = new RegistryFollower({ ...environment, service: lent, foreignLayouts });
+  const registry = new OnDemandRegistry({ ...environment, service: lent, foreignLayouts });
   const dashboard = new Dashboard({
     hello: {
       version: productVersion,

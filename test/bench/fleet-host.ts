@@ -98,7 +98,7 @@ export class FleetHost {
   }
 
   get isConnected(): boolean {
-    return this.#registrar.leaseId !== undefined && this.#registry.feed.freshness === 'live';
+    return this.#registrar.leaseId !== undefined && this.#registry.home.freshness === 'live';
   }
 
   change(change: Change): void {
@@ -108,10 +108,11 @@ export class FleetHost {
 
   /** Describes its first answer that is not the expected one; undefined if all are right. */
   wrongAnswer(expected: Readonly<Record<string, string>>): string | undefined {
-    const { catalog, feed } = this.#registry;
+    const feed = this.#registry.home;
+    const { catalog } = feed;
     if (feed.freshness !== 'live') return `${this.#node} is ${feed.freshness}: ${feed.problem}`;
     for (const { name } of this.#used) {
-      if (feed.need({ service: name }) !== true) return `${this.#node} cannot answer for ${name}`;
+      if (feed.obstacleTo({ service: name }) !== undefined) return `${this.#node} cannot answer for ${name}`;
       const serving = catalog.service(name)?.whole().serving ?? [];
       const answer = answerText(serving.map(({ instance: { slot }, modRevision }) => ({ slot, modRevision })));
       if (answer !== expected[name]) return `${this.#node} has [${answer}] for ${name}, not [${expected[name]}]`;
@@ -120,7 +121,8 @@ export class FleetHost {
   }
 
   #look(): void {
-    const { catalog, feed } = this.#registry;
+    const feed = this.#registry.home;
+    const { catalog } = feed;
     const atMs = machineMs();
     if (feed.freshness === 'live') this.answersAtMs ??= atMs;
     let isComplete = feed.freshness === 'live';

@@ -12,8 +12,8 @@ import { createHttpMetrics } from '../../proxy/http/http-metrics.ts';
 import { createProxyMetrics } from '../../proxy/proxy-metrics.ts';
 import { registerServiceMetrics } from '../../proxy/routes/status-report.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
-import { registerRegistryMetrics } from '../../registry/catalog/registry-metrics.ts';
-import { registerSiteMetrics } from '../../registry/sites/site-metrics.ts';
+import { registerRegistryMetrics } from '../../registry/resolve/registry-metrics.ts';
+import { registerSiteMetrics } from '../../registry/resolve/site-metrics.ts';
 import { execute } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
@@ -35,7 +35,7 @@ function metricNames(): ReadonlySet<string> {
   const dns = new MetricsRegistry();
   registerDnsMetrics(dns, createStats, () => 'live');
   registerRegistryMetrics(dns, { catalog: new Catalog([]), lostForMs: 0 });
-  registerSiteMetrics(dns, { links: new Map(), placements: new Map() } as never);
+  registerSiteMetrics(dns, { remotes: new Map(), placements: new Map() } as never);
   const agent = new MetricsRegistry();
   const printAgent = registerAgentMetrics(agent, { services: () => [], registrar: () => undefined });
   registerProbeMetrics(agent, { gate: { running: 0, queued: 0 }, late: { count: 0 } } as unknown as Parameters<

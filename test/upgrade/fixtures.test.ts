@@ -8,7 +8,7 @@ import { extract } from 'tar-stream';
 import { silentLogger } from '../../common/log.ts';
 import { dataFormat } from '../../common/runtime/data-format.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
-import { openRegistryCopy } from '../../registry/catalog/registry-copy.ts';
+import { openRegistryCopy } from '../../registry/follow/registry-copy.ts';
 import { parseHeldRecord } from '../../registry/model/held-record.ts';
 import { defaultPrefix } from '../../registry/model/key-layout.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -85,7 +85,7 @@ async function savedCopy(directory: string, expected: Expected) {
     clock: realClock,
     log: silentLogger,
   });
-  const saved = (await copy!.read([defaultPrefix], true))!;
+  const saved = (await copy!.read(defaultPrefix, true))!;
   const services = saved.entries.flatMap(({ reading }) =>
     reading.kind === 'instance' ? reading.instance.service : [],
   );

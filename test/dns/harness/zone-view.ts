@@ -11,8 +11,10 @@ import { type Client, Responder, type Transport } from '../../../dns/responder.t
 import { createStats, type DnsStats } from '../../../dns/stats.ts';
 import { createZone, type Zone } from '../../../dns/zone.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
-import type { Freshness } from '../../../registry/catalog/catalog-feed.ts';
+import type { Freshness } from '../../../registry/catalog/source.ts';
 import { type KeyLayout, rollcallLayout } from '../../../registry/model/key-layout.ts';
+import type { Resolver } from '../../../registry/resolve/resolver.ts';
+import { fixedResolver } from '../../harness/fixed-resolver.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { buildQuery, type QueryOptions } from './build-query.ts';
 import { type DecodedMessage, decodeMessage } from './decode-message.ts';
@@ -52,6 +54,7 @@ export class TestZone {
   readonly zone: Zone;
   readonly layout: KeyLayout;
   readonly catalog: Catalog;
+  readonly resolver: Resolver;
   readonly bootstrap: BootstrapNames;
   readonly stats: DnsStats = createStats();
   readonly responder: Responder;
@@ -73,6 +76,7 @@ export class TestZone {
     this.hosts = { version: 0, octets: (host) => known[host]?.map((address) => addressOctets(address)!) };
     this.layout = options.layout ?? rollcallLayout();
     this.catalog = new Catalog([this.layout]);
+    this.resolver = fixedResolver(this.catalog, () => this.freshness);
     this.bootstrap = new BootstrapNames(options.members ?? []);
     if (options.registry !== undefined) this.load(options.registry, options.revision);
     this.responder = new Responder({

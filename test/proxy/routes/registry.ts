@@ -7,6 +7,7 @@ import { Balancer, type BalancerOptions, type Destination } from '../../../proxy
 import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { fixedResolver } from '../../harness/fixed-resolver.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -33,12 +34,13 @@ export class Registry {
   constructor(seed = 1, clock: Clock = this.clock, thawed?: BalancerOptions['thawed']) {
     this.balancer = new Balancer({
       thawed,
-      catalog: this.catalog,
+      resolver: fixedResolver(this.catalog, () =>
+        this.isExpired ? 'expired' : this.catalog.complete ? 'live' : 'loading',
+      ),
       resolve: (host) => this.hosts.get(host),
       clock,
       random: seededRandom(seed),
       log: this.log,
-      isExpired: () => this.isExpired,
     });
   }
 

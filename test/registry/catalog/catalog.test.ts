@@ -1,7 +1,8 @@
 import test from 'ava';
 import { Event, KeyValue } from '../../../common/api/generated/messages.ts';
-import { Catalog, type UnreadableEntry } from '../../../registry/catalog/catalog.ts';
+import { Catalog } from '../../../registry/catalog/catalog.ts';
 import type { Selection } from '../../../registry/catalog/selection.ts';
+import type { UnreadableEntry } from '../../../registry/catalog/stored-entries.ts';
 import { instanceLabel } from '../../../registry/model/dns-label.ts';
 import { skydnsLayout } from '../../../registry/model/foreign-layouts.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
@@ -23,7 +24,7 @@ const web = (id: string) => `/rollcall/services/web/${id}`;
 
 function catalogOf(entries: readonly KeyValue[]): { catalog: Catalog; unreadable: UnreadableEntry[] } {
   const unreadable: UnreadableEntry[] = [];
-  const catalog = new Catalog([layout], (entry) => unreadable.push(entry));
+  const catalog = new Catalog([layout], { onUnreadable: (entry) => unreadable.push(entry) });
   catalog.load(layout, entries, 10);
   return { catalog, unreadable };
 }
@@ -182,9 +183,9 @@ test('a tag with dots is found as it was written and as one label, and makes the
     t.is(service.byTag(name).size, 1, name);
   }
   for (const name of ['2', 'x..y', 'a.b.c.d.e.f.g.h.i', 'v1']) t.is(service.byTag(name).size, 0, name);
-  t.true(service.hasTagBelow('2'));
-  t.true(service.hasTagBelow('a'));
-  t.false(service.hasTagBelow('1.2'));
+  t.is(service.byTag('.2').size, 1);
+  t.is(service.byTag('.a').size, 1);
+  t.is(service.byTag('.1.2').size, 0);
 });
 
 test('host names that stand for addresses are listed as long as a record has them', (t) => {

@@ -4,9 +4,11 @@ import type { Service } from '../../../common/api/generated/service.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
+import type { Need } from '../../../registry/catalog/source.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
+import { settled } from '../../../registry/resolve/resolution.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -63,15 +65,18 @@ export class World {
     const values = { ...registryDefaults, follow, followServices, endpoints: [], discoverySrv: '' };
     const registry = new HostRegistry({ service, values, name, clock, random, log: silentLogger, probes: this.probes });
     registry.answer({});
-    const { catalog, feed } = registry;
+    const { home, resolver } = registry;
+    const { catalog } = home;
     const members = (label: string) =>
       [...(catalog.service(label)?.whole().members() ?? [])].map(({ instance }) => instance);
     const serving = (label: string) =>
       (catalog.service(label)?.whole().serving ?? []).map(({ instance }) => instance.port).toSorted((a, b) => a - b);
     /** The ports as a client gets them; undefined for an error. */
     const ask = async (label: string) =>
-      (await clock.outcome(Promise.resolve(feed.need({ service: label })))) ? serving(label) : undefined;
-    return { registry, catalog, feed, calls, members, serving, ask };
+      (await clock.outcome(resolver.settle({ service: label }))).kind === 'unavailable' ? undefined : serving(label);
+    const has = async (need: Need) =>
+      (await clock.outcome(settled((mayWait) => resolver.list(need, undefined, mayWait)))).kind === 'found';
+    return { registry, catalog, home, resolver, calls, members, serving, ask, has };
   }
 
   put(service: string, port: number): number {

@@ -3,8 +3,7 @@
 
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { CatalogFeed } from '../../../registry/catalog/catalog-feed.ts';
+import { Datacenter } from '../../../registry/follow/datacenter.ts';
 import { HoldInstances } from '../../../registry/keeper/hold-instances.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
 import type { HoldCheck } from '../../../registry/model/hold-terms.ts';
@@ -18,24 +17,26 @@ const ttlSeconds = 15;
 export class SilentWorld {
   readonly clock = new SimulatedClock();
   readonly etcd = new ModelEtcd(this.clock);
-  readonly catalog = new Catalog([rollcallLayout()]);
   /** Ports that accept no connections. */
   readonly deadPorts = new Set<number>();
   /** Ports whose checks fail. */
   readonly failingPorts = new Set<number>();
-  readonly #feed: CatalogFeed;
+  readonly #feed: Datacenter;
   readonly #keepers: Keeper[] = [];
   readonly #silent = new Set<bigint>();
   /** The numbers of answers for `web`, whenever they changed. */
   readonly answers: number[] = [];
 
   constructor() {
-    this.#feed = new CatalogFeed({
-      service: this.etcd.service,
-      catalog: this.catalog,
+    let hadKeeper: boolean | undefined;
+    this.#feed = new Datacenter({
+      name: 'dc1',
+      layouts: [rollcallLayout()],
       staleForMs: 60_000,
-      keeper: { see: (exists) => this.#keepers[0]?.see(exists) },
       onChange: () => {
+        const { hasKeeper } = this.catalog.silent!;
+        if (hasKeeper !== hadKeeper) this.#keepers[0]?.see(hasKeeper);
+        hadKeeper = hasKeeper;
         const count = this.web().length;
         if (count !== this.answers.at(-1)) this.answers.push(count);
       },
@@ -43,7 +44,7 @@ export class SilentWorld {
       random: seededRandom(1),
       log: silentLogger,
     });
-    this.#feed.start();
+    this.#feed.connect(this.etcd.service);
     // Real agents renew at different moments; the model also needs calls to notice the time.
     this.clock.every(500, () => {
       for (const [id, lease] of this.etcd.leases) {
@@ -54,6 +55,10 @@ export class SilentWorld {
       }
       this.etcd.delete('tick');
     });
+  }
+
+  get catalog() {
+    return this.#feed.catalog;
   }
 
   candidate(): Keeper {

@@ -1,10 +1,9 @@
 import test from 'ava';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { CatalogFeed } from '../../../registry/catalog/catalog-feed.ts';
-import { type OpenTraffic, parseReaderRecord, ReaderPresence } from '../../../registry/catalog/reader-presence.ts';
-import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import { type OpenTraffic, parseReaderRecord } from '../../../registry/catalog/reader-presence.ts';
+import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
+import { HostRegistry } from '../../../registry/host-registry.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -14,25 +13,17 @@ const mark = '/rollcall/registry/drained/web/web-1';
 function reading(openTraffic: () => OpenTraffic[] = () => []) {
   const clock = new SimulatedClock();
   const etcd = new ModelEtcd(clock);
-  const catalog = new Catalog([rollcallLayout()]);
   const options = { service: etcd.service, clock, random: seededRandom(1), log: silentLogger };
-  const presence = new ReaderPresence({
-    ...options,
-    name: 'dns on a',
-    ttlSeconds: 5,
-    revision: () => catalog.revision,
-    openTraffic,
-  });
-  const feed = new CatalogFeed({ ...options, catalog, presence, staleForMs: 1_000 });
+  const values = { ...registryDefaults, endpoints: [], discoverySrv: '' };
+  const registry = new HostRegistry({ ...options, values, name: 'dns on a' });
+  const { catalog } = registry.home;
   const statuses = () => [...(catalog.service('web')?.whole().members() ?? [])].map(({ instance }) => instance.status);
   const start = async () => {
-    feed.start();
-    presence.start();
+    registry.answer({ ttlSeconds: 5, openTraffic });
     await clock.runFor(100);
   };
   const close = async () => {
-    feed.close();
-    await clock.outcome(presence.close());
+    await clock.outcome(registry.close());
   };
   return { clock, etcd, statuses, start, close };
 }

@@ -115,7 +115,7 @@ test('each tag fails over by itself, and names with a datacenter or an instance 
   const world = await ThreeSites.started('all', usual);
   t.deepEqual(await world.ask('v2.web.service'), [12]);
   t.deepEqual(await world.ask('v3.web.service'), [21]);
-  t.like(world.registry.sites.placements.get('web')!.failedOver, [{ selector: { tag: 'v3' } }]);
+  t.like(world.registry.resolver.placements.get('web')!.failedOver, [{ selector: { tag: 'v3' } }]);
   t.deepEqual(await world.ask('web.service.dc1'), [11, 12]);
   t.deepEqual(await world.ask('web.service.dc3.dc'), [31]);
   t.deepEqual(await world.ask('_web._v2.service.dc2'), [21]);
@@ -166,7 +166,7 @@ test('a lost datacenter ranks after a live one, and is served as stale until --s
   world.remove(31);
   t.deepEqual(await world.after(100), [21]);
   t.like(world.lookUp('web.service'), { isStale: true });
-  t.true(world.registry.sites.links.get('dc2')!.lostForMs > 4_000);
+  t.true(world.registry.resolver.remotes.get('dc2')!.lostForMs > 4_000);
   world.cut('dc3');
   await world.clock.runFor(world.staleForMs);
   t.is(world.now(), 'SERVFAIL');
@@ -194,11 +194,13 @@ test('clients do not leave a datacenter that has just been lost for one that was
   t.is(world.now('typo.service'), 'NXDOMAIN');
 });
 
-test('a silent datacenter delays no local answer, and an empty one only once', async (t) => {
+test('a silent datacenter delays no answer that has enough instances, and others only once', async (t) => {
   const world = await ThreeSites.started('all', (each) => {
     usual(each);
     each.policy('*', { ...everywhere, minInstances: 5 });
     each.put(13, {}, 'db');
+    each.put(14, {}, 'few');
+    each.policy('db', everywhere);
     each.silent.add('dc2').add('dc3');
   });
   t.deepEqual(world.now(), [11]);
@@ -208,6 +210,7 @@ test('a silent datacenter delays no local answer, and an empty one only once', a
   t.is(await world.ask('nowhere.service'), 'SERVFAIL');
   t.is(world.clock.monotonicMs() - beforeMs, 1_000);
   t.is(world.now('nowhere-else.service'), 'SERVFAIL');
+  t.deepEqual(world.now('few.service'), [14]);
 });
 
 test('failover does not chain: the policy of the other datacenter does not count', async (t) => {
@@ -228,7 +231,7 @@ test('random names cost no memory and no read in other datacenters', async (t) =
   const [reads, watches] = [world.reads.dc2, world.etcd.dc2.watches];
   for (let count = 0; count < 2_000; count++) t.is(world.now(`random-${count}.service`), 'NXDOMAIN');
   await world.clock.runFor(100);
-  t.deepEqual([world.reads.dc2, world.etcd.dc2.watches, world.registry.sites.placements.size], [reads, watches, 0]);
+  t.deepEqual([world.reads.dc2, world.etcd.dc2.watches, world.registry.resolver.placements.size], [reads, watches, 0]);
 });
 
 test('an unreadable policy is reported, and its service is answered without one', async (t) => {
@@ -240,11 +243,11 @@ test('an unreadable policy is reported, and its service is answered without one'
   for (const value of ['{', '[]', '{"minInstances":0}', '{"failover":"dc2"}']) {
     world.policy('web', value);
     t.deepEqual(await world.after(10), [11, 12], value);
-    t.like([...world.registry.catalog.unreadable()], [{ key: '/rollcall/routing/policies/web' }]);
+    t.like([...world.registry.home.catalog.unreadable()], [{ key: '/rollcall/routing/policies/web' }]);
   }
   world.etcd.dc1.delete('/rollcall/routing/policies/web');
   t.deepEqual(await world.after(10), [11]);
-  t.is(world.registry.catalog.unreadableCount, 0);
+  t.is(world.registry.home.catalog.unreadableCount, 0);
 });
 
 test('a datacenter that is removed is no longer used or read', async (t) => {
@@ -262,19 +265,20 @@ test('a datacenter that is removed is no longer used or read', async (t) => {
 
 test('the proxy tries the farther tiers when the near instances refuse it', async (t) => {
   const world = await ThreeSites.started('all', usual);
-  t.true(world.balancer.knows({ service: 'web' }));
+  t.is(world.balancer.pending({ service: 'web' }), undefined);
   await world.clock.runFor(100);
   t.deepEqual(tried(world, { service: 'web' }), [11, 12, 21, 31]);
   t.deepEqual(tried(world, { service: 'web', tag: 'v3' }), [21]);
   t.deepEqual(tried(world, { service: 'web', datacenter: 'dc3' }), [31]);
   t.deepEqual(tried(world, { service: 'web', datacenter: 'dc1' }).sort(), [11, 12]);
-  t.false(world.balancer.knows({ service: 'web', datacenter: 'dc4', isAnyDatacenter: true }));
-  t.is(world.balancer.whyUnknown({ service: 'web', datacenter: 'dc4' }), 'unknown datacenter');
+  t.deepEqual(tried(world, { service: 'web', datacenter: 'dc4' }), []);
+  t.like(world.balancer.absence({ service: 'web', datacenter: 'dc4' }), { cause: 'unknown' });
 });
 
 test('the dashboard of an idle host shows zones, links and what has failed over', async (t) => {
   const world = await ThreeSites.started('all', usual);
-  const { catalog, sites } = world.registry;
+  const { resolver: sites } = world.registry;
+  const { catalog } = sites.status;
   const facts = async () => {
     siteFacts(catalog, sites, world.clock.wallMs());
     await world.clock.runFor(5_000);

@@ -13,6 +13,7 @@ import { Balancer } from '../../../proxy/routes/balancer.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
+import { waitsMax } from '../../../registry/resolve/resolution.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -51,10 +52,8 @@ export class ThreeSites {
       values: { ...registryDefaults, follow, zone: 'A', staleFor: this.staleForMs, endpoints: [], discoverySrv: '' },
       access: (record) => ({ fingerprint: JSON.stringify(record), open: () => this.#client(record.name as Name) }),
     });
-    const { catalog, feed, sites } = this.registry;
-    const need = feed.need.bind(feed);
-    const more = { isExpired: () => false, resolve: () => undefined, thawed: async () => {} };
-    this.balancer = new Balancer({ ...parts, ...more, catalog, sites, need } as never);
+    const { resolver } = this.registry;
+    this.balancer = new Balancer({ ...parts, resolver, resolve: () => undefined, thawed: async () => {} });
   }
 
   static async started(follow: 'all' | 'used', fill: (world: ThreeSites) => void): Promise<ThreeSites> {
@@ -91,29 +90,29 @@ export class ThreeSites {
   }
 
   /** Without waiting: the ports in order, or the name of the error. */
-  now(name = 'web.service'): number[] | string {
-    const result = this.lookUp(name);
+  now(name = 'web.service', mayWait = true): number[] | string {
+    const result = this.lookUp(name, RecordType.SRV, mayWait);
     if (!('answers' in result)) return result.until === undefined ? 'SERVFAIL' : 'waits';
     if (result.rcode !== 0) return 'NXDOMAIN';
     const members = 'members' in result.answers ? result.answers.members : [];
     return members.map(({ instance }) => instance.port).toSorted((a, b) => a - b);
   }
 
-  lookUp(name: string, type: number = RecordType.SRV) {
-    const { catalog, feed, sites } = this.registry;
+  lookUp(name: string, type: number = RecordType.SRV, mayWait = true) {
+    const { home, resolver } = this.registry;
     const hosts = { version: 0, octets: () => undefined };
-    const view = { zone, catalog, sites, hosts, bootstrap: new BootstrapNames([]), freshness: feed.freshness };
-    return resolve({ ...view, need: feed.need.bind(feed) }, { name: nameFromText(`${name}.test`), type });
+    const view = { zone, resolver, hosts, bootstrap: new BootstrapNames([]), freshness: home.freshness };
+    return resolve(view, { name: nameFromText(`${name}.test`), type }, mayWait);
   }
 
   /** As the responder does it. */
   async ask(name = 'web.service'): Promise<number[] | string> {
-    for (let waits = 0; waits < 3; waits++) {
+    for (let waits = 0; waits < waitsMax; waits++) {
       const result = this.lookUp(name);
       if ('answers' in result || result.until === undefined) break;
-      if (!(await this.clock.outcome(result.until))) return 'SERVFAIL';
+      if (!(await this.clock.outcome(result.until))) break;
     }
-    return this.now(name);
+    return this.now(name, false);
   }
 
   /** Lets the changes arrive first. */

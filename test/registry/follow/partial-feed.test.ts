@@ -2,8 +2,8 @@ import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import { drainProgress } from '../../../registry/catalog/drain-progress.ts';
-import { stepsPerTurn } from '../../../registry/catalog/sliced-loads.ts';
 import { isSmall } from '../../../registry/follow/registry-size.ts';
+import { stepsPerTurn } from '../../../registry/follow/sliced-loads.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { minuteMs, World } from './world.ts';
 
@@ -40,9 +40,9 @@ test('the keeper lists the services that exist, and writes only when one comes o
 
 test('a service is read at its first use, once for all who ask, and others cost nothing', async (t) => {
   const { world, reader, clock } = await started();
-  t.is(reader.feed.freshness, 'live');
+  t.is(reader.home.freshness, 'live');
   t.deepEqual([...reader.catalog.services()], []);
-  t.is(reader.feed.need({ service: 'web' }), reader.feed.need({ service: 'web' }));
+  t.is(reader.resolver.resolve({ service: 'web' }).kind, 'pending');
   t.deepEqual(await reader.ask('web'), [1]);
   t.deepEqual(await reader.ask('order-api'), [3]);
   const before = { ...reader.calls };
@@ -76,7 +76,7 @@ test('a client that waits for a service is woken when it appears', async (t) => 
   const { world, reader, clock } = await started();
   t.deepEqual(await reader.ask('new'), []);
   let seen: number[] = [];
-  reader.catalog.changes.subscribe('new', () => (seen = reader.serving('new')));
+  reader.resolver.subscribe({ service: 'new' }, () => (seen = reader.serving('new')));
   world.put('new', 7);
   await clock.runFor(100);
   t.deepEqual(seen, [7]);
@@ -87,19 +87,19 @@ test('random names cause few reads and no watches, and hide no service', async (
   await reader.ask('web');
   const [{ reads }, watches] = [reader.calls, etcd.watches];
   for (let second = 0; second < 10; second++) {
-    for (let count = 0; count < 10_000; count++) void reader.feed.need({ service: `random-${second}-${count}` });
+    for (let count = 0; count < 10_000; count++) void reader.resolver.resolve({ service: `random-${second}-${count}` });
     await clock.runFor(1_000);
   }
   t.true(reader.calls.reads - reads <= 150);
   t.is(etcd.watches, watches);
-  t.deepEqual(reader.feed.follower?.usedLabels, ['web']);
+  t.deepEqual(reader.home.subscriptions.topics(), [{ service: 'web' }]);
   t.deepEqual([await reader.ask('web'), await reader.ask('db')], [[1], [2]]);
 });
 
 test('without a keeper, a name beyond the budget is an error, not an absence', async (t) => {
   const { reader } = await started({ hasKeeper: false });
-  for (let count = 0; count < 200; count++) void reader.feed.need({ service: `random-${count}` });
-  t.false(reader.feed.need({ service: 'web' }));
+  for (let count = 0; count < 200; count++) void reader.resolver.resolve({ service: `random-${count}` });
+  t.is(reader.resolver.resolve({ service: 'web' }).kind, 'unavailable');
 });
 
 test('during an outage, used services are answered, and others are errors', async (t) => {
@@ -107,12 +107,12 @@ test('during an outage, used services are answered, and others are errors', asyn
   await reader.ask('web');
   cut(world);
   await clock.runFor(10_000);
-  t.is(reader.feed.freshness, 'stale');
+  t.is(reader.home.freshness, 'stale');
   t.deepEqual([await reader.ask('web'), await reader.ask('db'), await reader.ask('nope')], [[1], undefined, undefined]);
-  t.false(reader.feed.need('everything'));
+  t.false(await reader.has('everything'));
   etcd.down = undefined;
   await clock.runFor(20_000);
-  t.is(reader.feed.freshness, 'live');
+  t.is(reader.home.freshness, 'live');
   t.deepEqual(await reader.ask('db'), [2]);
 });
 
@@ -124,11 +124,11 @@ test('a service is dropped after a day without use, unless it is named in the se
   t.deepEqual(reader.serving('cache'), [3]);
   await reader.ask('web');
   await reader.ask('db');
-  const { version } = reader.catalog.service('web')!.whole();
+  const { version } = reader.resolver;
   // Timers are late after a pause, which spares the test a day of them.
   world.clock.pause(12 * 60 * minuteMs);
   await world.clock.runFor(minuteMs);
-  t.not(reader.catalog.service('web')!.whole().version, version, 'cached answers are made again');
+  t.not(reader.resolver.version, version, 'cached answers are made again');
   await reader.ask('web');
   world.clock.pause(13 * 60 * minuteMs);
   await world.clock.runFor(2 * minuteMs);
@@ -141,7 +141,7 @@ test('everything is followed while somebody asks for it, without a gap for used 
   await reader.ask('web');
   const seen = new Set<number>();
   reader.registry.onChange(() => seen.add(reader.serving('web').length));
-  t.true(await clock.outcome(Promise.resolve(reader.feed.need('everything'))));
+  t.true(await reader.has('everything'));
   t.is([...reader.catalog.services()].length, 3);
   await reader.ask('db');
   await clock.runFor(17 * minuteMs);
@@ -167,18 +167,18 @@ test('while a large registry is taken in, used services are answered, and others
   const atTurnEnd = clock.atTurnEnd.bind(clock);
   clock.atTurnEnd = (task) =>
     atTurnEnd(() => {
-      if (reader.feed.isLoading) {
-        seen.add(`${reader.feed.need({ service: 'web' })} ${reader.serving('web')}`);
+      if (reader.home.isLoading) {
+        seen.add(`${reader.resolver.resolve({ service: 'web' }).kind} ${reader.serving('web')}`);
         if (reader.catalog.service('big') !== undefined && big === undefined) {
-          big = Promise.resolve(reader.feed.need({ service: 'big' })).then(() => reader.catalog.service('big')?.size);
+          big = reader.resolver.settle({ service: 'big' }).then(() => reader.catalog.service('big')?.size);
           world.put('db', 5);
         }
       }
       task();
     });
-  t.true(await clock.outcome(Promise.resolve(reader.feed.need('everything'))));
+  t.true(await reader.has('everything'));
   await clock.runFor(100);
-  t.deepEqual([...seen], ['true 1']);
+  t.deepEqual([...seen], ['found 1']);
   t.is(await big, many.length);
   t.deepEqual(reader.serving('db'), [2, 5]);
 });
@@ -194,7 +194,7 @@ test('all watches of a host are on one stream, and a busy cluster delays its sta
   };
   const reader = world.reader('used', { followServices: ['web'] });
   await clock.runFor(20_000);
-  t.deepEqual([reader.feed.freshness, etcd.watches], ['loading', 0]);
+  t.deepEqual([reader.home.freshness, etcd.watches], ['loading', 0]);
   readMs = 1;
   await clock.runFor(15_000);
   readMs = 1_000;
@@ -202,14 +202,14 @@ test('all watches of a host are on one stream, and a busy cluster delays its sta
   await clock.runFor(100);
   t.deepEqual(
     [...etcd.watchStreams].filter(({ watches }) => watches.size > 1).map(({ watches }) => watches.size),
-    [10],
+    [11],
   );
 });
 
 for (const follow of ['all', 'used'] as const) {
   test(`--follow ${follow} changes to another member at once, and returns from an outage when the cluster has room`, async (t) => {
     const { world, clock, etcd } = await started({ hasKeeper: false });
-    const { feed } = world.reader(follow);
+    const { home: feed } = world.reader(follow);
     await clock.runFor(1_000);
     const { range } = etcd.service;
     let readMs = 2_000;
@@ -315,7 +315,7 @@ test('a partial and a full reader settle on the same instances', async (t) => {
       (port: number) => world.expire(leases.get(port) ?? 0n),
       (port: number) => etcd.put(drainedKey('web', world.slotOf(port)), formatDrainedMark(1)),
       (port: number) => etcd.delete(drainedKey('web', world.slotOf(port))),
-      () => partial.feed.need({ service: 'web' }),
+      () => partial.resolver.resolve({ service: 'web' }),
     ];
     for (let step = 0; step < 60; step++) {
       void changes[random.below(changes.length)]!(1 + random.below(3));

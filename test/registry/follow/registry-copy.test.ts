@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { CatalogFeed } from '../../../registry/catalog/catalog-feed.ts';
-import { openRegistryCopy } from '../../../registry/catalog/registry-copy.ts';
+import type { Catalog } from '../../../registry/catalog/catalog.ts';
+import { Datacenter } from '../../../registry/follow/datacenter.ts';
+import { openRegistryCopy } from '../../../registry/follow/registry-copy.ts';
 import { skydnsLayout } from '../../../registry/model/foreign-layouts.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -38,18 +38,17 @@ async function begin(
 ) {
   const values = { dataDir, staleFor: 24 * minuteMs, endpoints: [endpoint], discoverySrv: '' };
   const copy = (await openRegistryCopy({ service: { ...etcd.service, clusterId }, values, clock, log }))!;
-  const catalog = new Catalog([rollcallLayout(), skydnsLayout(prefix)]);
-  const random = seededRandom(1);
-  const feed = new CatalogFeed({
-    service: etcd.service,
-    catalog,
-    copy,
+  const feed = new Datacenter({
+    name: 'dc1',
+    layouts: [rollcallLayout(), skydnsLayout(prefix)],
+    copy: Promise.resolve(copy),
     staleForMs: values.staleFor,
     clock,
-    random,
+    random: seededRandom(1),
     log,
   });
-  feed.start();
+  const { catalog } = feed;
+  feed.connect(etcd.service);
   const restored = () =>
     eventually('the copy was read', async () => {
       await clock.runFor(10);
@@ -144,12 +143,12 @@ test('the age of a copy counts across restarts, and it ends when the last known 
   t.is(last.feed.freshness, 'expired');
   await last.end();
   const late = await begin(here);
-  t.is(await late.copy.read([]), undefined);
+  t.is(await late.copy.read('/rollcall/'), undefined);
   t.regex(here.log.texts.at(-1)!, /^warn: ignoring the saved copy .* longer than --stale-for/);
   await late.end();
 });
 
-test('a copy that is damaged, or of another version, cluster or prefix, is ignored with one message', async (t) => {
+test('a copy that is damaged, or of another version or cluster, is ignored with one message', async (t) => {
   const here = await savedHost(t);
   const path = join(here.dataDir, 'registry.gz');
   const good = await readFile(path);
@@ -162,7 +161,6 @@ test('a copy that is damaged, or of another version, cluster or prefix, is ignor
     ['another format', other, /another version/],
     ['other endpoints', good, /the cluster at 10\.0\.0\.1:2379/, { endpoint: 'http://10.9.9.9:2379' }],
     ['other cluster', good, /of the cluster 7, but .* cluster 8/, { clusterId: 8n }],
-    ['other prefix', good, /no keys below \/other\//, { prefix: '/other/' }],
   ];
   for (const [name, content, reason, settings] of cases) {
     await writeFile(path, content);
@@ -183,6 +181,14 @@ test('a copy that is damaged, or of another version, cluster or prefix, is ignor
   const process = await begin(here, { endpoint: 'https://10.0.0.1:2379', clusterId: undefined });
   await process.restored();
   await process.end();
+});
+
+test('a copy that lacks the layout of another system gives the known services, and no denial', async (t) => {
+  const { feed, restored, end } = await begin(await savedHost(t), { prefix: '/other/' });
+  await restored();
+  t.is(feed.obstacleTo({ service: 'web' }), undefined);
+  t.like(feed.doubtAbout({ service: 'api' }, true), { cause: 'unread' });
+  await end();
 });
 
 test('changes cost a save every ten seconds, and a disk that fails one message', async (t) => {

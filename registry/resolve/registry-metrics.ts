@@ -1,11 +1,11 @@
 // What every process that reads the registry reports about it.
 
 import type { MetricsRegistry } from '../../common/operations/metrics.ts';
-import type { CatalogFeed } from './catalog-feed.ts';
+import type { Source } from '../catalog/source.ts';
 
 export function registerRegistryMetrics(
   metrics: MetricsRegistry,
-  registry: Pick<CatalogFeed, 'catalog' | 'lostForMs'>,
+  registry: Pick<Source, 'catalog' | 'lostForMs'>,
 ): void {
   const { silent } = registry.catalog;
   metrics.reads({

@@ -5,11 +5,11 @@
 //     {"key":"/rollcall/services/web/web-1","created":5,"modified":9,…}<tab>{"service":"web",…}
 
 import type { SavedTime } from '../../common/runtime/data-home.ts';
+import type { RoutingRow } from '../catalog/routing-table.ts';
+import type { CatalogEntry } from '../catalog/stored-entries.ts';
 import { formatInstance, type Hold } from '../model/instance.ts';
 import { parseInstanceValue } from '../model/instance-value.ts';
 import { formatNode, parseNodeValue } from '../model/node.ts';
-import type { CatalogEntry } from './catalog.ts';
-import type { RoutingRow } from './routing-table.ts';
 
 /** Increases when older versions could misread a copy. They would take a part for the whole. */
 export const copyFormats = { whole: 1, part: 2 } as const;
@@ -22,11 +22,11 @@ export interface CopyHeader {
   readonly endpoints: readonly string[];
   /** Those of the key layouts. */
   readonly prefixes: readonly string[];
-  /** The labels of the services in use; absent with `--follow all`. */
+  /** The labels of the services in use; none with `--follow all`. */
   readonly used?: readonly string[] | undefined;
   /** Datacenters and policies. */
   readonly routing?: readonly RoutingRow[];
-  /** Those of them that had been read, and had no instances. */
+  /** The labels of the services that had been read, and had no instances. */
   readonly empty?: readonly string[] | undefined;
   readonly revision: number;
   readonly savedAt: SavedTime;
@@ -47,14 +47,16 @@ interface LineStart {
   readonly ttlSeconds?: number | undefined;
 }
 
-/** A line without its end. */
+/** A line without its end. Entries of another datacenter get back the addresses that they have there. */
 export function formatEntry({ key, createRevision, modRevision, reading }: CatalogEntry): string {
   const start: LineStart = { key, created: createRevision, modified: modRevision };
   if (reading.kind === 'node') {
-    return `${JSON.stringify({ ...start, name: reading.node.name })}\t${formatNode(reading.node)}`;
+    const { address, lanAddress = address, name } = reading.node;
+    return `${JSON.stringify({ ...start, name })}\t${formatNode({ ...reading.node, address: lanAddress })}`;
   }
-  const { service, slot, hold, ttlSeconds } = reading.instance;
-  return `${JSON.stringify({ ...start, service, slot, hold, ttlSeconds })}\t${formatInstance(reading.instance)}`;
+  const { service, slot, hold, lanPlace, ttlSeconds } = reading.instance;
+  const value = formatInstance({ ...reading.instance, ...lanPlace });
+  return `${JSON.stringify({ ...start, service, slot, hold, ttlSeconds })}\t${value}`;
 }
 
 /** Undefined if this version cannot read the entry. */

@@ -1,8 +1,6 @@
 import test from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { CatalogFeed } from '../../../registry/catalog/catalog-feed.ts';
-import { HostAddresses } from '../../../registry/catalog/host-addresses.ts';
+import { Datacenter } from '../../../registry/follow/datacenter.ts';
 import { skydnsLayout } from '../../../registry/model/foreign-layouts.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
@@ -15,47 +13,37 @@ function feeding() {
   const clock = new SimulatedClock();
   const etcd = new ModelEtcd(clock);
   const log = new RecordingLogger();
-  const catalog = new Catalog([rollcallLayout(), skydnsLayout('/skydns/')]);
-  const hosts = new HostAddresses({ isOwn: () => false, lookup: async () => ['10.0.0.7'], clock, log });
-  const feed = new CatalogFeed({
-    service: etcd.service,
-    catalog,
-    hosts,
-    staleForMs,
-    clock,
-    random: seededRandom(1),
-    log,
-  });
+  const layouts = [rollcallLayout(), skydnsLayout('/skydns/')];
+  const feed = new Datacenter({ name: 'dc1', layouts, staleForMs, clock, random: seededRandom(1), log });
+  const { catalog } = feed;
   const calls: number[] = [];
-  return { clock, etcd, log, catalog, hosts, feed, calls };
+  return { clock, etcd, log, catalog, feed, calls };
 }
 
 test('every layout is followed, and so are the host names in it', async (t) => {
-  const { clock, etcd, catalog, hosts, feed } = feeding();
+  const { clock, etcd, catalog, feed } = feeding();
   etcd.put('/rollcall/services/web/1', 'db.example.com:80');
   etcd.put('/skydns/api/1', '{"host":"10.0.0.2","port":1}');
   t.is(feed.freshness, 'loading');
-  feed.start();
+  feed.connect(etcd.service);
   await clock.runFor(100);
   t.is(feed.freshness, 'live');
   t.deepEqual([...catalog.services()].map(({ label }) => label).toSorted(), ['api', 'web']);
-  t.deepEqual(hosts.addresses('db.example.com'), ['10.0.0.7']);
+  t.deepEqual([...catalog.hostNames], ['db.example.com']);
   etcd.delete('/rollcall/services/web/1');
   await clock.runFor(100);
-  t.is(hosts.addresses('db.example.com'), undefined);
+  t.is(catalog.hostNames.size, 0);
   feed.close();
-  hosts.close();
   t.is(clock.pendingTimers, 0);
 });
 
 test('the last known state is stale without the cluster, expires, and is live again afterwards', async (t) => {
-  const { clock, etcd, catalog, hosts, feed, log } = feeding();
+  const { clock, etcd, catalog, feed, log } = feeding();
   t.teardown(() => {
     feed.close();
-    hosts.close();
   });
   etcd.put('/rollcall/services/web/1', '10.0.0.1:80');
-  feed.start();
+  feed.connect(etcd.service);
   await clock.runFor(100);
   etcd.down = new Error('no route');
   etcd.cut();
@@ -71,10 +59,9 @@ test('the last known state is stale without the cluster, expires, and is live ag
 });
 
 test('a registry that was read just before the cluster became unavailable is the last known state', async (t) => {
-  const { clock, etcd, catalog, hosts, feed } = feeding();
+  const { clock, etcd, catalog, feed } = feeding();
   t.teardown(() => {
     feed.close();
-    hosts.close();
   });
   etcd.put('/rollcall/services/web/1', '10.0.0.1:80');
   const { watch } = etcd.service;
@@ -82,20 +69,19 @@ test('a registry that was read just before the cluster became unavailable is the
     etcd.down = new Error('no route');
     return watch(call, out);
   };
-  feed.start();
+  feed.connect(etcd.service);
   await clock.runFor(1_000);
   t.is(feed.freshness, 'stale');
   t.is(catalog.service('web')?.size, 1);
 });
 
 test('subscribers hear of changes that were missed while the store was wiped and filled again', async (t) => {
-  const { clock, etcd, catalog, hosts, feed, calls } = feeding();
+  const { clock, etcd, catalog, feed, calls } = feeding();
   t.teardown(() => {
     feed.close();
-    hosts.close();
   });
   for (let count = 0; count < 9; count++) etcd.put('/rollcall/services/web/1', `10.0.0.${count}:80`);
-  feed.start();
+  feed.connect(etcd.service);
   await clock.runFor(100);
   const before = catalog.serviceRevision('web');
   catalog.changes.subscribe('web', () => calls.push(catalog.serviceRevision('web')));

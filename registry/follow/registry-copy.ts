@@ -9,7 +9,6 @@ import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { constants, createGzip, gunzip, gunzipSync } from 'node:zlib';
-import type { Service } from '../../common/api/generated/service.ts';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { parseEndpoint } from '../../common/client/endpoint-address.ts';
 import type { RoleClientValues } from '../../common/client/role-client.ts';
@@ -21,13 +20,13 @@ import type { Disk } from '../../common/runtime/disk.ts';
 import { ensureDirectory } from '../../common/runtime/durable-files.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { realDisk } from '../../common/runtime/real-disk.ts';
-import type { CatalogEntry } from './catalog.ts';
-import type { CatalogFeed } from './catalog-feed.ts';
+import type { RegistryValues } from '../catalog/registry-options.ts';
+import type { RoutingRow } from '../catalog/routing-table.ts';
+import type { CatalogEntry } from '../catalog/stored-entries.ts';
+import { labelOfService } from '../model/dns-label.ts';
 import { type CopyHeader, copyFormats, formatEntry, parseEntry } from './copy-format.ts';
-import type { RegistryValues } from './registry-options.ts';
-import type { RoutingRow } from './routing-table.ts';
+import type { Datacenter } from './datacenter.ts';
 
-const fileName = 'registry.gz';
 /** The pause between two saves grows with the copy, so that it takes a small part of the time. */
 const pauseMinMs = 10_000;
 const savedBytesPerSecond = 200_000;
@@ -48,7 +47,7 @@ const copyBytesMax = 1024 ** 3;
 const closeMsMax = 1_000;
 
 /** The disk and gzip, which both work in other threads. The simulator has its own. */
-export interface CopyMedium extends Pick<Disk, 'read' | 'replace' | 'makeDirectory' | 'home'> {
+export interface CopyMedium extends Pick<Disk, 'read' | 'replace' | 'remove' | 'makeDirectory' | 'home'> {
   compress(texts: AsyncIterable<string>): Promise<Buffer>;
   decompress(bytes: Buffer): Promise<Buffer>;
 }
@@ -60,10 +59,15 @@ const realMedium: CopyMedium = {
   decompress: (bytes) => promisify(gunzip)(bytes, { maxOutputLength: copyBytesMax }),
 };
 
+/** What a client knows about its cluster. */
+export type CopySource = Partial<Pick<ClusterClient, 'clusterId' | 'endpointStatus'>>;
+
 export interface RegistryCopyOptions {
   /** `dataDir`: empty for no copy. `staleFor`: how old a copy may be. */
   readonly values: Pick<RoleClientValues, 'endpoints' | 'discoverySrv'> & Pick<RegistryValues, 'dataDir' | 'staleFor'>;
-  readonly service: Service & Partial<Pick<ClusterClient, 'clusterId' | 'endpointStatus'>>;
+  readonly service: CopySource;
+  /** The name of another datacenter; default: our own. */
+  readonly datacenter?: string;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -73,6 +77,8 @@ export interface RestoredRegistry {
   readonly entries: readonly CatalogEntry[];
   readonly routing: readonly RoutingRow[];
   readonly revision: number;
+  /** The key layouts that it has. */
+  readonly prefixes: readonly string[];
   readonly isWhole: boolean;
   /** Labels of services that are known to have no instances. */
   readonly empty: readonly string[];
@@ -80,8 +86,7 @@ export interface RestoredRegistry {
   readonly ageMs: number;
 }
 
-type FollowedRegistry = Pick<CatalogFeed, 'catalog' | 'lostForMs'> &
-  Partial<Pick<CatalogFeed, 'follower' | 'isLoading'>>;
+type FollowedRegistry = Pick<Datacenter, 'catalog' | 'coverage' | 'isLoading' | 'lostForMs' | 'subscriptions'>;
 
 /** Never rejects: without a usable directory there is no copy, and the log says so. */
 export async function openRegistryCopy(
@@ -91,7 +96,7 @@ export async function openRegistryCopy(
   const { values, log } = options;
   const { dataDir, staleFor } = values;
   if (dataDir === '' || staleFor === 0) return undefined;
-  const path = join(dataDir, fileName);
+  const path = pathOf(options);
   const format = await medium
     .read(path)
     .then(formatOf)
@@ -110,6 +115,10 @@ export async function openRegistryCopy(
   }
   const home = await medium.home(dataDir).catch(() => undefined);
   return home === undefined ? undefined : new RegistryCopy({ ...options, medium }, home, isWritable);
+}
+
+function pathOf({ datacenter, values }: RegistryCopyOptions): string {
+  return join(values.dataDir, datacenter === undefined ? 'registry.gz' : `registry.${datacenter}.gz`);
 }
 
 /** Unpacks only the beginning of the file. 0 if there is no format in it. */
@@ -140,7 +149,7 @@ export class RegistryCopy {
   constructor(options: RegistryCopyOptions & { readonly medium: CopyMedium }, home: DataHome, isWritable: boolean) {
     this.#options = options;
     this.#home = home;
-    this.#path = join(options.values.dataDir, fileName);
+    this.#path = pathOf(options);
     this.#isFailing = !isWritable;
     this.#savedAtMs = options.clock.monotonicMs();
   }
@@ -157,14 +166,14 @@ export class RegistryCopy {
   }
 
   /** Undefined if there is no copy, or none that may be used. Then the log has the reason. */
-  async read(prefixes: readonly string[], takesPart = false): Promise<RestoredRegistry | undefined> {
+  async read(prefix: string, takesPart = false): Promise<RestoredRegistry | undefined> {
     const { clock, log, medium } = this.#options;
     try {
       const bytes = await medium.decompress(await medium.read(this.#path));
       const lines = linesOf(bytes);
       const header = JSON.parse(lines.next().value ?? '') as CopyHeader;
       const ageMs = header.ageMs + msSince(header.savedAt, this.#home, clock);
-      const problem = this.#problemOf(header, prefixes, ageMs);
+      const problem = this.#problemOf(header, prefix, ageMs);
       if (problem !== undefined) throw new Error(problem);
       const isWhole = header.format === copyFormats.whole;
       if (!isWhole && !takesPart) throw new Error('it has only the services that were in use, not all');
@@ -179,6 +188,7 @@ export class RegistryCopy {
         entries,
         routing: header.routing ?? [],
         revision: header.revision,
+        prefixes: header.prefixes,
         ageMs,
         isWhole,
         empty: header.empty?.map(String) ?? [],
@@ -208,7 +218,16 @@ export class RegistryCopy {
     await atMost(this.#options.clock, closeMsMax, last);
   }
 
-  #problemOf({ format, ...saved }: CopyHeader, prefixes: readonly string[], ageMs: number): string | undefined {
+  /** Removes the file. Never rejects: a file that stays is ignored when it is too old. */
+  async discard(): Promise<void> {
+    this.#isClosed = true;
+    this.#registry = undefined;
+    this.#timer?.cancel();
+    await this.#saving;
+    await this.#options.medium.remove(this.#path).catch(() => {});
+  }
+
+  #problemOf({ format, ...saved }: CopyHeader, prefix: string, ageMs: number): string | undefined {
     const { service, values } = this.#options;
     const { staleFor } = values;
     if (format !== copyFormats.whole && format !== copyFormats.part)
@@ -218,8 +237,7 @@ export class RegistryCopy {
     const clusterId = service.clusterId?.toString(16) ?? saved.clusterId;
     if (saved.clusterId !== '' && saved.clusterId !== clusterId)
       return `it is of the cluster ${saved.clusterId}, but the endpoints belong to the cluster ${clusterId}`;
-    const missing = prefixes.find((prefix) => !saved.prefixes.includes(prefix));
-    if (missing !== undefined) return `it has no keys below ${missing}`;
+    if (!saved.prefixes.includes(prefix)) return `it has no keys below ${prefix}`;
     if (ageMs >= staleFor) return `it was last current ${Math.round(ageMs / 1000)} s ago, longer than --stale-for`;
     return undefined;
   }
@@ -251,7 +269,7 @@ export class RegistryCopy {
   /** A failure is logged once, until saving succeeds again. The last copy then stays as it is. */
   async #save(registry: FollowedRegistry): Promise<void> {
     // It may have only some instances of a service.
-    if (registry.isLoading === true) return;
+    if (registry.isLoading) return;
     const { clock, log, medium } = this.#options;
     const { version } = registry.catalog;
     const savedAtMs = clock.monotonicMs();
@@ -267,17 +285,17 @@ export class RegistryCopy {
     }
   }
 
-  async *#textOf({ catalog, follower, lostForMs }: FollowedRegistry): AsyncGenerator<string> {
+  async *#textOf({ catalog, coverage, lostForMs, subscriptions }: FollowedRegistry): AsyncGenerator<string> {
     const { clock, service } = this.#options;
     const learned = service.endpointStatus?.().map(({ endpoint }) => placeOf(endpoint)) ?? [];
     const header: CopyHeader = {
-      format: follower?.isWhole === false ? copyFormats.part : copyFormats.whole,
+      format: coverage.isWhole ? copyFormats.whole : copyFormats.part,
       clusterId: service.clusterId?.toString(16) ?? '',
       endpoints: [...new Set([...this.#names(), ...learned])],
-      prefixes: catalog.layouts.map(({ prefix }) => prefix),
-      used: follower?.usedLabels,
+      prefixes: catalog.layouts.filter((layout) => catalog.hasLoaded(layout)).map(({ prefix }) => prefix),
+      used: subscriptions.services().map(({ service }) => labelOfService(service)),
       routing: catalog.routing.rows(),
-      empty: follower?.emptyLabels,
+      empty: coverage.labels.filter((label) => catalog.service(label) === undefined),
       revision: catalog.revision,
       savedAt: timeToSave(this.#home, clock),
       ageMs: lostForMs,

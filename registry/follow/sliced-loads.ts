@@ -34,6 +34,7 @@ export class SlicedLoads {
 
   /** Runs the task at once if no load is in progress. */
   after(task: () => void): void {
+    if (this.#isClosed) return;
     if (this.isLoading) this.#waiting.push(task);
     else task();
   }

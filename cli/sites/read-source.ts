@@ -1,0 +1,102 @@
+// One service in one datacenter as a command reads it: once, and without a last known state. The
+// resolver takes it in the place of a datacenter that a host follows.
+
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { Catalog, type CatalogOptions } from '../../registry/catalog/catalog.ts';
+import type { Freshness, Obstacle, Source } from '../../registry/catalog/source.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
+import { keeperKey } from '../../registry/model/keeper-keys.ts';
+import { type KeyLayout, rollcallLayout } from '../../registry/model/key-layout.ts';
+import { routingPrefix } from '../../registry/model/routing-keys.ts';
+import { namesPrefix } from '../../registry/model/service-names.ts';
+import { readRows, readRowsIfAllowed, readServiceNames, readServiceRows } from '../service/registry-read.ts';
+import type { Session } from '../session.ts';
+
+/** The pause before a service is read again, while the keeper decides about it. */
+const againMs = 500;
+
+export interface ReadSourceOptions extends Pick<CatalogOptions, 'translate'> {
+  readonly service: string;
+  /** Undefined for our own. */
+  readonly datacenter: string | undefined;
+  /** Calls `use` with a session in this datacenter. */
+  readonly enter: (use: (session: Session) => Promise<void>) => Promise<void>;
+  readonly foreignLayouts?: readonly KeyLayout[];
+}
+
+export class ReadSource implements Source {
+  name: string;
+  freshness: Freshness = 'loading';
+  problem: string | undefined;
+  readonly lostForMs = 0;
+  readonly catalog: Catalog;
+  readonly #options: ReadSourceOptions;
+  #reading: Promise<true> | undefined;
+
+  constructor(options: ReadSourceOptions) {
+    this.#options = options;
+    this.name = options.datacenter ?? '';
+    this.catalog = new Catalog([rollcallLayout(), ...(options.foreignLayouts ?? [])], options);
+  }
+
+  /** Rejects if the cluster cannot be read. */
+  read(): Promise<void> {
+    return this.#options.enter((session) => this.#load(session));
+  }
+
+  obstacleTo(): Obstacle | undefined {
+    if (this.freshness === 'live') return undefined;
+    const { problem } = this;
+    const wait = problem === undefined ? () => this.#awaited(() => this.read()) : undefined;
+    return { cause: 'unread', datacenter: this.#options.datacenter, problem, wait };
+  }
+
+  doubtAbout(): Obstacle | undefined {
+    const { datacenter, enter, service } = this.#options;
+    if (!this.catalog.silent!.names.has(labelOfService(service))) return undefined;
+    const readLater = async (session: Session): Promise<void> => {
+      await new Promise<void>((resolve) => session.clock.after(againMs, resolve));
+      await this.#load(session);
+    };
+    return { cause: 'undecided', datacenter, wait: () => this.#awaited(() => enter(readLater)) };
+  }
+
+  subscribe(): () => void {
+    return () => {};
+  }
+
+  #awaited(read: () => Promise<void>): Promise<true> {
+    this.#reading ??= read()
+      .catch((error: unknown) => {
+        this.problem = messageOf(error);
+      })
+      .then(() => {
+        this.#reading = undefined;
+        return true as const;
+      });
+    return this.#reading;
+  }
+
+  /** As in DNS, all names with the same label count. */
+  async #load(session: Session): Promise<void> {
+    const { catalog } = this;
+    const { service } = this.#options;
+    const [own, ...foreign] = catalog.layouts;
+    const isSame = (name: string): boolean => labelOfService(name) === labelOfService(service);
+    const { rows, revision } = await readServiceRows(session, service);
+    const [directory, keeper, routing] = await Promise.all(
+      [namesPrefix(), keeperKey(), routingPrefix()].map((prefix) => readRowsIfAllowed(session, prefix, revision)),
+    );
+    const nameOf = ({ key }: { readonly key: Buffer }): string => key.toString().slice(namesPrefix().length);
+    // Without a keeper, nothing is about to be decided, and the directory may be outdated.
+    const listed = keeper!.length === 0 ? [] : directory!.filter((row) => nameOf(row) === '' || isSame(nameOf(row)));
+    const isSearched = listed.length === 0 && !rows.some(({ key }) => key.includes(`/${service}/`));
+    const names = isSearched ? (await readServiceNames(session)).filter(isSame) : listed.map(nameOf);
+    const others = names.filter((name) => name !== '' && name !== service);
+    const more = await Promise.all(others.map((name) => readServiceRows(session, name, revision)));
+    const theirs = await Promise.all(foreign.map(({ prefix }) => readRows(session, prefix)));
+    this.freshness = 'live';
+    catalog.load(own!, [...rows, ...more.flatMap((each) => each.rows), ...listed, ...keeper!, ...routing!], revision);
+    for (const [at, layout] of foreign.entries()) catalog.load(layout, theirs[at]!.rows, theirs[at]!.revision);
+  }
+}

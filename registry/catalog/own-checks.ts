@@ -1,0 +1,46 @@
+// What the agent of this process knows better than a catalog without its cluster: the health of its
+// own instances. An entry stays after the cluster is back, until the agent's write has arrived, so
+// that a dead instance does not return in between. Pure.
+
+import type { Instance } from '../model/instance.ts';
+
+type Health = Pick<Instance, 'status' | 'checks' | 'since'>;
+
+const deregistered: Health = {
+  status: 'critical',
+  checks: [{ id: 'deregistered', status: 'critical', output: 'deregistered while the cluster was unavailable' }],
+};
+
+export class OwnChecks {
+  /** By the key of the instance, in latin1. Each differs in its status from the catalog's record. */
+  readonly #health = new Map<string, Health>();
+
+  /** `known`: undefined if the agent no longer has it. Returns whether that changes the answer. */
+  set(key: string, { known, registered }: { known: Instance | undefined; registered: Instance }): boolean {
+    const { status, checks, since } = known ?? deregistered;
+    if (status === registered.status) return this.#health.delete(key);
+    const before = this.#health.get(key);
+    this.#health.set(key, { status, checks, ...(since === undefined ? {} : { since }) });
+    return before?.status !== status;
+  }
+
+  applyTo(key: string, registered: Instance): Instance {
+    const health = this.#health.size === 0 ? undefined : this.#health.get(key);
+    if (health === undefined) return registered;
+    if (health.status !== registered.status) return { ...registered, ...health };
+    this.#health.delete(key);
+    return registered;
+  }
+
+  has(key: string): boolean {
+    return this.#health.has(key);
+  }
+
+  forget(key: string): void {
+    this.#health.delete(key);
+  }
+
+  retain(isRegistered: (key: string) => boolean): void {
+    for (const key of this.#health.keys()) if (!isRegistered(key)) this.#health.delete(key);
+  }
+}

@@ -1,0 +1,70 @@
+// What the resolver knows of one datacenter: a catalog, and whether that can be trusted for a
+// question. A host feeds its sources from watches (follow/datacenter.ts); a command reads them once.
+
+import type { Catalog } from './catalog.ts';
+
+/**
+ * How current a catalog is. `loading`: it has not been read yet. `live`: it is in sync with the
+ * cluster. `stale`: the cluster is unavailable, and this is the last known state. `expired`: the
+ * cluster has been unavailable for too long.
+ */
+export type Freshness = 'loading' | 'live' | 'stale' | 'expired';
+
+export interface ServiceTopic {
+  /** A name or a label. */
+  readonly service: string;
+  /** The instances of failed hosts are wanted, instead of those that are registered. */
+  readonly isFailed?: boolean;
+}
+
+/** A part of the registry that can be followed. */
+export type Topic = 'everything' | 'nodes' | ServiceTopic;
+
+export interface ServiceNeed extends ServiceTopic {
+  /** The asker knows that the service exists. */
+  readonly exists?: boolean;
+  /** The asker can do without: it waits only briefly, and believes the directory of names. */
+  readonly isFallback?: boolean;
+}
+
+/** What a catalog must have for an answer. Every catalog has the `routing` table. */
+export type Need = 'everything' | 'nodes' | 'routing' | ServiceNeed;
+
+/** Why a datacenter cannot answer a question. */
+export interface Obstacle {
+  /**
+   * `unread`: the catalog lacks what is needed. `expired`: it is too old. `undecided`: the keeper may
+   * be about to hold instances. `unknown`: no datacenter has this name.
+   */
+  readonly cause: 'unread' | 'expired' | 'undecided' | 'unknown';
+  /** Undefined for our own. */
+  readonly datacenter: string | undefined;
+  /** The error of the cluster, if there is one. */
+  readonly problem?: string | undefined;
+  /** Present if the obstacle may soon be gone. Resolves with true then, or with false in vain. */
+  readonly wait?: (() => Promise<boolean>) | undefined;
+}
+
+export interface Source {
+  readonly name: string;
+  readonly catalog: Catalog;
+  readonly freshness: Freshness;
+  /** For how long the catalog has not been in sync with the cluster; 0 while it is. */
+  readonly lostForMs: number;
+  /** Why the cluster cannot be read; undefined while it can, or may. */
+  readonly problem: string | undefined;
+  /** Undefined if the catalog has what is needed, and is not too old. Counts as a use. */
+  obstacleTo(need: Need): Obstacle | undefined;
+  /** Why there may be instances that the catalog lacks. `isEmpty`: it has none that fits at all. */
+  doubtAbout(need: ServiceNeed, isEmpty: boolean): Obstacle | undefined;
+  /** Has the topic followed until the result is called. */
+  subscribe(topic: Topic): () => void;
+}
+
+export interface Sources {
+  readonly home: Source;
+  /** The other datacenters that are in use. */
+  readonly remotes: ReadonlyMap<string, Source>;
+  /** Connects at the first call. Undefined unless this is the name of another datacenter. */
+  remote(name: string): Source | undefined;
+}

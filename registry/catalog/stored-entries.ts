@@ -1,0 +1,286 @@
+// The instances, nodes and unreadable values of a catalog by their keys, with the indexes through
+// which they are found: by service, by node name and by address. It tells `CatalogChanges` which
+// answers each change concerns. Keys are bytes, so they are in latin1 here, which is exact.
+
+import { labelOfService } from '../model/dns-label.ts';
+import type { Instance } from '../model/instance.ts';
+import type { KeyLayout, Reading } from '../model/key-layout.ts';
+import { formatNode, type Node, nodeNameOf } from '../model/node.ts';
+import { AddressIndex, type Occupant } from './address-index.ts';
+import type { CatalogChanges } from './catalog-changes.ts';
+import { hasSameDefinition } from './catalog-parts.ts';
+import { HostNames } from './host-names.ts';
+import { NodeIndex } from './node-index.ts';
+import type { InstanceEntry, Revisions } from './selection.ts';
+import { ServiceEntry } from './service-entry.ts';
+
+/** An entry in the store that is not valid. It is reported to operators but not used in answers. */
+export interface UnreadableEntry {
+  readonly key: string;
+  readonly problem: string;
+  readonly modRevision: number;
+}
+
+export interface RecordedNode extends Node, Revisions {}
+
+/** An instance or a node as the catalog has it, so that another process can restore it. */
+export interface CatalogEntry extends Revisions {
+  /** In latin1. */
+  readonly key: string;
+  readonly reading: Extract<Reading, { readonly kind: 'instance' | 'node' }>;
+}
+
+interface StoredInstance {
+  readonly layout: KeyLayout;
+  readonly kind: 'instance';
+  readonly service: ServiceEntry;
+  /** The instance as clients see it. */
+  readonly member: InstanceEntry;
+  /** The instance before `amend`. */
+  readonly registered: Instance;
+}
+
+type StoredEntry =
+  | StoredInstance
+  | { readonly layout: KeyLayout; readonly kind: 'node'; readonly node: RecordedNode }
+  | { readonly layout: KeyLayout; readonly kind: 'problem' };
+
+export interface StoredEntriesOptions {
+  readonly changes: CatalogChanges;
+  readonly onUnreadable: (entry: UnreadableEntry) => void;
+  /** Applies what overrides the record of an instance, such as a drain. */
+  readonly amend: (key: string, registered: Instance) => Instance;
+  /** A node with this name has come or gone. */
+  readonly onNode: (name: string, revision: number) => void;
+}
+
+interface Put {
+  readonly layout: KeyLayout;
+  readonly key: string;
+  readonly reading: Reading;
+  readonly revisions: Revisions;
+  /** It is part of a snapshot, so it may be what is known already. */
+  readonly isReload?: boolean;
+  /** The revision that causes it, if that is not the one of the key. */
+  readonly revision?: number;
+}
+
+export class StoredEntries {
+  /** By label. */
+  readonly services = new Map<string, ServiceEntry>();
+  readonly nodes = new NodeIndex<RecordedNode>();
+  readonly unreadable = new Map<string, UnreadableEntry>();
+  readonly hostNames = new HostNames();
+  readonly changes: CatalogChanges;
+  readonly #options: StoredEntriesOptions;
+  readonly #entries = new Map<string, StoredEntry>();
+  /** Made at the first reverse lookup. */
+  #addresses: AddressIndex | undefined;
+
+  constructor(options: StoredEntriesOptions) {
+    this.#options = options;
+    this.changes = options.changes;
+  }
+
+  registered(key: string): Instance | undefined {
+    const entry = this.#entries.get(key);
+    return entry?.kind === 'instance' ? entry.registered : undefined;
+  }
+
+  at(address: Buffer): Iterable<Occupant> {
+    if (this.#addresses === undefined) {
+      this.#addresses = new AddressIndex();
+      for (const entry of this.#entries.values()) if (entry.kind !== 'problem') this.#addresses.add(entry);
+    }
+    return this.#addresses.at(address);
+  }
+
+  /** The instances and nodes of this moment. `amend` takes the place of that in the options. */
+  snapshot(amend: StoredEntriesOptions['amend']): Iterable<CatalogEntry> {
+    return catalogEntries([...this.#entries], amend);
+  }
+
+  put({ layout, key, reading, revisions, isReload = false, revision = revisions.modRevision }: Put): void {
+    const before = this.#entries.get(key);
+    if (before !== undefined && !isSamePlace(before, reading)) this.delete(key, revision);
+    const replaced = this.#entries.get(key);
+    if (reading.kind === 'other') return;
+    let next: StoredEntry;
+    if (reading.kind === 'instance') {
+      const old = replaced?.kind === 'instance' ? replaced.member : undefined;
+      const service = this.#serviceFor(reading.instance.service);
+      const member = service.put(old, this.#options.amend(key, reading.instance), revisions);
+      next = { layout, kind: 'instance', service, member, registered: reading.instance };
+      if (!isReload || old === undefined || !isSameInstance(old, member)) this.#instanceChanged(next, old, revision);
+    } else if (reading.kind === 'node') {
+      const { createRevision, modRevision } = revisions;
+      next = { layout, kind: 'node', node: { ...reading.node, createRevision, modRevision } };
+      this.#nodeChanged(next.node, replaced?.kind === 'node' ? replaced.node : undefined);
+    } else {
+      next = { layout, kind: 'problem' };
+      this.#report(key, reading.problem, revision);
+    }
+    this.#count(next, 1);
+    if (replaced !== undefined) this.#count(replaced, -1);
+    this.#entries.set(key, next);
+  }
+
+  delete(key: string, revision: number): void {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return;
+    this.#entries.delete(key);
+    this.#count(entry, -1);
+    if (entry.kind === 'instance') {
+      const { service, member } = entry;
+      service.delete(member);
+      this.#instanceChanged(entry, undefined, revision);
+      if (service.size > 0) return;
+      this.services.delete(service.label);
+      this.changes.serviceLeft(service.label, service.revision);
+    } else if (entry.kind === 'node') {
+      this.changes.touchPart('nodes', revision);
+      this.changes.touchNode(entry.node.name, revision);
+      this.#options.onNode(entry.node.name, revision);
+    } else {
+      this.unreadable.delete(key);
+    }
+  }
+
+  /** Deletes the keys of the layout that a snapshot lacks, with a step for each key. */
+  *retain(layout: KeyLayout, present: ReadonlySet<string>, revision: number): Generator<void> {
+    for (const [key, entry] of this.#entries) {
+      if (entry.layout === layout && !present.has(key)) this.delete(key, revision);
+      yield;
+    }
+  }
+
+  /** What overrides the instance with this key has changed, or those on this node. */
+  amendAgain(target: { readonly key: string } | { readonly node: string } | undefined, revision: number): void {
+    if (target === undefined) return;
+    for (const key of 'key' in target ? [target.key] : this.#keysOn(target.node)) {
+      const entry = this.#entries.get(key);
+      if (entry?.kind !== 'instance') continue;
+      const reading = { kind: 'instance', instance: entry.registered } as const;
+      this.put({ layout: entry.layout, key, reading, revisions: entry.member, isReload: true, revision });
+    }
+  }
+
+  /** Something that clients see with this service has changed. It need not have instances. */
+  touchService(label: string, revision: number): void {
+    const service = this.services.get(label);
+    if (service === undefined) {
+      this.changes.touchAbsentService(label, revision);
+    } else {
+      this.changes.touchService(service, revision);
+      this.changes.touchDefinition(service, revision);
+    }
+  }
+
+  /** The store was wiped or restored, and counts from a lower revision. */
+  restartIndexes(revision: number): void {
+    for (const service of this.services.values()) service.revision = service.definitionRevision = revision;
+  }
+
+  /** `old`: what it replaces; undefined if it has come or gone. */
+  #instanceChanged({ service, member }: StoredInstance, old: InstanceEntry | undefined, revision: number): void {
+    const { changes } = this;
+    changes.touchService(service, revision);
+    changes.touchPart('instances', revision);
+    for (const { instance } of old === undefined ? [member] : [member, old]) {
+      changes.touchNode(nodeNameOf(instance), revision);
+    }
+    if (old !== undefined && hasSameDefinition(old.instance, member.instance)) return;
+    changes.touchDefinition(service, revision);
+    changes.touchPart('definitions', revision);
+  }
+
+  #nodeChanged(node: RecordedNode, old: RecordedNode | undefined): void {
+    const { name, modRevision } = node;
+    if (old !== undefined && formatNode(old) === formatNode(node)) return;
+    this.changes.touchPart('nodes', modRevision);
+    this.changes.touchNode(name, modRevision);
+    if (old === undefined) this.#options.onNode(name, modRevision);
+    if (old === undefined || placeOf(old) === placeOf(node)) return;
+    // Clients see a node with its instances.
+    for (const key of this.#keysOn(name)) {
+      this.touchService((this.#entries.get(key) as StoredInstance).service.label, modRevision);
+    }
+  }
+
+  /** All instances are searched, but nodes are rarely moved or drained. */
+  #keysOn(node: string): readonly string[] {
+    const [wanted, keys] = [node.toLowerCase(), [] as string[]];
+    for (const [key, entry] of this.#entries) {
+      if (entry.kind === 'instance' && nodeNameOf(entry.registered).toLowerCase() === wanted) keys.push(key);
+    }
+    return keys;
+  }
+
+  #serviceFor(name: string): ServiceEntry {
+    const label = labelOfService(name);
+    let service = this.services.get(label);
+    if (service === undefined) {
+      service = new ServiceEntry(label, name);
+      service.revision = service.definitionRevision = this.changes.ofAbsentService(label);
+      this.services.set(label, service);
+    }
+    return service;
+  }
+
+  #report(key: string, problem: string, modRevision: number): void {
+    const known = this.unreadable.get(key);
+    const entry = { key: Buffer.from(key, 'latin1').toString(), problem, modRevision };
+    this.unreadable.set(key, entry);
+    if (known?.modRevision !== modRevision) this.#options.onUnreadable(entry);
+  }
+
+  #count(entry: StoredEntry, by: 1 | -1): void {
+    if (entry.kind === 'problem') return;
+    if (by === 1) this.#addresses?.add(entry);
+    else this.#addresses?.remove(entry);
+    this.hostNames.count(entry.kind === 'node' ? entry.node.address : entry.member.instance.address, by);
+    if (entry.kind !== 'node') return;
+    if (by === 1) this.nodes.add(entry.node);
+    else this.nodes.remove(entry.node);
+  }
+}
+
+function* catalogEntries(
+  all: readonly (readonly [string, StoredEntry])[],
+  amend: StoredEntriesOptions['amend'],
+): Generator<CatalogEntry> {
+  for (const [key, entry] of all) {
+    if (entry.kind === 'problem') continue;
+    const { createRevision, modRevision } = entry.kind === 'node' ? entry.node : entry.member;
+    const reading: CatalogEntry['reading'] =
+      entry.kind === 'node'
+        ? { kind: 'node', node: entry.node }
+        : { kind: 'instance', instance: amend(key, entry.registered) };
+    yield { key, createRevision, modRevision, reading };
+  }
+}
+
+/** Whether the reading replaces the entry in the same index. */
+function isSamePlace(before: StoredEntry, reading: Reading): boolean {
+  if (before.kind !== 'instance' || reading.kind !== 'instance') return before.kind === reading.kind;
+  const { service } = reading.instance;
+  return service === before.registered.service || labelOfService(service) === before.service.label;
+}
+
+/** The record has the same revision, so only what is applied to it can differ. */
+function isSameInstance(old: InstanceEntry, { instance, modRevision }: InstanceEntry): boolean {
+  const { address, hold, port, since, status } = old.instance;
+  return (
+    old.modRevision === modRevision &&
+    status === instance.status &&
+    since === instance.since &&
+    address === instance.address &&
+    port === instance.port &&
+    hold?.sinceMs === instance.hold?.sinceMs
+  );
+}
+
+/** What the instances of a node show of it: everything but its checks. */
+function placeOf({ name, address, meta, external, wanAddress }: Node): string {
+  return JSON.stringify([name, address, meta, external, wanAddress]);
+}

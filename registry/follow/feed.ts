@@ -1,0 +1,81 @@
+// One connection's reading of a cluster into a catalog: a mirror for each key layout, or a partial
+// feed for our own. What must outlast the connection belongs to datacenter.ts.
+
+import type { Service } from '../../common/api/generated/service.ts';
+import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
+import { Pace } from '../../common/client/pace.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import { formatKey, formatRefusal } from '../model/key-format.ts';
+import type { KeyLayout } from '../model/key-layout.ts';
+import { type Coverage, wholeKey } from './coverage.ts';
+import { PartialFeed } from './partial-feed.ts';
+import type { SlicedLoads } from './sliced-loads.ts';
+import type { Subscriptions } from './subscriptions.ts';
+
+export interface FeedOptions extends RoleEnvironment {
+  readonly service: Service;
+  readonly catalog: Catalog;
+  readonly coverage: Coverage;
+  readonly loads: SlicedLoads;
+  /** Which part of our own layout to read. */
+  readonly follow: 'all' | 'used' | 'auto';
+  readonly subscriptions: Subscriptions;
+  /** Resolves when the subscriptions of the last process have been restored. */
+  readonly isPrepared: Promise<unknown>;
+  /** Whether this process tries to become the keeper of this registry. */
+  readonly isCandidate?: () => boolean;
+  /** See `PaceOptions`. */
+  readonly distanceMsMax?: number;
+  /** Called after each change of the catalog or its coverage, and when a read has ended. */
+  readonly onChange: () => void;
+  readonly onConnection: (layout: KeyLayout, state: MirrorState, error: Error | undefined) => void;
+}
+
+export class Feed {
+  /** Undefined if the catalog always has everything. */
+  readonly partial: PartialFeed | undefined;
+  readonly #parts: Pick<Mirror, 'close'>[] = [];
+
+  /** Starts reading and returns at once. */
+  constructor(options: FeedOptions) {
+    const { catalog, clock, coverage, follow, loads, log, onChange, onConnection, random, service } = options;
+    const pace = new Pace(options);
+    for (const layout of catalog.layouts) {
+      const marker = Buffer.from(formatKey(layout.prefix));
+      const { holdsExpired, prefix, range } = layout;
+      const mirrored = {
+        clock,
+        random,
+        log,
+        pace,
+        prefix,
+        range,
+        refusalOf: (kv) => (kv.key.equals(marker) ? formatRefusal(kv) : undefined),
+        onPage: (kvs) => catalog.prepare(layout, kvs),
+        onSnapshot: (kvs, revision) => {
+          loads.load(catalog.loadInSteps(layout, kvs, revision));
+          loads.after(onChange);
+        },
+        onChange: (events, revision) =>
+          loads.after(() => {
+            catalog.apply(layout, events, revision);
+            onChange();
+          }),
+        onConnection: (state, error) => loads.after(() => onConnection(layout, state, error)),
+      } satisfies MirrorOptions;
+      if (follow === 'all' || holdsExpired === undefined) {
+        this.#parts.push(createMirror(service, mirrored));
+      } else {
+        this.partial = new PartialFeed({ ...options, ...mirrored, holdsExpired, mode: follow, onRead: onChange });
+        this.#parts.push(this.partial);
+      }
+    }
+    if (this.partial === undefined) coverage.set([wholeKey]);
+    this.#parts.push(pace);
+  }
+
+  close(): void {
+    for (const part of this.#parts) part.close();
+  }
+}

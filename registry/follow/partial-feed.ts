@@ -1,0 +1,244 @@
+// `--follow used` and `auto`: makes the catalog follow the subscriptions. It takes the place of the
+// one mirror of `--follow all`, and changes between a partial mirror and one of the whole as they
+// demand. DESIGN.md has the reasons.
+
+import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
+import { createMirror, type Mirror, type MirrorOptions } from '../../common/client/mirror.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { ServiceNeed, Topic } from '../catalog/source.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import { type Coverage, wholeKey } from './coverage.ts';
+import { MirrorSwitch, type Receiver } from './mirror-switch.ts';
+import { PartialMirror } from './partial-mirror.ts';
+import { countInstances, isSmall } from './registry-size.ts';
+import type { SlicedLoads } from './sliced-loads.ts';
+import { keyOfTopic, type Subscriptions } from './subscriptions.ts';
+
+const sweepMs = 60_000;
+const recountMs = 3_600_000;
+/** Each costs three watches. A host that uses more follows everything. */
+const servicesMax = 200;
+
+export interface PartialFeedOptions extends Omit<MirrorOptions, keyof Receiver>, Receiver {
+  readonly service: Service;
+  readonly prefix: string;
+  readonly holdsExpired: boolean;
+  readonly mode: 'used' | 'auto';
+  readonly catalog: Catalog;
+  readonly coverage: Coverage;
+  /** `onSnapshot` and `onChange` leave their work to these. */
+  readonly loads: SlicedLoads;
+  readonly subscriptions: Subscriptions;
+  readonly isCandidate?: () => boolean;
+  readonly isPrepared: Promise<unknown>;
+  /** The coverage has changed, or a name has been looked for. */
+  readonly onRead: () => void;
+}
+
+/** Whether the catalog has a topic. `lacks`: it does not, and cannot get it at the moment. */
+export type Possession = 'has' | 'reads' | 'lacks';
+
+export class PartialFeed {
+  readonly #options: PartialFeedOptions;
+  readonly #mirrors: MirrorSwitch<Mirror>;
+  readonly #backoff: Backoff;
+  /** Undefined until `auto` has counted. */
+  #isSmall: boolean | undefined;
+  #countedAtMs = 0;
+  #phase: 'starting' | 'running' | 'closed' = 'starting';
+  #isLost = false;
+  #timer: Timer | undefined;
+
+  constructor(options: PartialFeedOptions) {
+    this.#options = options;
+    this.#backoff = createBackoff({ minMs: 100, maxMs: 5_000, random: options.random });
+    const receiver: Receiver = {
+      onSnapshot: (kvs, revision) => this.#load(kvs, revision),
+      onChange: options.onChange,
+      onConnection: (state, error) => {
+        if (state !== 'loading') this.#isLost = state === 'lost';
+        if (state === 'live') this.#cover();
+        options.onConnection(state, error);
+      },
+    };
+    this.#mirrors = new MirrorSwitch(receiver, options.clock);
+    options.subscriptions.onAdded = (topic) => {
+      this.#follow(topic);
+      this.#choose();
+    };
+    void options.isPrepared.then(() => this.#start());
+  }
+
+  /** The names that are followed for a label. */
+  namesOf(label: string): readonly string[] {
+    return this.#partial?.followed(label).map(({ name }) => name) ?? [];
+  }
+
+  /** The catalog has the registrations of this service up to here; undefined: ask the catalog. */
+  revisionOf(label: string): number | undefined {
+    const followed = this.#options.loads.isLoading ? undefined : this.#partial?.followed(label);
+    if (followed === undefined) return undefined;
+    return followed.length === 0 ? 0 : Math.min(...followed.map(({ isLoaded, revision }) => (isLoaded ? revision : 0)));
+  }
+
+  /** Counts as a use of the topic, unless it is a service that does not exist. */
+  possession(need: 'everything' | 'nodes' | ServiceNeed): Possession {
+    const { catalog, coverage, subscriptions } = this.#options;
+    const key = keyOfTopic(need);
+    const missing = this.#isLost ? 'lacks' : 'reads';
+    if (typeof need === 'string') {
+      subscriptions.use(need, key);
+      return coverage.has(key) ? 'has' : missing;
+    }
+    const label = need.isFailed === true ? labelOfService(need.service) : key;
+    const names = this.#partial?.names;
+    const isPresent = catalog.service(label) !== undefined;
+    if (isPresent || need.exists === true || subscriptions.wasUsed(label) || names?.isListed(label) === true) {
+      subscriptions.use(need, key);
+    }
+    // Another spelling of the name may be on its way.
+    if (coverage.has(key)) return !isPresent && this.#partial?.isReading(label) && !this.#isLost ? 'reads' : 'has';
+    if (names === undefined || !this.#partial!.isLoaded || subscriptions.wasUsed(key)) return missing;
+    if (need.isFallback === true && names.hasAll) return 'has';
+    if (this.#isLost || subscriptions.has(key)) return missing;
+    return ({ absent: 'has', asked: 'reads', unknown: 'lacks' } as const)[names.lookFor(need.service)];
+  }
+
+  close(): void {
+    this.#phase = 'closed';
+    this.#timer?.cancel();
+    this.#mirrors.close();
+  }
+
+  get #partial(): PartialMirror | undefined {
+    const { current } = this.#mirrors;
+    return current instanceof PartialMirror ? current : undefined;
+  }
+
+  /** The partial mirror that is in use or is being prepared. */
+  get #anyPartial(): PartialMirror | undefined {
+    const { next } = this.#mirrors;
+    return next instanceof PartialMirror ? next : this.#partial;
+  }
+
+  #load(kvs: readonly KeyValue[], revision: number): void {
+    const { catalog, coverage, loads, onRead, onSnapshot } = this.#options;
+    const keys = this.#partial?.keysOfSnapshot ?? [wholeKey];
+    loads.after(() => coverage.narrow(keys));
+    onSnapshot(kvs, revision);
+    loads.after(() => {
+      coverage.set(keys);
+      catalog.wasRead(undefined, revision);
+      onRead();
+    });
+  }
+
+  /** Takes effect when the catalog has all that the partial mirror has delivered so far. */
+  #cover(then?: () => void): void {
+    const { coverage, loads, onRead } = this.#options;
+    if (this.#partial?.isLoaded !== true) return;
+    const keys = this.#partial.keysRead();
+    loads.after(() => {
+      coverage.set(keys);
+      then?.();
+      onRead();
+    });
+  }
+
+  async #start(): Promise<void> {
+    const { clock, mode, onConnection } = this.#options;
+    const error = mode === 'auto' && this.#phase !== 'closed' ? await this.#count() : undefined;
+    if (this.#phase === 'closed') return;
+    if (error === undefined) {
+      this.#phase = 'running';
+      this.#timer = clock.every(sweepMs, () => this.#sweep());
+      this.#choose();
+      return;
+    }
+    const wasLost = this.#isLost;
+    this.#isLost = true;
+    if (!wasLost) onConnection('lost', error);
+    this.#timer = clock.after(this.#backoff.nextMs(), () => void this.#start());
+  }
+
+  async #count(): Promise<Error | undefined> {
+    const count = await countInstances(this.#options).catch((error: Error) => error);
+    if (count instanceof Error) return count;
+    this.#isSmall = isSmall(count, this.#isSmall);
+    this.#countedAtMs = this.#options.clock.monotonicMs();
+    return undefined;
+  }
+
+  #follow(topic: Topic): void {
+    if (topic === 'everything' || (topic !== 'nodes' && this.#options.subscriptions.serviceCount > servicesMax)) return;
+    this.#anyPartial?.follow(topic);
+  }
+
+  /** Forgets what is no longer used, but not during an outage: it could not be read again. */
+  #sweep(): void {
+    const { catalog, clock, coverage, mode, subscriptions } = this.#options;
+    const ended = this.#isLost ? [] : subscriptions.sweep();
+    if (ended.length > 0) this.#anyPartial?.drop(ended);
+    // Those that found no room before.
+    for (const topic of ended.length > 0 ? subscriptions.topics() : []) this.#follow(topic);
+    if (mode === 'auto' && coverage.isWhole) {
+      let instances = 0;
+      for (const { size } of catalog.services()) instances += size;
+      if (this.#mirrors.current?.state === 'live') this.#isSmall = isSmall(instances, this.#isSmall);
+    } else if (mode === 'auto' && clock.monotonicMs() > this.#countedAtMs + recountMs) {
+      void this.#count();
+    }
+    this.#choose();
+  }
+
+  /** Prepares the other kind of mirror if the current one is not the right one. */
+  #choose(): void {
+    if (this.#phase !== 'running') return;
+    const { log, service, subscriptions } = this.#options;
+    const used = subscriptions.serviceCount;
+    const wantsWhole = this.#isSmall === true || subscriptions.has(wholeKey) || used > servicesMax;
+    const { current, next } = this.#mirrors;
+    const isRight = (mirror: Mirror | undefined): boolean =>
+      mirror !== undefined && mirror instanceof PartialMirror !== wantsWhole;
+    if (isRight(current)) this.#mirrors.cancel();
+    if (isRight(current) || isRight(next)) return;
+    log.info(wantsWhole ? 'following the whole registry' : 'following the services in use', { used });
+    this.#mirrors.prepare((receiver) =>
+      wantsWhole ? createMirror(service, { ...this.#options, ...receiver }) : this.#openPartial(receiver),
+    );
+  }
+
+  #openPartial(receiver: Receiver): PartialMirror {
+    const { catalog, loads, onConnection, onRead, subscriptions } = this.#options;
+    const partial: PartialMirror = new PartialMirror({
+      ...this.#options,
+      ...receiver,
+      onDirectory: () => {
+        for (const topic of subscriptions.topics()) this.#follow(topic);
+      },
+      onFound: (service, isAsked) => {
+        if (isAsked) subscriptions.use({ service });
+        for (const topic of [{ service }, { service, isFailed: true }]) {
+          if (subscriptions.has(keyOfTopic(topic))) this.#follow(topic);
+        }
+      },
+      onLookedFor: () => loads.after(onRead),
+      onCoverage: (label, revision) => {
+        if (partial !== this.#partial) return;
+        this.#cover(label === undefined ? undefined : () => catalog.wasRead(label, revision));
+      },
+      onRestart: () => {
+        if (partial === this.#partial) {
+          this.#mirrors.close();
+          onConnection('loading');
+        }
+        this.#mirrors.cancel();
+        this.#choose();
+      },
+    });
+    return partial;
+  }
+}

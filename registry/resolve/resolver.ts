@@ -1,0 +1,241 @@
+// The one place that answers "which instances does a client get?". It finds the places that a
+// question concerns; choice.ts ranks what they have, and resolution.ts says whether that is certain.
+// `resolve` is synchronous and writes nothing. A question counts as a use, and a subscription as a
+// use that lasts, so the questions decide what a host follows.
+
+import type { Timer } from '../../common/runtime/clock.ts';
+import { HostNameSets } from '../catalog/host-names.ts';
+import type { Versioned } from '../catalog/selection.ts';
+import type { Need, Source, Topic } from '../catalog/source.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import type { Home } from '../model/nearest-tier.ts';
+import { Choice, type Place, stateOf } from './choice.ts';
+import type { Placement } from './placement.ts';
+import { Placements, type PlacementsOptions } from './placements.ts';
+import {
+  blockedBy,
+  type Known,
+  type Listing,
+  type Pending,
+  type Query,
+  type Resolution,
+  resolutionOf,
+  settled,
+  type Unavailable,
+} from './resolution.ts';
+import { wholeService } from './selector.ts';
+
+const sweepMs = 10_000;
+/** A cached answer is no question, so none is valid for longer. Subscriptions linger for longer. */
+const cachedMsMax = 5 * 60_000;
+/** A placement ends when nobody has asked for a whole period. */
+const idleMs = 12 * 3_600_000;
+
+export interface ResolverOptions extends PlacementsOptions {
+  /** The services in use, also by the last process. Their fallbacks are followed. */
+  readonly usedServices?: () => readonly string[];
+}
+
+/** A subscription to a service in one datacenter, which need not exist yet. */
+interface Watch {
+  readonly service: string;
+  readonly datacenter: string;
+  readonly listener: () => void;
+  source: Source | undefined;
+  ends: readonly (() => void)[];
+}
+
+export class Resolver implements Versioned {
+  /** Increases when any answer may have changed: with a policy, a datacenter, or its freshness. */
+  version = 0;
+  readonly home: Home;
+  /** The host names in the catalogs of all datacenters. */
+  readonly hostNames = new HostNameSets(() => this.#all().map(({ catalog }) => catalog.hostNames));
+  readonly #options: ResolverOptions;
+  readonly #own: Source;
+  readonly #placements: Placements;
+  readonly #watches = new Set<Watch>();
+  #timers: readonly Timer[] = [];
+  #routingVersion = 0;
+  #states = '';
+  #isClosed = false;
+
+  constructor(options: ResolverOptions) {
+    this.#options = options;
+    this.#own = options.sources.home;
+    this.home = { datacenter: this.#own.name, zone: options.zone };
+    this.#placements = new Placements(options);
+  }
+
+  /** The state of our own datacenter, for operators. Answers do not follow from it. */
+  get status(): Pick<Source, 'catalog' | 'freshness' | 'lostForMs' | 'problem'> {
+    return this.#own;
+  }
+
+  /** The names of the other datacenters, in order. */
+  get others(): readonly string[] {
+    return [...this.#own.catalog.routing.datacenters.keys()].filter((name) => this.isOther(name)).sort();
+  }
+
+  /** The other datacenters that are in use. */
+  get remotes(): ReadonlyMap<string, Resolver['status']> {
+    return this.#options.sources.remotes;
+  }
+
+  get placements(): ReadonlyMap<string, Placement> {
+    return this.#placements.byLabel;
+  }
+
+  /** Whether this is the name of another datacenter. */
+  isOther(name: string): boolean {
+    return name !== this.home.datacenter && this.#own.catalog.routing.datacenters.has(name);
+  }
+
+  /** Without `mayWait`, the answer is never pending. */
+  resolve(query: Query, mayWait: false): Known | Unavailable;
+  resolve(query: Query, mayWait?: boolean): Resolution;
+  resolve(query: Query, mayWait = true): Resolution {
+    const { service, selector = wholeService } = query;
+    const label = labelOfService(service);
+    const datacenter = this.#pinnedTo(query);
+    const placement = datacenter === undefined ? this.#placements.of(service, label) : undefined;
+    if (placement !== undefined) return resolutionOf(placement.choose(selector), mayWait, placement);
+    const policy = this.#placements.policyOf(label);
+    let places: readonly Place[];
+    if (datacenter === undefined) {
+      places = this.#placements.placesOf(service, label, policy);
+    } else {
+      const source = this.#sourceOf(datacenter);
+      if (source === undefined) return this.#withoutSource(datacenter, mayWait);
+      places = [{ source, zone: undefined, isHome: source === this.#own, need: { service } }];
+    }
+    const states = places.map((place) => stateOf(place, label));
+    return resolutionOf(new Choice(selector, policy).review(states, 0), mayWait);
+  }
+
+  /** Like `resolve`, but waits while the answer is pending. */
+  settle(query: Query): Promise<Known | Unavailable> {
+    return settled((mayWait) => this.resolve(query, mayWait));
+  }
+
+  /** The catalog of a datacenter, if it has what is needed. */
+  list(need: Need, datacenter: string | undefined, mayWait: false): Listing | Unavailable;
+  list(need: Need, datacenter?: string, mayWait?: boolean): Listing | Pending | Unavailable;
+  list(need: Need, datacenter = this.home.datacenter, mayWait = true): Listing | Pending | Unavailable {
+    const source = this.#sourceOf(datacenter);
+    if (source === undefined) return this.#withoutSource(datacenter, mayWait);
+    const obstacle = source.obstacleTo(need);
+    if (obstacle !== undefined) return blockedBy([obstacle], mayWait);
+    return { kind: 'found', catalog: source.catalog, lostForMs: source.lostForMs };
+  }
+
+  /**
+   * A number that grows whenever the answer changes. For a named datacenter it is a revision of that
+   * cluster. The revisions of several clusters have no order, so otherwise it is this process's own.
+   */
+  indexOf(query: Query): number {
+    const label = labelOfService(query.service);
+    const datacenter = this.#pinnedTo(query);
+    if (datacenter !== undefined) return this.#sourceOf(datacenter)?.catalog.serviceRevision(label) ?? 0;
+    return this.#placements.of(query.service, label, true)?.version ?? this.#placements.nextVersion();
+  }
+
+  /**
+   * Has the service followed wherever the answer may come from, and calls `listener` when the index
+   * may have grown, until the result is called. Throws a `SubscriberLimitError`.
+   */
+  subscribe(query: Query, listener: () => void): () => void {
+    const datacenter = this.#pinnedTo(query);
+    if (datacenter === undefined) return this.#placements.subscribe(query.service, listener);
+    const watch: Watch = { service: query.service, datacenter, listener, source: undefined, ends: [] };
+    this.#attach(watch, this.#sourceOf(datacenter));
+    this.#watches.add(watch);
+    return () => {
+      if (this.#watches.delete(watch)) this.#attach(watch, undefined);
+    };
+  }
+
+  /** Has a part of our own datacenter followed until the result is called. */
+  follow(topic: Topic): () => void {
+    return this.#own.subscribe(topic);
+  }
+
+  /** For a process that runs for long. */
+  start(): void {
+    const { clock, onChange } = this.#options;
+    const outdate = (): void => {
+      this.version++;
+      onChange();
+    };
+    this.#timers = [
+      clock.every(sweepMs, () => this.#placements.sweep(false)),
+      clock.every(cachedMsMax, outdate),
+      clock.every(idleMs, () => this.#placements.sweep(true)),
+    ];
+  }
+
+  /** Call this after each change of a datacenter. */
+  update(): void {
+    if (this.#isClosed) return;
+    const { routing } = this.#own.catalog;
+    if (routing.version !== this.#routingVersion) {
+      this.#routingVersion = routing.version;
+      this.version++;
+      this.#followRouting();
+    }
+    let states = '';
+    for (const { catalog, freshness, name } of this.#all()) states += `${name} ${freshness} ${catalog.complete},`;
+    if (states === this.#states) return;
+    this.#states = states;
+    this.version++;
+    for (const placement of [...this.placements.values()]) placement.review();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#timers) timer.cancel();
+    this.#placements.close();
+  }
+
+  #all(): readonly Source[] {
+    return [this.#own, ...this.#options.sources.remotes.values()];
+  }
+
+  /** Undefined if the policy chooses the datacenter. */
+  #pinnedTo({ datacenter, selector }: Query): string | undefined {
+    return datacenter ?? (selector?.isPinned ? this.home.datacenter : undefined);
+  }
+
+  #sourceOf(datacenter: string): Source | undefined {
+    return datacenter === this.home.datacenter ? this.#own : this.#options.sources.remote(datacenter);
+  }
+
+  /** Only our own registry says which datacenters there are. */
+  #withoutSource(datacenter: string, mayWait: boolean): Pending | Unavailable {
+    return blockedBy([this.#own.obstacleTo('routing') ?? { cause: 'unknown', datacenter }], mayWait);
+  }
+
+  #followRouting(): void {
+    this.#placements.reconsider();
+    const hasPolicies = this.#own.catalog.routing.policies.size > 0;
+    for (const service of (hasPolicies && this.#options.usedServices?.()) || []) {
+      this.#placements.of(service, labelOfService(service));
+    }
+    for (const watch of [...this.#watches]) {
+      const source = this.#sourceOf(watch.datacenter);
+      if (source === watch.source || !this.#watches.has(watch)) continue;
+      this.#attach(watch, source);
+      watch.listener();
+    }
+  }
+
+  #attach(watch: Watch, source: Source | undefined): void {
+    const { listener, service } = watch;
+    for (const end of watch.ends) end();
+    watch.source = source;
+    watch.ends =
+      source === undefined
+        ? []
+        : [source.catalog.changes.subscribe(labelOfService(service), listener), source.subscribe({ service })];
+  }
+}

@@ -1,0 +1,66 @@
+// Which instances of a service a client asks for, and which of them the policy for warnings lets it
+// have. Pure.
+
+import { partOf, type Selection } from '../catalog/selection.ts';
+import type { ServiceEntry } from '../catalog/service-entry.ts';
+import { dnsLabel } from '../model/dns-label.ts';
+import type { Instance } from '../model/instance.ts';
+import type { ServicePolicy } from '../model/service-policy.ts';
+
+export interface Selector {
+  /** Equal for selectors that select the same. */
+  readonly key: string;
+  /** For operators, if it selects by tags. */
+  readonly tag?: string;
+  /** It names instances of one datacenter, so it has no zone and does not fail over. */
+  readonly isPinned?: true;
+  select(entry: ServiceEntry): Selection;
+}
+
+export const wholeService: Selector = { key: '', select: (entry) => entry.whole() };
+
+/** `name`: as for `ServiceEntry.byTag`. */
+export function byTagName(name: string): Selector {
+  return { key: `tag ${name}`, tag: name, select: (entry) => entry.byTag(name) };
+}
+
+/** A tag as a person writes it; undefined or empty for the whole service. */
+export function byTag(tag: string | undefined): Selector {
+  // Every tag has a name that is a single label.
+  return tag === undefined || tag === '' ? wholeService : byTagName(dnsLabel(tag));
+}
+
+/** `label`: as for `ServiceEntry.byId`. */
+export function byId(label: string): Selector {
+  return { key: `id ${label}`, isPinned: true, select: (entry) => entry.byId(label) };
+}
+
+/** `key` and `tag`: as in `Selector`. */
+export function byTest(isWanted: (instance: Instance) => boolean, names: Pick<Selector, 'key' | 'tag'>): Selector {
+  const wanted = (entry: ServiceEntry) => [...entry.whole().members()].filter(({ instance }) => isWanted(instance));
+  return { ...names, select: (entry) => partOf(entry, wanted(entry)) };
+}
+
+const admitted = new WeakMap<Selection, { readonly version: number; readonly selection: Selection }>();
+
+/** The selection in which instances with a warning serve. It is made once for each version. */
+export function withWarnings(all: Selection): Selection {
+  if (all.traits.warnings === 0) return all;
+  const known = admitted.get(all);
+  if (known?.version === all.version) return known.selection;
+  const members = Array.from(all.members(), (member) =>
+    member.instance.status === 'warning'
+      ? { ...member, instance: { ...member.instance, isAdmitted: true as const } }
+      : member,
+  );
+  const selection = partOf(all, members);
+  admitted.set(all, { version: all.version, selection });
+  return selection;
+}
+
+/** For listings of one datacenter: the whole service as its clients get it, if none fails over. */
+export function asAnswered(entry: ServiceEntry, policy: ServicePolicy | undefined): Selection {
+  const whole = entry.whole();
+  const admits = policy?.warning === 'use' || (policy?.warning === 'last' && whole.serving.length === 0);
+  return admits ? withWarnings(whole) : whole;
+}
