@@ -1,10 +1,10 @@
 // The keeper with all its tasks. Every agent, DNS node and proxy creates one and is a candidate.
 
 import { journalTask } from './journal/journal-task.ts';
-import type { KeeperTask } from './keeper/change-stream.ts';
 import { ForgetDrains } from './keeper/forget-drains.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
+import type { KeeperTask } from './keeper/keeper-task.ts';
 import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { failsCheck } from './keeper/repeat-check.ts';

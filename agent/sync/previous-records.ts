@@ -5,6 +5,7 @@
 import { RangeRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../registry/model/held-record.ts';
 import type { Instance } from '../../registry/model/instance.ts';
@@ -14,7 +15,6 @@ import { parseNodeValue } from '../../registry/model/node.ts';
 import { keysOfLease, readKeys } from './record-calls.ts';
 
 const timeoutMs = 5_000;
-const heldPerCall = 1_000;
 
 export interface LastAgent {
   readonly node: string;
@@ -38,21 +38,15 @@ export async function previousInstances(service: Service, { leaseIds, node }: La
 /** Those that the keeper holds. */
 export async function heldInstances(service: Service, node: string): Promise<readonly Instance[]> {
   const found: Instance[] = [];
-  let { key, rangeEnd } = prefixRange(heldPrefix());
-  for (;;) {
-    const request = RangeRequest.create({ key, rangeEnd, limit: heldPerCall });
-    const { kvs, more } = await service.range(request, outgoingCall({ timeoutMs }));
-    for (const kv of kvs) {
-      const instanceKey = keyOfHeld(kv.key.toString());
-      const held = parseHeldRecord(kv.value);
-      if (instanceKey === undefined || held?.holder !== 'agent') continue;
-      const parsed = parseInstance(instanceKey, held.value);
-      if ('instance' in parsed && parsed.instance.node === node) found.push(parsed.instance);
-    }
-    const last = kvs.at(-1);
-    if (!more || last === undefined) return found;
-    key = Buffer.concat([last.key, Buffer.of(0)]);
-  }
+  const read: ReadPage = (request) => service.range(request, outgoingCall({ timeoutMs }));
+  await eachKey(read, prefixRange(heldPrefix()), ({ key, value }) => {
+    const instanceKey = keyOfHeld(key.toString());
+    const held = parseHeldRecord(value);
+    if (instanceKey === undefined || held?.holder !== 'agent') return;
+    const parsed = parseInstance(instanceKey, held.value);
+    if ('instance' in parsed && parsed.instance.node === node) found.push(parsed.instance);
+  });
+  return found;
 }
 
 export interface Successor {

@@ -3,10 +3,10 @@
 
 import * as m from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { eachKey, type PagedRange } from '../../common/client/pages.ts';
 import type { KeyRange } from '../../common/client/prefix-range.ts';
-import { requireLeader } from '../../common/client/watcher.ts';
 import type { Term } from '../keeper/election.ts';
+import { keeperCall } from '../keeper/keeper-calls.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
 import {
   batchesBetween,
@@ -19,7 +19,6 @@ import {
 } from './journal-batch.ts';
 import type { BatchSize } from './journal-retention.ts';
 
-const callTimeoutMs = 5_000;
 const pageKeys = 200;
 /** About 60 KiB. */
 export const batchEntriesMax = 250;
@@ -102,18 +101,7 @@ export class JournalStore {
   }
 
   /** Resolves with the revision at which everything was read. */
-  async #eachPage({ key: first, rangeEnd }: KeyRange, visit: (kv: m.KeyValue) => void): Promise<number> {
-    let key = first;
-    let revision = 0;
-    for (;;) {
-      const request = m.RangeRequest.create({ key, rangeEnd, limit: pageKeys, revision });
-      const call = outgoingCall({ metadata: requireLeader, timeoutMs: callTimeoutMs });
-      const page = await this.#service.range(request, call);
-      revision ||= page.header?.revision ?? 0;
-      for (const kv of page.kvs) visit(kv);
-      const last = page.kvs.at(-1);
-      if (!page.more || last === undefined) return revision;
-      key = Buffer.concat([last.key, Buffer.of(0)]);
-    }
+  #eachPage(range: PagedRange, visit: (kv: m.KeyValue) => void): Promise<number> {
+    return eachKey((request) => this.#service.range(request, keeperCall()), { ...range, limit: pageKeys }, visit);
   }
 }

@@ -1,8 +1,8 @@
 // The journal as a task of the keeper: written by one process for the whole cluster. It reads the
 // changes by itself (journal-writer.ts), because it may lag, and the other tasks must not.
 
-import type { KeeperTask } from '../keeper/change-stream.ts';
 import type { Term } from '../keeper/election.ts';
+import type { KeeperTask } from '../keeper/keeper-task.ts';
 import { JournalWriter, type JournalWriterOptions } from './journal-writer.ts';
 
 export function journalTask(options: Omit<JournalWriterOptions, 'term'>): KeeperTask {
@@ -13,7 +13,6 @@ export function journalTask(options: Omit<JournalWriterOptions, 'term'>): Keeper
       writer = new JournalWriter({ ...options, term });
       writer.start();
     },
-    async handle() {},
     end() {
       writer?.close();
       writer = undefined;

@@ -133,8 +133,9 @@ export class Election {
         this.#lookAfter(this.#hasSeenKeeper ? this.#periodMs() : leaseTtlSeconds * 1500 + this.#headStartMs());
         this.#hasSeenKeeper = true;
       } else this.#campaign();
-    } catch {
-      // Other parts of this process report that the cluster is unavailable.
+    } catch (error) {
+      // Other parts of this process warn that the cluster is unavailable.
+      this.#options.log.debug('cannot find out whether the registry has a keeper', { error: messageOf(error) });
       if (!this.#closed) this.#lookAfter(this.#backoff.nextMs());
     }
   }
@@ -173,6 +174,7 @@ export class Election {
     } catch (error) {
       if (this.#closed) return;
       if (isApiError(error, 'permissionDenied')) this.#denied(messageOf(error));
+      else log.debug('cannot become the keeper of the registry', { error: messageOf(error) });
       this.#giveUp();
     }
   }

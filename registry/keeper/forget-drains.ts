@@ -3,17 +3,15 @@
 
 import * as m from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import { drainedKey, drainedPrefix } from '../model/drained-instances.ts';
-import type { ChangeBatch, KeeperTask } from './change-stream.ts';
 import type { Term } from './election.ts';
-import { deleteKeys } from './held-writes.ts';
-
-const timeoutMs = 5_000;
+import { eachBelow } from './keeper-calls.ts';
+import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
+import { callsOf, remove } from './term-writes.ts';
 
 export class ForgetDrains implements KeeperTask {
   readonly name = 'to remove the marks of drained instances';
+  readonly isFollowUp = true;
   readonly #service: Service;
   readonly #prefix: string;
   /** All marks; undefined until they have been read. */
@@ -42,12 +40,13 @@ export class ForgetDrains implements KeeperTask {
       const key = drainedKey(subject.service, subject.id, this.#prefix);
       return this.#marks?.has(key) ? [key] : [];
     });
-    if (over.length > 0) await deleteKeys(term, over);
+    for (const part of callsOf(new Set(over))) await term.write(part.map(remove));
   }
 
   async #read(): Promise<Set<string>> {
-    const request = m.RangeRequest.create({ ...prefixRange(drainedPrefix(undefined, this.#prefix)), keysOnly: true });
-    const { kvs } = await this.#service.range(request, outgoingCall({ timeoutMs }));
-    return new Set(kvs.map(({ key }) => key.toString()));
+    const marks = new Set<string>();
+    const below = drainedPrefix(undefined, this.#prefix);
+    await eachBelow(this.#service, { below, keysOnly: true }, ({ key }) => marks.add(key.toString()));
+    return marks;
   }
 }

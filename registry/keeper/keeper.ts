@@ -7,8 +7,9 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { defaultPrefix } from '../model/key-layout.ts';
-import { ChangeStream, type KeeperTask } from './change-stream.ts';
+import { ChangeStream } from './change-stream.ts';
 import { Election } from './election.ts';
+import type { KeeperTask } from './keeper-task.ts';
 
 export interface KeeperOptions {
   readonly service: Service;
@@ -32,7 +33,7 @@ export class Keeper {
       onElected: (term) => {
         for (const task of tasks) task.begin?.(term);
         this.#stream = new ChangeStream({ ...options, prefix, term });
-        this.#stream.start();
+        void this.#stream.start();
       },
       onLost: () => {
         this.#stream?.close();

@@ -4,19 +4,17 @@
 import { isApiError } from '../../common/api/errors.ts';
 import * as m from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { servicesPrefix } from '../model/key-layout.ts';
 import { anyKeyBelow, hasKey, namesPrefix } from '../model/service-names.ts';
-import type { ChangeBatch, KeeperTask } from './change-stream.ts';
 import type { Term } from './election.ts';
+import { eachBelow, keeperCall } from './keeper-calls.ts';
+import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
 
-const timeoutMs = 10_000;
 const retryMs = 2_000;
-const pageKeys = 1_000;
 /** Two reads for each, within etcd's 128 operations. */
 const namesPerCall = 60;
 
@@ -97,6 +95,7 @@ export class ListNames implements KeeperTask {
         this.end();
         return;
       }
+      log.debug(`the keeper of the registry failed ${this.name}; retrying`, { error: messageOf(error) });
       this.#retry = clock.after(
         retryMs,
         () => void this.#work(Object.assign(listing, { isWorking: false, listed: undefined })),
@@ -120,17 +119,11 @@ export class ListNames implements KeeperTask {
 
   async #scan(prefix: string, nameOf: (key: string) => string | undefined): Promise<Set<string>> {
     const names = new Set<string>();
-    let { key, rangeEnd } = prefixRange(Buffer.from(prefix, 'latin1'));
-    for (;;) {
-      const request = m.RangeRequest.create({ key, rangeEnd, limit: pageKeys, keysOnly: true });
-      const { kvs, more } = await this.#options.service.range(request, outgoingCall({ timeoutMs }));
-      for (const kv of kvs) {
-        const name = nameOf(kv.key.toString('latin1'));
-        if (name !== undefined) names.add(name);
-      }
-      if (!more || kvs.length === 0) return names;
-      key = Buffer.concat([kvs.at(-1)!.key, Buffer.of(0)]);
-    }
+    await eachBelow(this.#options.service, { below: Buffer.from(prefix, 'latin1'), keysOnly: true }, ({ key }) => {
+      const name = nameOf(key.toString('latin1'));
+      if (name !== undefined) names.add(name);
+    });
+    return names;
   }
 
   async #update({ doubtful, term }: Listing, listed: Set<string>): Promise<void> {
@@ -142,10 +135,7 @@ export class ListNames implements KeeperTask {
     const success = names.flatMap((name) =>
       this.#places.map((place) => anyKeyBelow(Buffer.from(`${place}${name}/`, 'latin1'))),
     );
-    const { responses } = await this.#options.service.txn(
-      m.TxnRequest.create({ success }),
-      outgoingCall({ timeoutMs }),
-    );
+    const { responses } = await this.#options.service.txn(m.TxnRequest.create({ success }), keeperCall());
     const writes = names.flatMap((name, index) => {
       const exists = name === '' || responses.slice(2 * index, 2 * index + 2).some(hasKey);
       if (exists === listed.has(name)) return [];

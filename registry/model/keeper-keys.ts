@@ -26,6 +26,11 @@ export function progressKey(prefix: string = defaultPrefix): string {
   return `${registryPrefix(prefix)}progress`;
 }
 
+/** Exists while tasks that readers do not wait for lag behind the progress: their revision. */
+export function backlogKey(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}backlog`;
+}
+
 /** The prefix of the records of leases (lease-record.ts). */
 export function leasesPrefix(prefix: string = defaultPrefix): string {
   return `${registryPrefix(prefix)}leases/`;

@@ -2,8 +2,8 @@ import test from 'ava';
 import { apiError } from '../../../common/api/errors.ts';
 import { type Logger, silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import type { ChangeBatch } from '../../../registry/keeper/change-stream.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
+import type { ChangeBatch, KeeperTask } from '../../../registry/keeper/keeper-task.ts';
 import { keeperKey } from '../../../registry/model/keeper-keys.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
@@ -17,7 +17,7 @@ function cluster() {
   const etcd = new ModelEtcd(clock);
   const seen: string[] = [];
   let candidates = 0;
-  const candidate = (service = etcd.service, log: Logger = silentLogger) => {
+  const candidate = (service = etcd.service, log: Logger = silentLogger, ...others: KeeperTask[]) => {
     const name = `k${++candidates}`;
     const task = {
       name: 'test',
@@ -27,7 +27,7 @@ function cluster() {
       },
     };
     const random = seededRandom(candidates);
-    const keeper = new Keeper({ service, clock, random, log, name, tasks: [task] });
+    const keeper = new Keeper({ service, clock, random, log, name, tasks: [task, ...others] });
     keeper.start();
     return keeper;
   };
@@ -153,4 +153,35 @@ test('a candidate without permission leaves it to others', async (t) => {
   await clock.runFor(600_000);
   t.is(log.lines.filter(({ level, message }) => level === 'warn' && /no process keeps/.test(message)).length, 1);
   await clock.outcome(denied.close());
+});
+
+test('a follow-up that fails delays no decision, and the next keeper makes up for it', async (t) => {
+  const { clock, etcd, seen, candidate } = cluster();
+  const followed: string[] = [];
+  const followUp = (isBroken: boolean): KeeperTask => ({
+    name: 'follow-up',
+    isFollowUp: true,
+    async handle({ changes }) {
+      if (isBroken && changes.length > 0) throw apiError('tooManyRequests');
+      followed.push(...changes.map(({ cause }) => cause));
+    },
+  });
+  const first = candidate(etcd.service, silentLogger, followUp(true));
+  await clock.runFor(1_000);
+  etcd.grant(5n, 15);
+  const record = formatLeaseRecord({ node: 'host-a', holder: 'agent', ttlSeconds: 15, since: 1 });
+  etcd.put(leaseRecordKey('host-a', 5n), record, 5n);
+  etcd.put(web, '10.0.0.1:80', 5n);
+  etcd.leases.delete(5n);
+  const expired = etcd.delete('nothing');
+  await clock.runFor(500);
+  t.is(etcd.values['/rollcall/registry/progress'], String(expired));
+  await clock.outcome(first.close());
+  seen.length = 0;
+  const second = candidate(etcd.service, silentLogger, followUp(false));
+  await clock.runFor(2_000);
+  t.deepEqual(followed, ['registered', 'expired']);
+  t.deepEqual(seen, [], 'nothing is decided twice');
+  t.false('/rollcall/registry/backlog' in etcd.values);
+  await clock.outcome(second.close());
 });

@@ -1,0 +1,195 @@
+// The holds of one term: writes, probes and deletes their records. Each write is repeated until it
+// is done or the term is over. hold-instances.ts decides when a hold begins and ends. The lease of
+// a record tells one hold of an instance from the next.
+
+import { isApiError } from '../../common/api/errors.ts';
+import * as m from '../../common/api/generated/messages.ts';
+import { noteOperation } from '../model/change-note.ts';
+import {
+  formatHeldRecord,
+  type HeldRecord,
+  heldKeyOf,
+  heldPrefix,
+  keyOfHeld,
+  parseHeldRecord,
+} from '../model/held-record.ts';
+import type { Instance } from '../model/instance.ts';
+import { keeperName } from '../model/journal-entry.ts';
+import { parseInstance } from '../model/key-layout.ts';
+import { eachBelow, keeperCall, type TermContext, untilDone } from './keeper-calls.ts';
+import { grouped, isProbeable, type Loss } from './losses.ts';
+import { ProbeQueue, type Probes } from './probe-queue.ts';
+import type { Silent, Succession } from './succession.ts';
+import { callsOf, hasLease, isAbsent, onlyIf, put, remove } from './term-writes.ts';
+
+const holdMaxSeconds = 600;
+
+export interface Hold extends Silent {
+  /** The key of the instance. */
+  readonly key: string;
+  readonly leaseId: bigint;
+}
+
+export interface HoldsOptions extends TermContext, Probes {
+  readonly succession: Succession;
+  /** The hold of the instance with this key is over. */
+  readonly onEnded: (key: string) => void;
+}
+
+export class Holds {
+  readonly #options: HoldsOptions;
+  readonly #probes: ProbeQueue;
+  /** By the key of the instance. A hold is here from the first attempt to write its record. */
+  readonly #holds = new Map<string, Hold>();
+
+  constructor(options: HoldsOptions) {
+    this.#options = options;
+    this.#probes = new ProbeQueue({ ...options, onDead: (keys, why) => void this.drop(keys, why) });
+  }
+
+  get(key: string): Hold | undefined {
+    return this.#holds.get(key);
+  }
+
+  close(): void {
+    this.#probes.clear();
+  }
+
+  /** Continues the holds that the store has. Rejects if the cluster does not answer. */
+  async load(): Promise<void> {
+    const { prefix, service } = this.#options;
+    await eachBelow(service, { below: heldPrefix(undefined, prefix) }, (kv) => this.#adopt(kv));
+  }
+
+  /** Notices the end of a hold by a command, or by its lease. */
+  see({ type, prevKv }: m.Event): void {
+    const ended = type === m.EventEventType.DELETE && prevKv !== undefined ? this.#read(prevKv) : undefined;
+    if (ended !== undefined) this.#forget(ended);
+  }
+
+  /** Probes it a single time. */
+  isFit(instance: Instance): Promise<boolean> {
+    return this.#probes.isFit(instance);
+  }
+
+  /** Resolves with the losses that are now held. `isWanted` is asked before each attempt. */
+  async begin(losses: readonly Loss[], isWanted: (loss: Loss) => boolean): Promise<readonly Loss[]> {
+    const { service } = this.#options;
+    const held: Loss[] = [];
+    for (const [ttl, group] of grouped(losses, holdSeconds)) {
+      let leaseId: bigint | undefined;
+      for (const part of callsOf(group, (loss) => Buffer.byteLength(formatHeldRecord(recordOf(loss, 0))))) {
+        await untilDone(this.#options, 'to hold instances', async () => {
+          if (!part.some(isWanted)) return;
+          leaseId ??= (await service.leaseGrant(m.LeaseGrantRequest.create({ ttl }), keeperCall())).id;
+          try {
+            held.push(...(await this.#write(part.filter(isWanted), leaseId)));
+          } catch (error) {
+            if (isApiError(error, 'leaseNotFound')) leaseId = undefined;
+            throw error;
+          }
+        });
+      }
+    }
+    return held;
+  }
+
+  /** Ends the holds of instances that are registered again. */
+  async release(keys: readonly string[]): Promise<void> {
+    const count = await this.#end(keys, []);
+    if (count > 0) this.#options.log.info('instances that were held are registered again', { count });
+  }
+
+  /** Takes held instances out of the answers. `why` is for the journal. */
+  async drop(keys: readonly string[], why: string): Promise<void> {
+    const count = await this.#end(keys, [noteOperation('keeper', { by: keeperName, why }, this.#options.prefix)]);
+    if (count > 0) this.#options.log.info('held instances are dropped', { count, why });
+  }
+
+  /** Writes each record only if its instance has not been registered again. */
+  async #write(losses: readonly Loss[], leaseId: bigint): Promise<readonly Loss[]> {
+    const { clock, prefix, term } = this.#options;
+    // A write that times out may still take effect.
+    const holds = losses.map(({ heardRevision, instance, key }) =>
+      this.#follow({ heardRevision, instance, key, leaseId }),
+    );
+    const responses = await term.write(
+      losses.map((loss) => {
+        const record = formatHeldRecord(recordOf(loss, clock.wallMs()));
+        return onlyIf([isAbsent(loss.key)], put(heldKeyOf(loss.key, prefix), record, leaseId));
+      }),
+    );
+    const isWritten = (_: unknown, index: number): boolean => responses?.[index]?.responseTxn?.succeeded === true;
+    for (const hold of holds.filter(isWritten)) this.#probe(hold);
+    return losses.filter(isWritten);
+  }
+
+  /** Resolves with the number of holds that it has ended. */
+  async #end(keys: readonly string[], notes: readonly m.RequestOp[]): Promise<number> {
+    const { prefix, term } = this.#options;
+    let count = 0;
+    for (const part of callsOf(keys.flatMap((key) => this.#holds.get(key) ?? []))) {
+      const deletions = part.map(({ key, leaseId }) =>
+        onlyIf([hasLease(heldKeyOf(key, prefix), leaseId)], remove(heldKeyOf(key, prefix))),
+      );
+      const responses = await untilDone(this.#options, 'to end holds', () => term.write([...deletions, ...notes]));
+      for (const hold of part) this.#forget(hold);
+      count += responses?.filter(({ responseTxn }) => responseTxn?.succeeded).length ?? 0;
+    }
+    return count;
+  }
+
+  /** The hold in a record; undefined for other keys. */
+  #read({ key: heldKey, value, createRevision, lease }: m.KeyValue): Hold | undefined {
+    const { prefix, succession } = this.#options;
+    const key = keyOfHeld(heldKey.toString(), prefix);
+    const record = key === undefined ? undefined : parseHeldRecord(value);
+    if (key === undefined || record === undefined) return undefined;
+    const parsed = parseInstance(key, record.value, prefix);
+    if (!('instance' in parsed)) return undefined;
+    succession.wasHeld(key, parsed.instance, createRevision);
+    return { key, instance: parsed.instance, heardRevision: 0, leaseId: lease };
+  }
+
+  #adopt(kv: m.KeyValue): void {
+    const hold = this.#read(kv);
+    if (hold !== undefined && this.#holds.get(hold.key)?.leaseId !== hold.leaseId) this.#probe(this.#follow(hold));
+  }
+
+  #follow(hold: Hold): Hold {
+    const { succession } = this.#options;
+    const older = this.#holds.get(hold.key);
+    if (older?.leaseId === hold.leaseId) return older;
+    if (older !== undefined) succession.release(older.key, older.instance);
+    this.#probes.remove(hold.key);
+    this.#holds.set(hold.key, hold);
+    succession.hold(hold.key, hold);
+    return hold;
+  }
+
+  #probe(hold: Hold): void {
+    const isCurrent = this.#holds.get(hold.key) === hold && !this.#options.term.isOver;
+    if (isCurrent && isProbeable(hold.instance)) this.#probes.add(hold.key, hold.instance);
+  }
+
+  #forget({ key, leaseId }: Hold): void {
+    const hold = this.#holds.get(key);
+    if (hold?.leaseId !== leaseId) return;
+    this.#holds.delete(key);
+    this.#probes.remove(key);
+    this.#options.succession.release(key, hold.instance);
+    this.#options.onEnded(key);
+  }
+}
+
+function holdSeconds({ instance, lease }: Loss): number {
+  return isProbeable(instance) ? holdMaxSeconds : Math.min(holdMaxSeconds, Math.ceil(lease.ttlSeconds));
+}
+
+function recordOf(loss: Loss, sinceMs: number): HeldRecord {
+  const { instance, lease, value } = loss;
+  const reason = isProbeable(instance)
+    ? 'its agent went silent, but it accepts connections'
+    : 'its agent went silent, and it has no TCP port that could be probed';
+  return { sinceMs, untilMs: sinceMs + holdSeconds(loss) * 1000, reason, value, holder: lease.holder };
+}

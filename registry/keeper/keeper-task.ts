@@ -1,0 +1,32 @@
+// The work that only the keeper does, and the changes that it gets (change-stream.ts). A task may
+// see changes again that an earlier keeper has dealt with.
+
+import type { Event } from '../../common/api/generated/messages.ts';
+import type { RegistryChange } from '../model/registry-change.ts';
+import type { Term } from './election.ts';
+
+export interface ChangeBatch {
+  /** All changes up to this revision have been delivered. */
+  readonly revision: number;
+  readonly changes: readonly RegistryChange[];
+  /** The events themselves, for keys that are neither instances nor nodes. */
+  readonly events: readonly Event[];
+  /** Changes before this batch are missing: the history is compacted, or the task fell too far behind. */
+  readonly followsGap: boolean;
+}
+
+export interface KeeperTask {
+  /** For logs. */
+  readonly name: string;
+  /**
+   * Readers do not wait for this task. It gets each batch after the decisions about that batch are
+   * written, and may lag behind.
+   */
+  readonly isFollowUp?: true;
+  /** This process has become the keeper. */
+  begin?(term: Term): void;
+  /** The next batch comes after the promise; if it rejects, the same batch comes again. */
+  handle?(batch: ChangeBatch, term: Term): Promise<void>;
+  /** This process is no longer the keeper. */
+  end?(): void;
+}
