@@ -14,6 +14,7 @@ import { changesOf } from '../model/registry-change.ts';
 import { FollowUp } from './follow-up.ts';
 import { type TermContext, untilDone } from './keeper-calls.ts';
 import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
+import { NewestEvents, revisionOf } from './newest-events.ts';
 import { progressWrites, readProgress } from './saved-progress.ts';
 
 /** More events than this are not kept in memory: the watch starts again after those in progress. */
@@ -39,6 +40,7 @@ export class ChangeStream {
   readonly #backoff: Backoff;
   #watcher: Watcher | undefined;
   readonly #waiting: m.Event[] = [];
+  readonly #newest = new NewestEvents();
   /** The latest revision that the watch has delivered. */
   #received = 0;
   /** The revision of the last batch. It is before `#decided` while follow-ups get their backlog. */
@@ -103,7 +105,10 @@ export class ChangeStream {
       onEvents: (events, received) => {
         this.#backoff.reset();
         this.#received = received;
-        for (const event of events) this.#waiting.push(copyOfEvent(event));
+        for (const event of events.map(copyOfEvent)) {
+          this.#waiting.push(event);
+          this.#newest.add(event);
+        }
         this.#isOverrun = this.#waiting.length > waitingEventsMax;
         if (this.#isOverrun) this.#watcher?.close();
         void this.#work();
@@ -146,8 +151,9 @@ export class ChangeStream {
     this.#isWorking = false;
   }
 
+  /** No task gets a change before the keeper has seen what the last keeper did about it. */
   #hasBatch(): boolean {
-    return this.#received > this.#passed;
+    return this.#received > this.#passed && (this.#received >= this.#options.term.revision || this.#isOverrun);
   }
 
   /** A batch is either a part of the backlog, or has nothing of it. */
@@ -158,7 +164,7 @@ export class ChangeStream {
     const revision = events.length === available ? end : revisionOf(events.at(-1)!);
     const followsGap = this.#followsGap;
     if (events.length > 0) this.#followsGap = false;
-    return { revision, changes: changesOf(events, this.#options.prefix), events, followsGap };
+    return { revision, changes: changesOf(events, this.#options.prefix), events, followsGap, newest: this.#newest };
   }
 
   async #pass(batch: ChangeBatch): Promise<void> {
@@ -171,6 +177,7 @@ export class ChangeStream {
     if (this.#closed) return;
     if (events.length > 0) for (const followUp of this.#followUps) followUp.add(batch, this.#passed);
     this.#passed = revision;
+    this.#newest.forgetUpTo(this.#followed());
     // The follow-ups have got their whole backlog.
     if (revision === this.#decided) this.#saveSoon();
     if (revision <= this.#decided) return;
@@ -179,6 +186,11 @@ export class ChangeStream {
     // Readers wait for a save after a lease has expired.
     this.#isSaveDue ||= changes.some(({ cause }) => cause === 'expired');
     this.#isSaveDue ||= Math.max(revision - this.#saved, this.#unsavedEvents) >= unsavedMax;
+  }
+
+  /** The revision up to which all tasks are done. */
+  #followed(): number {
+    return Math.min(this.#passed, ...this.#followUps.map(({ done }) => done));
   }
 
   #saveSoon(): void {
@@ -198,7 +210,7 @@ export class ChangeStream {
     const idle = Promise.all(this.#followUps.map((followUp) => followUp.idle));
     await atMost(clock, followUpPatienceMs, idle);
     const decided = this.#decided;
-    const followed = Math.min(this.#passed, ...this.#followUps.map(({ done }) => done));
+    const followed = this.#followed();
     const writes = progressWrites({ decided, followed }, prefix);
     await untilDone(this.#options, 'to save its progress', () => term.write(writes));
     this.#saved = decided;
@@ -216,8 +228,4 @@ function batchLength(events: readonly m.Event[], available: number): number {
   let length = Math.min(batchEvents, available);
   while (length < available && revisionOf(events[length]!) === revisionOf(events[length - 1]!)) length++;
   return events.slice(0, length).some(({ type }) => type === m.EventEventType.DELETE) ? available : length;
-}
-
-function revisionOf({ kv }: m.Event): number {
-  return kv?.modRevision ?? 0;
 }

@@ -1,5 +1,6 @@
 // The keeper's task of removing the marks of drained instances that were deregistered: a process
-// that starts again at the same place must be returned.
+// that starts again at the same place must be returned. A mark that was set after the
+// deregistration is for that process, and stays.
 
 import * as m from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
@@ -7,7 +8,7 @@ import { drainedKey, drainedPrefix } from '../model/drained-instances.ts';
 import type { Term } from './election.ts';
 import { eachBelow } from './keeper-calls.ts';
 import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
-import { callsOf, remove } from './term-writes.ts';
+import { callsOf, isOlder, onlyIf, remove } from './term-writes.ts';
 
 export class ForgetDrains implements KeeperTask {
   readonly name = 'to remove the marks of drained instances';
@@ -26,21 +27,27 @@ export class ForgetDrains implements KeeperTask {
     this.#marks = undefined;
   }
 
-  async handle({ changes, events }: ChangeBatch, term: Term): Promise<void> {
-    this.#marks ??= await this.#read();
+  async handle({ changes, events, followsGap }: ChangeBatch, term: Term): Promise<void> {
+    const marks = this.#marks === undefined || followsGap ? await this.#read() : this.#marks;
+    if (term.isOver) return;
+    this.#marks = marks;
     const all = drainedPrefix(undefined, this.#prefix);
     for (const { type, kv } of events) {
       const key = kv?.key.toString() ?? '';
       if (!key.startsWith(all)) continue;
-      if (type === m.EventEventType.PUT) this.#marks.add(key);
-      else this.#marks.delete(key);
+      if (type === m.EventEventType.PUT) marks.add(key);
+      else marks.delete(key);
     }
-    const over = changes.flatMap(({ cause, subject }) => {
-      if (cause !== 'deregistered' || subject.kind !== 'instance') return [];
+    /** The revision of the last deregistration, by the key of the mark. */
+    const over = new Map<string, number>();
+    for (const { cause, revision, subject } of changes) {
+      if (cause !== 'deregistered' || subject.kind !== 'instance') continue;
       const key = drainedKey(subject.service, subject.id, this.#prefix);
-      return this.#marks?.has(key) ? [key] : [];
-    });
-    for (const part of callsOf(new Set(over))) await term.write(part.map(remove));
+      if (marks.has(key)) over.set(key, revision);
+    }
+    for (const part of callsOf(over)) {
+      await term.write(part.map(([key, revision]) => onlyIf([isOlder(key, revision)], remove(key))));
+    }
   }
 
   async #read(): Promise<Set<string>> {

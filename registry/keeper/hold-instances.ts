@@ -66,14 +66,14 @@ class Holding {
 
   /** Rejects only before it has changed anything. */
   async handle(batch: ChangeBatch): Promise<void> {
-    const { changes, events, followsGap, revision } = batch;
+    const { changes, followsGap, revision } = batch;
     const { clock, term } = this.#context;
     if (!this.#isLoaded || followsGap) await this.#load();
     this.#revisions.add(clock.monotonicMs(), revision);
-    for (const event of events) this.#holds.see(event);
-    const lost = changes.flatMap((change) => this.#see(change) ?? []);
+    this.#holds.see(batch);
+    const lost = changes.flatMap((change) => this.#see(change) ?? []).filter((loss) => this.#isOpen(loss, batch));
+    if (lost.length > 0) await this.#decide(lost, batch);
     await this.#release(changes);
-    if (lost.length > 0) await this.#decide(lost);
     // Among the changes that the last keeper has seen, those that return may still look new.
     if (revision < term.revision) return;
     const { claimed, succeeded } = this.#succession.takeEnded();
@@ -95,6 +95,7 @@ class Holding {
   #see({ after, before, lease, revision, subject }: RegistryChange): Loss | undefined {
     if (subject.kind !== 'instance') return undefined;
     const key = (after ?? before)!.key.toString();
+    this.#losses.forget(key);
     if (after !== undefined) this.#succession.returned(key, revision);
     if (lease === undefined && !this.#succession.hasHolds) return undefined;
     const instance = this.#parse(before);
@@ -106,37 +107,43 @@ class Holding {
     const atMs = this.#context.clock.monotonicMs();
     const silentSinceMs = atMs - silentLeaseTimes * lease.ttlSeconds * 1000;
     const heardRevision = Math.max(before.modRevision, this.#revisions.at(silentSinceMs));
-    return { instance, heardRevision, key, value: before.value.toString(), lease, atMs };
+    return { instance, heardRevision, key, value: before.value.toString(), lease, expiredRevision: revision, atMs };
   }
 
-  /** Ends the holds of instances that are registered again. */
+  /** Whether nothing has overtaken the loss: no return of the instance, and no end of its hold. */
+  #isOpen(loss: Loss, batch: ChangeBatch): boolean {
+    return batch.newest.after(loss.key, loss.expiredRevision) === undefined && !this.#holds.hasEnded(loss, batch);
+  }
+
+  /** Ends the holds of instances that have been registered since. */
   async #release(changes: readonly RegistryChange[]): Promise<void> {
     const returned = new Set<string>();
-    for (const { after, subject } of changes) {
-      if (after === undefined || subject.kind !== 'instance') continue;
-      const key = after.key.toString();
-      this.#losses.forget(key);
-      if (this.#holds.get(key) !== undefined) returned.add(key);
+    for (const { after, before, revision } of changes) {
+      const hold = this.#holds.get((after ?? before)!.key.toString());
+      if (hold !== undefined && hold.expiredRevision < revision) returned.add(hold.key);
     }
     await this.#holds.release([...returned]);
   }
 
-  async #decide(lost: readonly Loss[]): Promise<void> {
+  async #decide(lost: readonly Loss[], batch: ChangeBatch): Promise<void> {
     const earlier = this.#losses.byService(this.#context.clock.monotonicMs());
     for (const loss of lost) this.#losses.add(loss);
     const wanted = await lossesToHold({ lost, earlier }, this.#context);
-    await this.#hold(lost.filter((loss) => wanted.has(loss)));
+    await this.#hold(
+      lost.filter((loss) => wanted.has(loss)),
+      batch,
+    );
     // When they were dropped, they seemed to be the only ones. Readers need not wait for the probes.
     const dropped = [...earlier.values()].flat().filter((loss) => wanted.has(loss));
-    void this.#living(dropped).then((living) => this.#hold(living));
+    void this.#living(dropped).then((living) => this.#hold(living, batch));
   }
 
-  async #hold(wanted: readonly Loss[]): Promise<void> {
+  async #hold(wanted: readonly Loss[], batch: ChangeBatch): Promise<void> {
     const { log, term } = this.#context;
     if (wanted.length === 0 || term.isOver) return;
     const claimed = await claimedAmong(wanted, this.#succession, this.#context);
-    const free = wanted.filter((loss) => !claimed.has(loss) && this.#holds.get(loss.key) === undefined);
-    const held = await this.#holds.begin(free, (loss) => this.#losses.has(loss));
+    const free = wanted.filter((loss) => !claimed.has(loss) && !this.#holds.covers(loss));
+    const held = await this.#holds.begin(free, (loss) => this.#losses.has(loss) && this.#isOpen(loss, batch));
     if (held.length === 0) return;
     const names = [...new Set(held.map(serviceOf))];
     log.warn('many instances went silent together: returning them for as long as they accept connections', {
@@ -147,7 +154,7 @@ class Holding {
 
   /** Dead instances must not return, not even for the time of a probe. */
   async #living(losses: readonly Loss[]): Promise<readonly Loss[]> {
-    const candidates = losses.filter(({ instance, key }) => isProbeable(instance) && !this.#holds.get(key));
+    const candidates = losses.filter((loss) => isProbeable(loss.instance) && !this.#holds.covers(loss));
     const areFit = await Promise.all(candidates.map(({ instance }) => this.#holds.isFit(instance)));
     return candidates.filter((_, index) => areFit[index]);
   }

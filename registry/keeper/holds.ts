@@ -17,6 +17,7 @@ import type { Instance } from '../model/instance.ts';
 import { keeperName } from '../model/journal-entry.ts';
 import { parseInstance } from '../model/key-layout.ts';
 import { eachBelow, keeperCall, type TermContext, untilDone } from './keeper-calls.ts';
+import type { ChangeBatch } from './keeper-task.ts';
 import { grouped, isProbeable, type Loss } from './losses.ts';
 import { ProbeQueue, type Probes } from './probe-queue.ts';
 import type { Silent, Succession } from './succession.ts';
@@ -28,6 +29,8 @@ export interface Hold extends Silent {
   /** The key of the instance. */
   readonly key: string;
   readonly leaseId: bigint;
+  /** Only changes of the instance after this revision concern the hold. */
+  readonly expiredRevision: number;
 }
 
 export interface HoldsOptions extends TermContext, Probes {
@@ -58,13 +61,37 @@ export class Holds {
   /** Continues the holds that the store has. Rejects if the cluster does not answer. */
   async load(): Promise<void> {
     const { prefix, service } = this.#options;
-    await eachBelow(service, { below: heldPrefix(undefined, prefix) }, (kv) => this.#adopt(kv));
+    const missing = new Map(this.#holds);
+    await eachBelow(service, { below: heldPrefix(undefined, prefix) }, (kv) => {
+      const hold = this.#read(kv);
+      if (hold === undefined) return;
+      missing.delete(hold.key);
+      this.#adopt(hold);
+    });
+    for (const hold of missing.values()) this.#forget(hold);
   }
 
-  /** Notices the end of a hold by a command, or by its lease. */
-  see({ type, prevKv }: m.Event): void {
-    const ended = type === m.EventEventType.DELETE && prevKv !== undefined ? this.#read(prevKv) : undefined;
-    if (ended !== undefined) this.#forget(ended);
+  /** Notices records that a command or their lease has deleted, and writes that took effect late. */
+  see({ events, newest }: ChangeBatch): void {
+    for (const { type, kv, prevKv } of events) {
+      const record = type === m.EventEventType.PUT ? kv : prevKv;
+      const hold = record && this.#read(record);
+      if (record === undefined || hold === undefined) continue;
+      if (record === prevKv) this.#forget(hold);
+      else if (newest.after(record.key.toString(), record.modRevision) === undefined) this.#adopt(hold);
+    }
+  }
+
+  /** Whether the instance has been held since this loss, and that hold is over. */
+  hasEnded({ expiredRevision, key }: Loss, { newest }: ChangeBatch): boolean {
+    const event = newest.after(heldKeyOf(key, this.#options.prefix), expiredRevision);
+    const ended = event?.type === m.EventEventType.DELETE && event.prevKv ? this.#read(event.prevKv) : undefined;
+    return ended !== undefined && ended.expiredRevision >= expiredRevision;
+  }
+
+  /** Whether the instance is held since this loss. */
+  covers({ expiredRevision, key }: Pick<Hold, 'expiredRevision' | 'key'>): boolean {
+    return (this.#holds.get(key)?.expiredRevision ?? 0) >= expiredRevision;
   }
 
   /** Probes it a single time. */
@@ -110,8 +137,8 @@ export class Holds {
   async #write(losses: readonly Loss[], leaseId: bigint): Promise<readonly Loss[]> {
     const { clock, prefix, term } = this.#options;
     // A write that times out may still take effect.
-    const holds = losses.map(({ heardRevision, instance, key }) =>
-      this.#follow({ heardRevision, instance, key, leaseId }),
+    const holds = losses.map(({ expiredRevision, heardRevision, instance, key }) =>
+      this.#follow({ expiredRevision, heardRevision, instance, key, leaseId }),
     );
     const responses = await term.write(
       losses.map((loss) => {
@@ -140,7 +167,7 @@ export class Holds {
   }
 
   /** The hold in a record; undefined for other keys. */
-  #read({ key: heldKey, value, createRevision, lease }: m.KeyValue): Hold | undefined {
+  #read({ key: heldKey, value, createRevision, modRevision, lease }: m.KeyValue): Hold | undefined {
     const { prefix, succession } = this.#options;
     const key = keyOfHeld(heldKey.toString(), prefix);
     const record = key === undefined ? undefined : parseHeldRecord(value);
@@ -148,12 +175,12 @@ export class Holds {
     const parsed = parseInstance(key, record.value, prefix);
     if (!('instance' in parsed)) return undefined;
     succession.wasHeld(key, parsed.instance, createRevision);
-    return { key, instance: parsed.instance, heardRevision: 0, leaseId: lease };
+    const { expiredRevision = modRevision } = record;
+    return { key, instance: parsed.instance, heardRevision: 0, leaseId: lease, expiredRevision };
   }
 
-  #adopt(kv: m.KeyValue): void {
-    const hold = this.#read(kv);
-    if (hold !== undefined && this.#holds.get(hold.key)?.leaseId !== hold.leaseId) this.#probe(this.#follow(hold));
+  #adopt(hold: Hold): void {
+    if (!this.covers(hold)) this.#probe(this.#follow(hold));
   }
 
   #follow(hold: Hold): Hold {
@@ -187,9 +214,9 @@ function holdSeconds({ instance, lease }: Loss): number {
 }
 
 function recordOf(loss: Loss, sinceMs: number): HeldRecord {
-  const { instance, lease, value } = loss;
+  const { expiredRevision, instance, lease, value } = loss;
   const reason = isProbeable(instance)
     ? 'its agent went silent, but it accepts connections'
     : 'its agent went silent, and it has no TCP port that could be probed';
-  return { sinceMs, untilMs: sinceMs + holdSeconds(loss) * 1000, reason, value, holder: lease.holder };
+  return { sinceMs, untilMs: sinceMs + holdSeconds(loss) * 1000, reason, value, holder: lease.holder, expiredRevision };
 }

@@ -1,9 +1,10 @@
 // The work that only the keeper does, and the changes that it gets (change-stream.ts). A task may
-// see changes again that an earlier keeper has dealt with.
+// see changes again that an earlier keeper has dealt with, and must change nothing that is newer.
 
 import type { Event } from '../../common/api/generated/messages.ts';
 import type { RegistryChange } from '../model/registry-change.ts';
 import type { Term } from './election.ts';
+import type { NewestEvents } from './newest-events.ts';
 
 export interface ChangeBatch {
   /** All changes up to this revision have been delivered. */
@@ -13,6 +14,11 @@ export interface ChangeBatch {
   readonly events: readonly Event[];
   /** Changes before this batch are missing: the history is compacted, or the task fell too far behind. */
   readonly followsGap: boolean;
+  /**
+   * What has happened since, within this batch or after it. It reaches at least to the keeper's
+   * election, unless there are more changes than the keeper keeps in memory.
+   */
+  readonly newest: Pick<NewestEvents, 'after'>;
 }
 
 export interface KeeperTask {

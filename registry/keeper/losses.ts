@@ -12,6 +12,7 @@ export interface Loss extends Silent {
   readonly key: string;
   readonly value: string;
   readonly lease: LeaseRecord;
+  readonly expiredRevision: number;
   /** When the keeper saw the expiry, on its monotonic clock. */
   readonly atMs: number;
 }

@@ -7,8 +7,8 @@ const writesPerCall = 50;
 /** etcd's default --max-request-bytes is 1.5 MiB. A larger write gets a call of its own. */
 const bytesPerCall = 256 * 1024;
 
-const { EQUAL } = m.CompareCompareResult;
-const { CREATE, LEASE } = m.CompareCompareTarget;
+const { EQUAL, LESS } = m.CompareCompareResult;
+const { CREATE, LEASE, MOD } = m.CompareCompareTarget;
 
 export function put(key: string, value: string | Buffer, lease = 0n): m.RequestOp {
   const requestPut = m.PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value), lease });
@@ -25,6 +25,10 @@ export function onlyIf(compare: readonly m.Compare[], ...success: readonly m.Req
 
 export function isAbsent(key: string): m.Compare {
   return m.Compare.create({ key: Buffer.from(key), target: CREATE, result: EQUAL, createRevision: 0 });
+}
+
+export function isOlder(key: string, modRevision: number): m.Compare {
+  return m.Compare.create({ key: Buffer.from(key), target: MOD, result: LESS, modRevision });
 }
 
 export function hasLease(key: string, lease: bigint): m.Compare {

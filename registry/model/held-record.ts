@@ -14,6 +14,8 @@ export interface HeldRecord extends Hold {
    * in records of older versions.
    */
   readonly holder?: string;
+  /** The store revision at which the lease expired. Absent in records of older versions. */
+  readonly expiredRevision?: number;
 }
 
 /** The prefix of all held instances, or of those of one service. */
@@ -39,14 +41,17 @@ export function keyOfHeld(key: string, prefix: string = defaultPrefix): string |
   return service && slot && more.length === 0 ? instanceKey(service, slot, prefix) : undefined;
 }
 
-export function formatHeldRecord({ sinceMs, untilMs, reason, value, holder }: HeldRecord): string {
-  return JSON.stringify({ sinceMs, untilMs, reason, value, holder });
+export function formatHeldRecord(record: HeldRecord): string {
+  const { sinceMs, untilMs, reason, value, holder, expiredRevision } = record;
+  return JSON.stringify({ sinceMs, untilMs, reason, value, holder, expiredRevision });
 }
 
 /** Undefined if the value is not a record. */
 export function parseHeldRecord(text: Buffer): HeldRecord | undefined {
   try {
-    const { holder, sinceMs, untilMs, reason, value } = JSON.parse(text.toString()) as Partial<Record<string, unknown>>;
+    const { expiredRevision, holder, sinceMs, untilMs, reason, value } = JSON.parse(text.toString()) as Partial<
+      Record<string, unknown>
+    >;
     if (typeof sinceMs !== 'number' || typeof untilMs !== 'number' || typeof value !== 'string') return undefined;
     return {
       sinceMs,
@@ -54,6 +59,7 @@ export function parseHeldRecord(text: Buffer): HeldRecord | undefined {
       value,
       reason: typeof reason === 'string' ? reason : '',
       ...(typeof holder === 'string' ? { holder } : {}),
+      ...(typeof expiredRevision === 'number' ? { expiredRevision } : {}),
     };
   } catch {
     return undefined;

@@ -1,0 +1,98 @@
+// A keeper that reads old changes, again or late, changes nothing that is newer.
+
+import test from 'ava';
+import { apiError } from '../../../common/api/errors.ts';
+import { drainedKey } from '../../../registry/model/drained-instances.ts';
+import { heldKey } from '../../../registry/model/held-record.ts';
+import { KeptStore } from './kept-store.ts';
+
+test('a deregistration removes only a mark that is older', async (t) => {
+  const store = await KeptStore.start(t);
+  const start = store.etcd.revision;
+  const lease = store.lease('a');
+  store.register('web/a', lease);
+  store.deregister('web/a');
+  store.register('web/a', lease);
+  await store.settle();
+  store.etcd.put(drainedKey('web', 'a'), '{}');
+  await store.replayFrom(start);
+  t.deepEqual(store.below('drained'), ['web/a']);
+  store.deregister('web/a');
+  await store.settle();
+  t.deepEqual(store.below('drained'), []);
+});
+
+test('a mark survives the expiry and the return of its instance', async (t) => {
+  const store = await KeptStore.start(t);
+  const start = store.etcd.revision;
+  const lease = store.lease('a');
+  store.register('web/a', lease);
+  store.etcd.put(drainedKey('web', 'a'), '{}');
+  await store.expire(lease);
+  store.register('web/a', store.lease('a'));
+  await store.settle();
+  await store.replayFrom(start);
+  t.deepEqual(store.below('drained'), ['web/a']);
+});
+
+test('an old expiry does not bring back a hold that is over', async (t) => {
+  const store = await KeptStore.start(t);
+  const start = store.etcd.revision;
+  const lease = store.lease('a');
+  for (const name of ['released/a', 'deregistered/a', 'held/a']) store.register(name, lease);
+  await store.expire(lease);
+  store.etcd.delete(heldKey('released', 'a'));
+  store.register('deregistered/a', store.lease('a'));
+  store.deregister('deregistered/a');
+  await store.settle();
+  const end = store.etcd.revision;
+  await store.replayFrom(start);
+  t.deepEqual(store.below('held'), ['held/a']);
+  t.deepEqual(store.writesAfter(end, / (held|names)\//), []);
+});
+
+test('an old return does not end a newer hold, which the next return does', async (t) => {
+  const store = await KeptStore.start(t);
+  const start = store.etcd.revision;
+  for (let outage = 0; outage < 2; outage++) {
+    const lease = store.lease('a');
+    store.register('web/a', lease);
+    await store.settle();
+    await store.expire(lease);
+  }
+  const end = store.etcd.revision;
+  await store.replayFrom(start);
+  t.deepEqual(store.writesAfter(end, / (held|names)\//), []);
+  store.register('web/a', store.lease('a'));
+  await store.settle();
+  t.deepEqual(store.below('held'), []);
+});
+
+test('an instance that returns and expires while there is no keeper is held without a gap', async (t) => {
+  const store = await KeptStore.start(t);
+  const first = store.lease('a');
+  store.register('web/a', first);
+  await store.expire(first);
+  await store.stopKeeper();
+  const second = store.lease('a');
+  store.register('web/a', second, { tags: ['new'] });
+  await store.expire(second);
+  const end = store.etcd.revision;
+  await store.startKeeper();
+  t.deepEqual(store.writesAfter(end, / held\//), ['put held/web/a']);
+});
+
+test('a hold is not written late if its instance has come and gone meanwhile', async (t) => {
+  const store = await KeptStore.start(t);
+  const lease = store.lease('a');
+  store.register('web/a', lease);
+  const { service } = store.etcd;
+  const { txn } = service;
+  service.txn = () => Promise.reject(apiError('tooManyRequests'));
+  await store.expire(lease);
+  store.register('web/a', store.lease('a'));
+  store.deregister('web/a');
+  service.txn = txn;
+  await store.clock.runFor(3_000);
+  t.deepEqual(store.writesAfter(0, / held\//), []);
+});
