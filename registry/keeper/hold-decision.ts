@@ -4,13 +4,14 @@
 
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { type Instance, isServing } from '../model/instance.ts';
+import type { Instance } from '../model/instance.ts';
 import { parseInstance, servicePrefix } from '../model/key-layout.ts';
 import { Evidence } from './evidence.ts';
 import { isHeld } from './hold-rule.ts';
 import { keeperCall, type TermContext } from './keeper-calls.ts';
 import { LeaseWatch } from './lease-watch.ts';
 import { grouped, type Loss, serviceOf } from './losses.ts';
+import type { ServingRules } from './serving-rules.ts';
 
 /** Together with the search for claimed addresses, well within the 10 s that readers wait. */
 const evidenceMs = 3_000;
@@ -19,6 +20,7 @@ export interface HoldQuestion {
   readonly lost: readonly Loss[];
   /** The losses before these within one lease time, by service. */
   readonly earlier: ReadonlyMap<string, readonly Loss[]>;
+  readonly rules: ServingRules;
 }
 
 interface Present {
@@ -28,15 +30,21 @@ interface Present {
 }
 
 /** The losses that the rule holds, earlier ones included. Never rejects. */
-export async function lossesToHold({ earlier, lost }: HoldQuestion, context: TermContext): Promise<ReadonlySet<Loss>> {
+export async function lossesToHold(question: HoldQuestion, context: TermContext): Promise<ReadonlySet<Loss>> {
+  const { earlier, lost, rules } = question;
   const evidence = new Evidence(context, evidenceMs);
   const leases = new LeaseWatch(context.service, evidence, longestTtl(lost));
   const decide = async (name: string, losses: readonly Loss[]): Promise<readonly Loss[]> => {
-    const vanished = [...losses, ...(earlier.get(name) ?? [])];
     // `Evidence` logs the cause.
     const registered = await readPresent(name, evidence, context).catch(() => undefined);
     if (registered === undefined) return losses;
-    const present = registered.filter(({ instance }) => isServing(instance));
+    const gone = [...losses, ...(earlier.get(name) ?? [])];
+    const passes = [...gone, ...registered].some(({ instance }) => rules.standingOf(instance) === 'always');
+    const isReturned = ({ instance }: Loss | Present): boolean =>
+      rules.standingOf(instance) === (passes ? 'always' : 'last');
+    if (!losses.some(isReturned)) return [];
+    const vanished = gone.filter(isReturned);
+    const present = registered.filter(isReturned);
     const counts = { vanished: vanished.length, present: present.length };
     if (isHeld({ ...counts, fading: 0 })) return vanished;
     const fading = await leases.fadingAmong(present.map(({ lease }) => lease));

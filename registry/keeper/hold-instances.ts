@@ -5,7 +5,7 @@
 
 import type { KeyValue } from '../../common/api/generated/messages.ts';
 import { dropsExpired } from '../model/hold-terms.ts';
-import { type Instance, isServing } from '../model/instance.ts';
+import type { Instance } from '../model/instance.ts';
 import { parseInstance } from '../model/key-layout.ts';
 import type { RegistryChange } from '../model/registry-change.ts';
 import { claimedAmong } from './claimed-addresses.ts';
@@ -17,6 +17,7 @@ import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
 import { isProbeable, type Loss, RecentLosses, serviceOf } from './losses.ts';
 import type { Probes } from './probe-queue.ts';
 import { RecentRevisions } from './recent-revisions.ts';
+import { ServingRules } from './serving-rules.ts';
 import { Succession } from './succession.ts';
 
 /** An agent is silent for one lease time before that expires, or two if the leader changes. */
@@ -50,13 +51,15 @@ export class HoldInstances implements KeeperTask {
 class Holding {
   readonly #context: TermContext;
   readonly #holds: Holds;
-  readonly #succession = new Succession();
+  readonly #rules: ServingRules;
+  readonly #succession = new Succession((instance) => this.#rules.standingOf(instance) === 'always');
   readonly #revisions = new RecentRevisions();
   readonly #losses = new RecentLosses();
   #isLoaded = false;
 
   constructor(context: TermContext & Probes) {
     this.#context = context;
+    this.#rules = new ServingRules(context);
     this.#holds = new Holds({ ...context, succession: this.#succession, onEnded: (key) => this.#losses.forget(key) });
   }
 
@@ -66,10 +69,11 @@ class Holding {
 
   /** Rejects only before it has changed anything. */
   async handle(batch: ChangeBatch): Promise<void> {
-    const { changes, followsGap, revision } = batch;
+    const { changes, events, followsGap, revision } = batch;
     const { clock, term } = this.#context;
     if (!this.#isLoaded || followsGap) await this.#load();
     this.#revisions.add(clock.monotonicMs(), revision);
+    if (this.#rules.see(events)) this.#succession.reconsider();
     this.#holds.see(batch);
     const lost = changes.flatMap((change) => this.#see(change) ?? []).filter((loss) => this.#isOpen(loss, batch));
     if (lost.length > 0) await this.#decide(lost, batch);
@@ -82,6 +86,7 @@ class Holding {
   }
 
   async #load(): Promise<void> {
+    await this.#rules.load();
     await this.#holds.load();
     this.#isLoaded = true;
   }
@@ -102,8 +107,8 @@ class Holding {
     this.#succession.see({ key, service: subject.service, before: instance, after: this.#parse(after) });
     if (lease === undefined || before === undefined || instance === undefined) return undefined;
     this.#succession.expired(key, instance, revision);
-    if (lease.dropExpired || instance.dropExpired || dropsExpired(instance.meta) || !isServing(instance))
-      return undefined;
+    if (lease.dropExpired || instance.dropExpired || dropsExpired(instance.meta)) return undefined;
+    if (this.#rules.standingOf(instance) === 'never') return undefined;
     const atMs = this.#context.clock.monotonicMs();
     const silentSinceMs = atMs - silentLeaseTimes * lease.ttlSeconds * 1000;
     const heardRevision = Math.max(before.modRevision, this.#revisions.at(silentSinceMs));
@@ -128,7 +133,7 @@ class Holding {
   async #decide(lost: readonly Loss[], batch: ChangeBatch): Promise<void> {
     const earlier = this.#losses.byService(this.#context.clock.monotonicMs());
     for (const loss of lost) this.#losses.add(loss);
-    const wanted = await lossesToHold({ lost, earlier }, this.#context);
+    const wanted = await lossesToHold({ lost, earlier, rules: this.#rules }, this.#context);
     await this.#hold(
       lost.filter((loss) => wanted.has(loss)),
       batch,

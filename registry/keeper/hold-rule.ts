@@ -2,7 +2,7 @@
 // most likely a dead host, so its instances are dropped, as long as others remain. If most of a
 // service vanishes at once, or its last instance, the network is the more likely cause.
 
-/** The serving instances of one service. */
+/** The instances of one service that clients get. */
 export interface ServiceLoss {
   /** Those whose leases expired within one lease time. */
   readonly vanished: number;

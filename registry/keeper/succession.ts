@@ -6,7 +6,7 @@
 // to serve -> nothing says which of the two it replaces. web-5 begins to serve -> both holds end.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
-import { type Instance, isServing } from '../model/instance.ts';
+import type { Instance } from '../model/instance.ts';
 
 /** More are forgotten, the oldest first, or not counted. */
 const rememberedMax = 50_000;
@@ -57,6 +57,12 @@ export class Succession {
   /** What is still to be looked at: the new occupants of held addresses, and changed services. */
   readonly #occupants = new Map<string, string>();
   readonly #changed = new Set<HeldService>();
+  readonly #isServing: (instance: Instance) => boolean;
+
+  /** `isServing`: whether clients get the instance now. */
+  constructor(isServing: (instance: Instance) => boolean) {
+    this.#isServing = isServing;
+  }
 
   get hasHolds(): boolean {
     return this.#services.size > 0;
@@ -66,7 +72,13 @@ export class Succession {
   expired(key: string, instance: Instance, revision: number): void {
     const { service } = instance;
     this.#departures.delete(key);
-    this.#departures.set(key, { service, place: placeOf(instance), role: roleOf(instance), revision, isBack: false });
+    this.#departures.set(key, {
+      service,
+      place: placeOf(instance),
+      role: this.#roleOf(instance),
+      revision,
+      isBack: false,
+    });
     if (this.#departures.size > rememberedMax) this.#departures.delete(this.#departures.keys().next().value!);
   }
 
@@ -107,11 +119,16 @@ export class Succession {
     else if (this.#holdsAt.has(place) && place !== (before && placeOf(before))) this.#occupants.set(key, place);
     const held = this.#services.get(service);
     if (held === undefined) return;
-    const { roleBefore } = held.arrivals.get(key) ?? { roleBefore: before && roleOf(before) };
+    const { roleBefore } = held.arrivals.get(key) ?? { roleBefore: before && this.#roleOf(before) };
     held.arrivals.delete(key);
     if (after === undefined || held.arrivals.size >= rememberedMax) return;
     held.arrivals.set(key, { roleBefore, instance: after });
     this.#changed.add(held);
+  }
+
+  /** `isServing` may have other results now. */
+  reconsider(): void {
+    for (const held of this.#services.values()) this.#changed.add(held);
   }
 
   /** Whether the instance with this key, which is registered at the address of `silent`, is new. */
@@ -134,6 +151,10 @@ export class Succession {
     return { claimed: [...claimed], succeeded: [...succeeded].filter((key) => !claimed.has(key)) };
   }
 
+  #roleOf(instance: Instance): Role {
+    return this.#isServing(instance) ? instance.tags : undefined;
+  }
+
   #succeeded({ holds, arrivals }: HeldService): string[] {
     let beginning = Number.POSITIVE_INFINITY;
     for (const { heardRevision } of holds.values()) beginning = Math.min(beginning, heardRevision);
@@ -141,7 +162,7 @@ export class Succession {
       const departure = this.#departures.get(key);
       const before =
         roleBefore ?? (departure !== undefined && departure.revision > beginning ? departure.role : undefined);
-      return isServing(instance) && !covers(before, instance.tags) ? [{ instance, before }] : [];
+      return this.#isServing(instance) && !covers(before, instance.tags) ? [{ instance, before }] : [];
     });
     if (newcomers.length === 0 || holds.size === 0) return [];
     const { service } = newcomers[0]!.instance;
@@ -171,10 +192,6 @@ export class Succession {
 export function placeOf({ address, port, protocol }: Instance): string | undefined {
   if (port === 0) return undefined;
   return `${protocol === 'udp' ? 'udp' : 'tcp'} ${addressOctets(address)?.toString('hex') ?? address.toLowerCase()} ${port}`;
-}
-
-function roleOf(instance: Instance): Role {
-  return isServing(instance) ? instance.tags : undefined;
 }
 
 /** Whether clients that ask for any of these tags, or for none, get an instance with this role. */

@@ -1,0 +1,74 @@
+// Holds count only the instances that clients get.
+
+import test from 'ava';
+import { drainedKey, drainedNodesPrefix } from '../../../registry/model/drained-instances.ts';
+import { policiesPrefix } from '../../../registry/model/routing-keys.ts';
+import { KeptStore } from './kept-store.ts';
+
+const warning = { status: 'warning' };
+const marksOf = (node: string) => [drainedKey('Web', node), drainedNodesPrefix() + node];
+
+test('a drained instance does not prevent a hold, also under the next keeper', async (t) => {
+  for (const mark of marksOf('b')) {
+    for (const hasNewKeeper of [false, true]) {
+      const store = await KeptStore.start(t);
+      const lease = store.lease('a');
+      store.register('Web/a', lease);
+      store.register('Web/b', store.lease('b'));
+      store.etcd.put(mark, '{}');
+      if (hasNewKeeper) await store.replayFrom(store.etcd.revision);
+      await store.expire(lease);
+      t.deepEqual(store.below('held'), ['Web/a']);
+    }
+  }
+});
+
+test('a drained instance is not held, and does not count as vanished', async (t) => {
+  for (const mark of marksOf('a')) {
+    const store = await KeptStore.start(t);
+    const leases = ['a', 'b', 'c'].map((node) => store.lease(node));
+    for (const [index, node] of ['a', 'b', 'c'].entries()) store.register(`Web/${node}`, leases[index]!);
+    store.etcd.put(mark, '{}');
+    await store.expire(leases[0]!, leases[1]!);
+    t.deepEqual(store.below('held'), []);
+  }
+});
+
+test('a drained instance becomes a successor only when the drain is undone', async (t) => {
+  const store = await KeptStore.start(t);
+  const lease = store.lease('a');
+  store.register('Web/a', lease);
+  await store.expire(lease);
+  store.etcd.put(`${drainedNodesPrefix()}b`, '{}');
+  store.register('Web/b', store.lease('b'));
+  await store.settle();
+  t.deepEqual(store.below('held'), ['Web/a']);
+  store.etcd.delete(`${drainedNodesPrefix()}b`);
+  await store.settle();
+  t.deepEqual(store.below('held'), []);
+});
+
+test('a warning counts as the policy of the service says, or else that of all services', async (t) => {
+  const rows = [
+    { policies: {}, lost: warning, other: undefined, isHeld: false },
+    { policies: {}, lost: {}, other: warning, isHeld: true },
+    { policies: { '*': 'use' }, lost: warning, other: undefined, isHeld: true },
+    { policies: { '*': 'use' }, lost: {}, other: warning, isHeld: false },
+    { policies: { '*': 'use', web: 'skip' }, lost: warning, other: undefined, isHeld: false },
+    { policies: { web: 'last' }, lost: warning, other: undefined, isHeld: true },
+    { policies: { web: 'last' }, lost: warning, other: warning, isHeld: false },
+    { policies: { web: 'last' }, lost: warning, other: {}, isHeld: false },
+    { policies: { web: 'last' }, lost: {}, other: warning, isHeld: true },
+  ];
+  for (const row of rows) {
+    const store = await KeptStore.start(t);
+    for (const [name, rule] of Object.entries(row.policies)) {
+      store.etcd.put(policiesPrefix() + name, JSON.stringify({ warning: rule }));
+    }
+    const lease = store.lease('a');
+    store.register('Web/a', lease, row.lost);
+    if (row.other !== undefined) store.register('Web/b', store.lease('b'), row.other);
+    await store.expire(lease);
+    t.deepEqual(store.below('held'), row.isHeld ? ['Web/a'] : [], JSON.stringify(row));
+  }
+});
