@@ -10,10 +10,10 @@ import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { registryRange } from '../model/key-layout.ts';
-import { changesOf } from '../model/registry-change.ts';
+import { changesOf, expiries, type RegistryChange } from '../model/registry-change.ts';
 import { FollowUp } from './follow-up.ts';
 import { type TermContext, untilDone } from './keeper-calls.ts';
-import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
+import type { ChangeBatch, Decisions, KeeperTask } from './keeper-task.ts';
 import { NewestEvents, revisionOf } from './newest-events.ts';
 import { progressWrites, readProgress } from './saved-progress.ts';
 
@@ -46,7 +46,10 @@ export class ChangeStream {
   /** The revision of the last batch. It is before `#decided` while follow-ups get their backlog. */
   #passed = 0;
   #decided = 0;
+  /** The latest revision in which the watch has seen a lease expire. */
+  #expired = 0;
   #saved = 0;
+  #isCatchingUp = true;
   #unsavedEvents = 0;
   #isSaveDue = false;
   #followsGap = false;
@@ -77,7 +80,7 @@ export class ChangeStream {
     this.#decided = decided;
     this.#saved = decided;
     this.#followsGap = saved === undefined;
-    this.#isSaveDue = saved === undefined;
+    this.#isSaveDue = decided >= revision;
     this.#watch();
     await this.#work();
   }
@@ -109,6 +112,7 @@ export class ChangeStream {
           this.#waiting.push(event);
           this.#newest.add(event);
         }
+        for (const revision of expiries(events, prefix).keys()) this.#expired = revision;
         this.#isOverrun = this.#waiting.length > waitingEventsMax;
         if (this.#isOverrun) this.#watcher?.close();
         void this.#work();
@@ -164,28 +168,36 @@ export class ChangeStream {
     const revision = events.length === available ? end : revisionOf(events.at(-1)!);
     const followsGap = this.#followsGap;
     if (events.length > 0) this.#followsGap = false;
-    return { revision, changes: changesOf(events, this.#options.prefix), events, followsGap, newest: this.#newest };
+    const changes = changesOf(events, this.#options.prefix);
+    const decisions = (): Decisions => ({ revision: this.#decided, isPending: this.#expired > this.#decided });
+    return { revision, changes, events, followsGap, newest: this.#newest, decisions };
   }
 
   async #pass(batch: ChangeBatch): Promise<void> {
-    const { changes, events, revision } = batch;
+    const { events, revision } = batch;
     const { term } = this.#options;
     const deciders = revision > this.#decided && events.length > 0 ? this.#deciders : [];
     await Promise.all(
       deciders.map((task) => untilDone(this.#options, task.name, async () => task.handle?.(batch, term))),
     );
     if (this.#closed) return;
+    if (revision > this.#decided) this.#noteDecided(batch);
+    // The follow-ups get the end of their backlog.
+    else if (revision === this.#decided) this.#saveSoon();
     if (events.length > 0) for (const followUp of this.#followUps) followUp.add(batch, this.#passed);
     this.#passed = revision;
     this.#newest.forgetUpTo(this.#followed());
-    // The follow-ups have got their whole backlog.
-    if (revision === this.#decided) this.#saveSoon();
-    if (revision <= this.#decided) return;
+  }
+
+  #noteDecided({ changes, events, revision }: ChangeBatch): void {
     this.#decided = revision;
     this.#unsavedEvents += events.length;
-    // Readers wait for a save after a lease has expired.
-    this.#isSaveDue ||= changes.some(({ cause }) => cause === 'expired');
+    const hasCaughtUp = this.#isCatchingUp && revision >= this.#options.term.revision;
+    // Readers wait for these.
+    this.#isSaveDue ||= hasCaughtUp || changes.some(({ cause }) => cause === 'expired');
     this.#isSaveDue ||= Math.max(revision - this.#saved, this.#unsavedEvents) >= unsavedMax;
+    // A reader that has missed the deletion itself cannot tell it from an expiry.
+    if (changes.some(deletesLeasedInstance)) this.#saveSoon();
   }
 
   /** The revision up to which all tasks are done. */
@@ -211,8 +223,10 @@ export class ChangeStream {
     await atMost(clock, followUpPatienceMs, idle);
     const decided = this.#decided;
     const followed = this.#followed();
-    const writes = progressWrites({ decided, followed }, prefix);
+    const hasCaughtUp = this.#isCatchingUp && decided >= term.revision;
+    const writes = [...progressWrites({ decided, followed }, prefix), ...(hasCaughtUp ? [term.caughtUp] : [])];
     await untilDone(this.#options, 'to save its progress', () => term.write(writes));
+    if (hasCaughtUp) this.#isCatchingUp = false;
     this.#saved = decided;
     this.#unsavedEvents = 0;
     // The next save removes the backlog.
@@ -228,4 +242,8 @@ function batchLength(events: readonly m.Event[], available: number): number {
   let length = Math.min(batchEvents, available);
   while (length < available && revisionOf(events[length]!) === revisionOf(events[length - 1]!)) length++;
   return events.slice(0, length).some(({ type }) => type === m.EventEventType.DELETE) ? available : length;
+}
+
+function deletesLeasedInstance({ after, before, subject }: RegistryChange): boolean {
+  return subject.kind === 'instance' && after === undefined && before?.lease !== 0n;
 }

@@ -16,6 +16,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { keeperKey } from '../model/keeper-keys.ts';
 import { defaultPrefix } from '../model/key-layout.ts';
+import { put } from './term-writes.ts';
 
 /** Short, because the registry has no keeper for that long after a crash. */
 const leaseTtlSeconds = 3;
@@ -33,6 +34,8 @@ export interface Term {
   readonly isOver: boolean;
   /** The store revision at which it began. */
   readonly revision: number;
+  /** The write that tells readers that all changes up to `revision` are decided. */
+  readonly caughtUp: m.RequestOp;
   /**
    * Carries out all writes, or none if another process has become the keeper. Resolves with their
    * responses, or with undefined.
@@ -154,11 +157,11 @@ export class Election {
 
   async #write(leaseId: bigint): Promise<void> {
     const { clock, log, name, onElected, service } = this.#options;
-    const value = Buffer.from(JSON.stringify({ name, since: clock.wallMs() }));
-    const put = m.PutRequest.create({ key: this.#key, value, lease: leaseId });
+    const key = this.#key.toString();
+    const record = { name, since: clock.wallMs() };
     const request = m.TxnRequest.create({
       compare: [this.#createdAt(0)],
-      success: [m.RequestOp.create({ requestPut: put })],
+      success: [put(key, JSON.stringify({ ...record, isCatchingUp: true }), leaseId)],
     });
     try {
       const { header, succeeded } = await service.txn(request, call());
@@ -168,7 +171,8 @@ export class Election {
         return;
       }
       this.#isDenied = false;
-      this.#term = new ElectedTerm(service, this.#createdAt(header?.revision ?? 0));
+      const caughtUp = put(key, JSON.stringify(record), leaseId);
+      this.#term = new ElectedTerm(service, this.#createdAt(header?.revision ?? 0), caughtUp);
       log.info('this process is now the keeper of the registry');
       onElected(this.#term);
     } catch (error) {
@@ -220,9 +224,11 @@ class ElectedTerm implements Term {
   readonly #service: Service;
   readonly #isKeeper: m.Compare;
   readonly revision: number;
+  readonly caughtUp: m.RequestOp;
   isOver = false;
 
-  constructor(service: Service, isKeeper: m.Compare) {
+  constructor(service: Service, isKeeper: m.Compare, caughtUp: m.RequestOp) {
+    this.caughtUp = caughtUp;
     this.#service = service;
     this.#isKeeper = isKeeper;
     this.revision = isKeeper.createRevision ?? 0;

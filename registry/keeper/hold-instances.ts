@@ -15,6 +15,7 @@ import { Holds } from './holds.ts';
 import type { TaskOptions, TermContext } from './keeper-calls.ts';
 import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
 import { isProbeable, type Loss, RecentLosses, serviceOf } from './losses.ts';
+import { revisionOf } from './newest-events.ts';
 import type { Probes } from './probe-queue.ts';
 import { RecentRevisions } from './recent-revisions.ts';
 import { ServingRules } from './serving-rules.ts';
@@ -55,7 +56,8 @@ class Holding {
   readonly #succession = new Succession((instance) => this.#rules.standingOf(instance) === 'always');
   readonly #revisions = new RecentRevisions();
   readonly #losses = new RecentLosses();
-  #isLoaded = false;
+  /** The revision of the first change after which none is missing; 0 before the first batch. */
+  #firstSeen = 0;
 
   constructor(context: TermContext & Probes) {
     this.#context = context;
@@ -71,7 +73,7 @@ class Holding {
   async handle(batch: ChangeBatch): Promise<void> {
     const { changes, events, followsGap, revision } = batch;
     const { clock, term } = this.#context;
-    if (!this.#isLoaded || followsGap) await this.#load();
+    if (this.#firstSeen === 0 || followsGap) await this.#load(batch);
     this.#revisions.add(clock.monotonicMs(), revision);
     if (this.#rules.see(events)) this.#succession.reconsider();
     this.#holds.see(batch);
@@ -85,10 +87,10 @@ class Holding {
     void this.#holds.drop(succeeded, 'another instance has taken its place');
   }
 
-  async #load(): Promise<void> {
+  async #load({ events }: ChangeBatch): Promise<void> {
     await this.#rules.load();
     await this.#holds.load();
-    this.#isLoaded = true;
+    this.#firstSeen = revisionOf(events[0]!);
   }
 
   #parse(kv: KeyValue | undefined): Instance | undefined {
@@ -104,7 +106,14 @@ class Holding {
     if (after !== undefined) this.#succession.returned(key, revision);
     if (lease === undefined && !this.#succession.hasHolds) return undefined;
     const instance = this.#parse(before);
-    this.#succession.see({ key, service: subject.service, before: instance, after: this.#parse(after) });
+    const unseenRevision = before && before.createRevision < this.#firstSeen ? before.createRevision : undefined;
+    this.#succession.see({
+      key,
+      service: subject.service,
+      before: instance,
+      after: this.#parse(after),
+      unseenRevision,
+    });
     if (lease === undefined || before === undefined || instance === undefined) return undefined;
     this.#succession.expired(key, instance, revision);
     if (lease.dropExpired || instance.dropExpired || dropsExpired(instance.meta)) return undefined;

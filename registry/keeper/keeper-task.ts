@@ -6,6 +6,14 @@ import type { RegistryChange } from '../model/registry-change.ts';
 import type { Term } from './election.ts';
 import type { NewestEvents } from './newest-events.ts';
 
+/** How far the keeper is at the moment. */
+export interface Decisions {
+  /** The decisions about all changes up to this revision are written. */
+  readonly revision: number;
+  /** The keeper knows of a later expiry. */
+  readonly isPending: boolean;
+}
+
 export interface ChangeBatch {
   /** All changes up to this revision have been delivered. */
   readonly revision: number;
@@ -19,6 +27,7 @@ export interface ChangeBatch {
    * election, unless there are more changes than the keeper keeps in memory.
    */
   readonly newest: Pick<NewestEvents, 'after'>;
+  readonly decisions: () => Decisions;
 }
 
 export interface KeeperTask {

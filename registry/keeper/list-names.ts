@@ -1,5 +1,7 @@
 // The keeper's task of keeping the directory of service names (service-names.ts). It works beside
-// the stream of changes, so that a long first listing delays no hold.
+// the stream of changes, so that a long first listing delays no hold. A name stays until the keeper
+// has decided about its last instance: readers take a name without instances and holds for a
+// service that may be about to be held.
 
 import { isApiError } from '../../common/api/errors.ts';
 import * as m from '../../common/api/generated/messages.ts';
@@ -12,11 +14,13 @@ import { servicesPrefix } from '../model/key-layout.ts';
 import { anyKeyBelow, hasKey, namesPrefix } from '../model/service-names.ts';
 import type { Term } from './election.ts';
 import { eachBelow, keeperCall } from './keeper-calls.ts';
-import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
+import type { ChangeBatch, Decisions, KeeperTask } from './keeper-task.ts';
+import { isEmpty, onlyIf, put, remove } from './term-writes.ts';
 
 const retryMs = 2_000;
-/** Two reads for each, within etcd's 128 operations. */
-const namesPerCall = 60;
+/** Three reads for each, within etcd's 128 operations. */
+const readsPerName = 3;
+const namesPerCall = 40;
 
 export interface ListNamesOptions {
   readonly service: Service;
@@ -32,16 +36,23 @@ interface Listing {
   listed: Set<string> | undefined;
   /** Names that may have appeared or disappeared. */
   readonly doubtful: Set<string>;
+  /** Names that are looked at again after the next decision. */
+  readonly undecided: Set<string>;
+  readonly decisions: () => Decisions;
   isWorking: boolean;
+  /** Changes were missed, so the directory must be read again. */
+  isOutdated: boolean;
 }
 
 export class ListNames implements KeeperTask {
   readonly name = 'to list the names of services';
+  readonly isFollowUp = true;
   readonly #options: ListNamesOptions;
   /** Where a key makes its service exist. */
   readonly #places: readonly string[];
   readonly #names: string;
   #listing: Listing | undefined;
+  #isDenied = false;
   #retry: Timer | undefined;
 
   constructor(options: ListNamesOptions) {
@@ -52,27 +63,31 @@ export class ListNames implements KeeperTask {
     this.#names = bytes(namesPrefix(prefix));
   }
 
-  begin(term: Term): void {
-    this.#listing = { term, listed: undefined, doubtful: new Set(), isWorking: false };
-    void this.#work(this.#listing);
-  }
-
   end(): void {
     this.#listing = undefined;
+    this.#isDenied = false;
     this.#retry?.cancel();
   }
 
-  async handle({ events, followsGap }: ChangeBatch): Promise<void> {
+  async handle({ decisions, events, followsGap }: ChangeBatch, term: Term): Promise<void> {
+    if (this.#isDenied) return;
+    this.#listing ??= {
+      term,
+      decisions,
+      listed: undefined,
+      doubtful: new Set(),
+      undecided: new Set(),
+      isWorking: false,
+      isOutdated: false,
+    };
     const listing = this.#listing;
-    if (listing === undefined) return;
-    if (followsGap && !listing.isWorking) listing.listed = undefined;
+    listing.isOutdated ||= followsGap;
+    for (const name of listing.undecided) listing.doubtful.add(name);
+    listing.undecided.clear();
     for (const { type, kv } of events) {
       const key = kv?.key.toString('latin1') ?? '';
       const isPut = type === m.EventEventType.PUT;
-      if (key.startsWith(this.#names) && !isPut && listing.listed?.delete(key.slice(this.#names.length))) {
-        // Somebody else has deleted it.
-        listing.doubtful.add(key.slice(this.#names.length));
-      }
+      if (key.startsWith(this.#names)) noteEntry(listing, key.slice(this.#names.length), isPut);
       const name = this.#places.map((place) => nameBelow(place, key)).find(Boolean);
       if (name === undefined) continue;
       if (!isPut || listing.isWorking || !listing.listed?.has(name)) listing.doubtful.add(name);
@@ -85,14 +100,19 @@ export class ListNames implements KeeperTask {
     listing.isWorking = true;
     const { clock, log } = this.#options;
     try {
-      listing.listed ??= await this.#compare(listing.doubtful);
-      while (listing.doubtful.size > 0 && listing === this.#listing) await this.#update(listing, listing.listed);
+      while (listing === this.#listing) {
+        if (listing.listed === undefined || listing.isOutdated) {
+          listing.isOutdated = false;
+          listing.listed = await this.#compare(listing.doubtful);
+        } else if (listing.doubtful.size > 0) await this.#update(listing, listing.listed);
+        else break;
+      }
       listing.isWorking = false;
     } catch (error) {
       if (listing !== this.#listing) return;
       if (isApiError(error, 'permissionDenied')) {
         log.warn(`the keeper may not write ${this.#names}: hosts with --follow used may miss services`);
-        this.end();
+        this.#isDenied = true;
         return;
       }
       log.debug(`the keeper of the registry failed ${this.name}; retrying`, { error: messageOf(error) });
@@ -126,30 +146,55 @@ export class ListNames implements KeeperTask {
     return names;
   }
 
-  async #update({ doubtful, term }: Listing, listed: Set<string>): Promise<void> {
+  async #update({ decisions, doubtful, term, undecided }: Listing, listed: Set<string>): Promise<void> {
     const names: string[] = [];
     for (const name of doubtful) {
       doubtful.delete(name);
       if (names.push(name) === namesPerCall) break;
     }
-    const success = names.flatMap((name) =>
-      this.#places.map((place) => anyKeyBelow(Buffer.from(`${place}${name}/`, 'latin1'))),
-    );
-    const { responses } = await this.#options.service.txn(m.TxnRequest.create({ success }), keeperCall());
-    const writes = names.flatMap((name, index) => {
-      const exists = name === '' || responses.slice(2 * index, 2 * index + 2).some(hasKey);
-      if (exists === listed.has(name)) return [];
-      const key = Buffer.from(this.#names + name, 'latin1');
-      if (exists) listed.add(name);
-      else listed.delete(name);
-      return m.RequestOp.create(
-        exists
-          ? { requestPut: m.PutRequest.create({ key }) }
-          : { requestDeleteRange: m.DeleteRangeRequest.create({ key }) },
-      );
+    const exist = await this.#exist(names, decisions().revision);
+    const changed = names.filter((name) => {
+      if (exist.has(name) === listed.has(name)) return false;
+      if (exist.has(name) || !decisions().isPending) return true;
+      undecided.add(name);
+      return false;
     });
-    if (writes.length > 0) await term.write(writes);
+    if (changed.length === 0) return;
+    const writes = changed.map((name) => {
+      const key = Buffer.from(this.#names + name, 'latin1');
+      return exist.has(name) ? put(key, '') : onlyIf(this.#placesOf(name).map(isEmpty), remove(key));
+    });
+    const responses = await term.write(writes);
+    for (const [index, name] of changed.entries()) {
+      if (exist.has(name)) listed.add(name);
+      else if (responses?.[index]?.responseTxn?.succeeded) listed.delete(name);
+    }
   }
+
+  /** The names that have an instance or a hold now, or had an instance at `decidedRevision`. */
+  async #exist(names: readonly string[], decidedRevision: number): Promise<ReadonlySet<string>> {
+    const success = names.flatMap((name) => {
+      const reads = this.#placesOf(name).map((place) => anyKeyBelow(place));
+      const requestRange = m.RangeRequest.create({ ...reads[0]?.requestRange, revision: decidedRevision });
+      return [...reads, m.RequestOp.create({ requestRange })];
+    });
+    const { responses } = await this.#options.service.txn(m.TxnRequest.create({ success }), keeperCall());
+    const readsOf = (index: number) => responses.slice(readsPerName * index, readsPerName * (index + 1));
+    return new Set(names.filter((name, index) => name === '' || readsOf(index).some(hasKey)));
+  }
+
+  /** The prefixes of the instances and of the holds of a service. */
+  #placesOf(name: string): Buffer[] {
+    return this.#places.map((place) => Buffer.from(`${place}${name}/`, 'latin1'));
+  }
+}
+
+/** An entry has changed. If that is news, somebody else has written it, or the event is an old one. */
+function noteEntry({ doubtful, listed }: Listing, name: string, isListed: boolean): void {
+  if (listed === undefined || listed.has(name) === isListed) return;
+  if (isListed) listed.add(name);
+  else listed.delete(name);
+  doubtful.add(name);
 }
 
 /** `web` for `PLACE` `web/web-1`. */

@@ -24,6 +24,8 @@ export interface InstanceChange {
   readonly service: string;
   readonly before: Instance | undefined;
   readonly after: Instance | undefined;
+  /** When the key was created, if that was before the first change that this keeper has seen. */
+  readonly unseenRevision: number | undefined;
 }
 
 /** The tags of an instance that serves; undefined if it does not. */
@@ -113,13 +115,14 @@ export class Succession {
   }
 
   /** Needed only while there are holds. */
-  see({ key, service, before, after }: InstanceChange): void {
+  see(change: InstanceChange): void {
+    const { key, service, before, after } = change;
     const place = after && placeOf(after);
     if (place === undefined) this.#occupants.delete(key);
     else if (this.#holdsAt.has(place) && place !== (before && placeOf(before))) this.#occupants.set(key, place);
     const held = this.#services.get(service);
     if (held === undefined) return;
-    const { roleBefore } = held.arrivals.get(key) ?? { roleBefore: before && this.#roleOf(before) };
+    const { roleBefore } = held.arrivals.get(key) ?? { roleBefore: this.#roleBefore(change, held) };
     held.arrivals.delete(key);
     if (after === undefined || held.arrivals.size >= rememberedMax) return;
     held.arrivals.set(key, { roleBefore, instance: after });
@@ -149,6 +152,17 @@ export class Succession {
     this.#occupants.clear();
     this.#changed.clear();
     return { claimed: [...claimed], succeeded: [...succeeded].filter((key) => !claimed.has(key)) };
+  }
+
+  /** An instance that was registered during the holds, but unseen, may be back from the same outage. */
+  #roleBefore({ before, unseenRevision }: InstanceChange, { holds }: HeldService): Role {
+    if (before === undefined) return undefined;
+    const role = this.#roleOf(before);
+    if (role !== undefined || unseenRevision === undefined) return role;
+    for (const key of holds.keys()) {
+      if ((this.#departures.get(key)?.revision ?? 0) < unseenRevision) return before.tags;
+    }
+    return undefined;
   }
 
   #roleOf(instance: Instance): Role {

@@ -1,6 +1,7 @@
 // Builds the keeper's conditional writes, and sends many of them in calls that any etcd accepts.
 
 import * as m from '../../common/api/generated/messages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 
 /** etcd's default --max-txn-ops is 128. */
 const writesPerCall = 50;
@@ -10,7 +11,7 @@ const bytesPerCall = 256 * 1024;
 const { EQUAL, LESS } = m.CompareCompareResult;
 const { CREATE, LEASE, MOD } = m.CompareCompareTarget;
 
-export function put(key: string, value: string | Buffer, lease = 0n): m.RequestOp {
+export function put(key: string | Buffer, value: string | Buffer, lease = 0n): m.RequestOp {
   const requestPut = m.PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value), lease });
   return m.RequestOp.create({ requestPut });
 }
@@ -25,6 +26,10 @@ export function onlyIf(compare: readonly m.Compare[], ...success: readonly m.Req
 
 export function isAbsent(key: string): m.Compare {
   return m.Compare.create({ key: Buffer.from(key), target: CREATE, result: EQUAL, createRevision: 0 });
+}
+
+export function isEmpty(prefix: Buffer): m.Compare {
+  return m.Compare.create({ ...prefixRange(prefix), target: CREATE, result: EQUAL, createRevision: 0 });
 }
 
 export function isOlder(key: string, modRevision: number): m.Compare {
