@@ -4,7 +4,7 @@
 import type { Service } from '../common/api/generated/service.ts';
 import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import type { HolderPlace } from '../registry/model/lease-record.ts';
+import { agentHolder, type HolderPlace } from '../registry/model/lease-record.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import type { FileContent } from './definitions/definition-files.ts';
 import { recoverRegistrations } from './sources/registry-source.ts';
@@ -71,7 +71,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
   const publish = async (to: Registrar): Promise<void> => {
     states.begin(() => agent.table.memories());
     const last = { node, leaseIds: journal.last?.leaseIds };
-    await recoverRegistrations({
+    const recovery = await recoverRegistrations({
       ...options,
       table: agent.table,
       files: agent.files,
@@ -82,6 +82,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
       isStopped: () => isStopped,
     });
     agent.publisher.begin(to);
+    to.complete({ replacesPredecessor: await recovery.replacesPredecessor });
   };
   return {
     agent,
@@ -92,7 +93,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
     },
     begin(sourcesRead) {
       const place = (): HolderPlace => ({ ...options.machine, address: options.hostAddress.current });
-      const holder = { node, name: 'agent', dropExpired, place };
+      const holder = { node, name: agentHolder, dropExpired, place };
       const onDenied = (keys: readonly string[]): void => agent.publisher.setProblems('rights', deniedProblems(keys));
       const started = new Registrar({
         ...options,

@@ -44,11 +44,29 @@ export interface RecoveryOptions {
   readonly log: Logger;
 }
 
+export interface Recovery {
+  /**
+   * Resolves when held instances have been recovered too: with false if there was no agent before
+   * this one, or if the registry has not said what that had.
+   */
+  readonly replacesPredecessor: Promise<boolean>;
+}
+
 /** Never rejects. */
-export async function recoverRegistrations(options: RecoveryOptions): Promise<void> {
+export async function recoverRegistrations(options: RecoveryOptions): Promise<Recovery> {
   const { files, hostAddress, last, leaseTtlMs, log, memory, service, store, table } = options;
   const { isRunning = () => false } = options;
-  const facts = (await answered(options, () => memory.read())) ?? {};
+  const remembered = await answered(options, () => memory.read());
+  const facts = remembered ?? {};
+  let isAnswered = remembered !== undefined;
+  let hasFound = false;
+  const find = async (read: () => Promise<readonly Instance[]>): Promise<readonly Instance[]> => {
+    const instances = await answered(options, read);
+    isAnswered &&= instances !== undefined;
+    hasFound ||= instances !== undefined && instances.length > 0;
+    return instances ?? [];
+  };
+  const findHeld = (): Promise<readonly Instance[]> => find(() => heldInstances(service, last.node));
   files.recallOwners(facts.owners ?? {});
   const changed = await store.recall(facts.unsaved);
   const isDamaged = store.mayLack(last.leaseIds !== undefined);
@@ -72,21 +90,23 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<vo
     const services = [...parts].flatMap(([id, { api }]) => (api === undefined ? [] : id));
     if (services.length > 0) log.warn('recovered services from the registry', { services: services.join(' ') });
   };
+  let followed = Promise.resolve();
   if (changed.size > 0 || isDamaged) {
     // Without changes, the facts may be those of a host with the same name.
     const leaseId = changed.size > 0 ? facts.leaseId : undefined;
     const leaseIds = leaseId === undefined ? last.leaseIds : [...new Set([...(last.leaseIds ?? []), leaseId])];
-    recover((await answered(options, () => previousInstances(service, { ...last, leaseIds }))) ?? []);
-    void followHeld(options, recover);
+    recover(await find(() => previousInstances(service, { ...last, leaseIds })));
+    followed = followHeld(options, findHeld, recover);
   } else if (isNew) {
     const successor = { node: last.node, address: () => knownAddress(hostAddress), isRunning };
-    recover((await answered(options, () => inheritedInstances(service, successor))) ?? []);
-    void followHeld(options, (held) =>
+    recover(await find(() => inheritedInstances(service, successor)));
+    followed = followHeld(options, findHeld, (held) =>
       recover(held.filter(({ address, onHostAddress }) => onHostAddress && address === hostAddress.current)),
     );
   }
   store.onUnsaved = () => memory.changed();
   memory.begin(() => ({ unsaved: store.unsaved, leaseId: options.leaseId(), owners: files.contestedOwners }));
+  return { replacesPredecessor: followed.then(() => isAnswered && (hasFound || !isNew)) };
 }
 
 function knownAddress({ current, problem }: HostAddress): string {
@@ -97,10 +117,13 @@ function knownAddress({ current, problem }: HostAddress): string {
 /**
  * If the lease has expired, the keeper may not have decided yet. It may even be this process.
  */
-async function followHeld(options: RecoveryOptions, recover: (held: readonly Instance[]) => void): Promise<void> {
-  const { clock, isStopped, last, service } = options;
+async function followHeld(
+  { clock, isStopped }: RecoveryOptions,
+  find: () => Promise<readonly Instance[]>,
+  recover: (held: readonly Instance[]) => void,
+): Promise<void> {
   for (let round = 0; round < heldRounds && !isStopped(); round++) {
-    const held = (await answered(options, () => heldInstances(service, last.node))) ?? [];
+    const held = await find();
     if (!isStopped()) recover(held);
     await new Promise<void>((resolve) => clock.after(heldPauseMs, resolve));
   }

@@ -18,7 +18,7 @@ export interface LeaseHolder {
   readonly place?: () => HolderPlace;
 }
 
-export interface OwnLease extends Pick<LeaseRecord, 'ttlSeconds' | 'since'> {
+export interface OwnLease extends Pick<LeaseRecord, 'ttlSeconds' | 'since' | 'isComplete'> {
   readonly leaseId: bigint;
 }
 

@@ -10,7 +10,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../registry/model/held-record.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { nodeKey, parseInstance, servicesPrefix } from '../../registry/model/key-layout.ts';
-import { type LeaseRecord, leaseRecordsOf, parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { agentHolder, type LeaseRecord, leaseRecordsOf, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { parseNodeValue } from '../../registry/model/node.ts';
 import { keysOfLease, readKeys } from './record-calls.ts';
 
@@ -42,7 +42,7 @@ export async function heldInstances(service: Service, node: string): Promise<rea
   await eachKey(read, prefixRange(heldPrefix()), ({ key, value }) => {
     const instanceKey = keyOfHeld(key.toString());
     const held = parseHeldRecord(value);
-    if (instanceKey === undefined || held?.holder !== 'agent') return;
+    if (instanceKey === undefined || held?.holder !== agentHolder) return;
     const parsed = parseInstance(instanceKey, held.value);
     if ('instance' in parsed && parsed.instance.node === node) found.push(parsed.instance);
   });
@@ -104,7 +104,7 @@ async function agentRecords(service: Service, node: string): Promise<AgentRecord
   const { header, kvs } = await service.range(request, outgoingCall({ timeoutMs }));
   const leases = kvs.flatMap(({ lease, value }) => {
     const record = parseLeaseRecord(value);
-    return record?.holder === 'agent' ? { leaseId: lease, record } : [];
+    return record?.holder === agentHolder ? { leaseId: lease, record } : [];
   });
   return { clusterId: header?.clusterId ?? 0n, leases };
 }

@@ -14,6 +14,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
+import { nodesPrefix } from '../../registry/model/key-layout.ts';
 import { sayGoodbye } from '../../registry/model/lease-announcement.ts';
 import { auditPeriodMs } from './audit.ts';
 import type { DesiredRecords, RecordChanges } from './desired-records.ts';
@@ -91,6 +92,8 @@ export class Registrar {
   #recordedLease: OwnLease | undefined;
   /** The records are about to be put for the first time, or again after their lease expired. */
   #awaitsRoom = false;
+  /** From which of its leases on this process says that they are complete, counted from 1. */
+  #firstCompleteLease = Number.POSITIVE_INFINITY;
   #auditDue = false;
   /** The connection was lost, so the cluster may have been restored from a snapshot. */
   #mayBeRestored = false;
@@ -170,6 +173,16 @@ export class Registrar {
    */
   change(changes: RecordChanges): void {
     this.#wantedRecords.change(changes);
+    this.#loop.want();
+  }
+
+  /**
+   * The owner will recover no more records. Once the cluster has them all, the record of the lease
+   * says so, and the keeper ends the remaining holds of older leases. Without `replacesPredecessor`,
+   * the first lease of this process says nothing, which saves a write.
+   */
+  complete({ replacesPredecessor }: { readonly replacesPredecessor: boolean }): void {
+    this.#firstCompleteLease = replacesPredecessor ? 1 : 2;
     this.#loop.want();
   }
 
@@ -342,7 +355,21 @@ export class Registrar {
     // If there is a new lease by now, one of these is the old one, which still has the records.
     if (this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
     if (failure !== undefined) throw failure;
+    this.#sayIfComplete();
     if (this.#auditTimer === undefined) this.#scheduleAudit();
+  }
+
+  /** The next pass writes the record of the lease again. */
+  #sayIfComplete(): void {
+    const lease = this.#recordedLease;
+    const { all, leaseKey } = this.#wantedRecords;
+    if (lease === undefined || leaseKey === undefined || lease.isComplete) return;
+    if (this.counters.leasesGranted < this.#firstCompleteLease) return;
+    // A namesake may keep the record of the node for ever.
+    const isDone = (key: string): boolean => key.startsWith(nodesPrefix()) || this.stateOf(key) === 'registered';
+    if (![...(all?.keys() ?? [])].every(isDone)) return;
+    this.#recordedLease = { ...lease, isComplete: true };
+    this.#wantAll();
   }
 
   /** `isForAll`: no other record is waiting for its delayed put. */

@@ -7,7 +7,7 @@ import type { KeyValue } from '../../common/api/generated/messages.ts';
 import { dropsExpired } from '../model/hold-terms.ts';
 import type { Instance } from '../model/instance.ts';
 import { parseInstance } from '../model/key-layout.ts';
-import type { RegistryChange } from '../model/registry-change.ts';
+import { expiries, type RegistryChange } from '../model/registry-change.ts';
 import { claimedAmong } from './claimed-addresses.ts';
 import type { Term } from './election.ts';
 import { lossesToHold } from './hold-decision.ts';
@@ -18,6 +18,7 @@ import { isProbeable, type Loss, RecentLosses, serviceOf } from './losses.ts';
 import { revisionOf } from './newest-events.ts';
 import type { Probes } from './probe-queue.ts';
 import { RecentRevisions } from './recent-revisions.ts';
+import { ReturnedAgents, silentAgent } from './returned-agents.ts';
 import { ServingRules } from './serving-rules.ts';
 import { Succession } from './succession.ts';
 
@@ -53,6 +54,7 @@ class Holding {
   readonly #context: TermContext;
   readonly #holds: Holds;
   readonly #rules: ServingRules;
+  readonly #agents: ReturnedAgents;
   readonly #succession = new Succession((instance) => this.#rules.standingOf(instance) === 'always');
   readonly #revisions = new RecentRevisions();
   readonly #losses = new RecentLosses();
@@ -62,6 +64,7 @@ class Holding {
   constructor(context: TermContext & Probes) {
     this.#context = context;
     this.#rules = new ServingRules(context);
+    this.#agents = new ReturnedAgents(context);
     this.#holds = new Holds({ ...context, succession: this.#succession, onEnded: (key) => this.#losses.forget(key) });
   }
 
@@ -72,14 +75,20 @@ class Holding {
   /** Rejects only before it has changed anything. */
   async handle(batch: ChangeBatch): Promise<void> {
     const { changes, events, followsGap, revision } = batch;
-    const { clock, term } = this.#context;
-    if (this.#firstSeen === 0 || followsGap) await this.#load(batch);
+    const { clock, prefix, term } = this.#context;
+    const isFresh = this.#firstSeen === 0 || followsGap;
+    if (isFresh) await this.#load(batch);
     this.#revisions.add(clock.monotonicMs(), revision);
     if (this.#rules.see(events)) this.#succession.reconsider();
+    const hasReturnedAgent = this.#agents.see(events);
     this.#holds.see(batch);
-    const lost = changes.flatMap((change) => this.#see(change) ?? []).filter((loss) => this.#isOpen(loss, batch));
+    const leaseRecords = expiries(events, prefix);
+    const lost = changes
+      .flatMap((change) => this.#see(change, leaseRecords.get(change.revision)) ?? [])
+      .filter((loss) => this.#isOpen(loss, batch));
     if (lost.length > 0) await this.#decide(lost, batch);
     await this.#release(changes);
+    if (isFresh || hasReturnedAgent) this.#dropUnwanted();
     // Among the changes that the last keeper has seen, those that return may still look new.
     if (revision < term.revision) return;
     const { claimed, succeeded } = this.#succession.takeEnded();
@@ -89,6 +98,7 @@ class Holding {
 
   async #load({ events }: ChangeBatch): Promise<void> {
     await this.#rules.load();
+    await this.#agents.load();
     await this.#holds.load();
     this.#firstSeen = revisionOf(events[0]!);
   }
@@ -99,7 +109,10 @@ class Holding {
   }
 
   /** Returns a loss if the change is the expiry of an instance that may be held. */
-  #see({ after, before, lease, revision, subject }: RegistryChange): Loss | undefined {
+  #see(
+    { after, before, lease, revision, subject }: RegistryChange,
+    leaseRecord: KeyValue | undefined,
+  ): Loss | undefined {
     if (subject.kind !== 'instance') return undefined;
     const key = (after ?? before)!.key.toString();
     this.#losses.forget(key);
@@ -121,12 +134,21 @@ class Holding {
     const atMs = this.#context.clock.monotonicMs();
     const silentSinceMs = atMs - silentLeaseTimes * lease.ttlSeconds * 1000;
     const heardRevision = Math.max(before.modRevision, this.#revisions.at(silentSinceMs));
-    return { instance, heardRevision, key, value: before.value.toString(), lease, expiredRevision: revision, atMs };
+    const agent = silentAgent(lease, instance, leaseRecord?.createRevision ?? revision);
+    const value = before.value.toString();
+    return { instance, heardRevision, key, value, lease, agent, expiredRevision: revision, atMs };
   }
 
-  /** Whether nothing has overtaken the loss: no return of the instance, and no end of its hold. */
+  /** Whether nothing has overtaken the loss: no return of instance or agent, no end of its hold. */
   #isOpen(loss: Loss, batch: ChangeBatch): boolean {
-    return batch.newest.after(loss.key, loss.expiredRevision) === undefined && !this.#holds.hasEnded(loss, batch);
+    const hasReturned = batch.newest.after(loss.key, loss.expiredRevision) !== undefined;
+    return !hasReturned && !this.#agents.isBack(loss.agent) && !this.#holds.hasEnded(loss, batch);
+  }
+
+  /** Ends the holds that remain of agents that have registered everything again. */
+  #dropUnwanted(): void {
+    const unwanted = this.#holds.keysWhere(({ agent }) => this.#agents.isBack(agent));
+    void this.#holds.drop(unwanted, 'its agent is back and has not registered it again');
   }
 
   /** Ends the holds of instances that have been registered since. */

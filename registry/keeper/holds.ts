@@ -12,6 +12,7 @@ import {
   heldPrefix,
   keyOfHeld,
   parseHeldRecord,
+  type SilentAgent,
 } from '../model/held-record.ts';
 import type { Instance } from '../model/instance.ts';
 import { keeperName } from '../model/journal-entry.ts';
@@ -20,6 +21,7 @@ import { eachBelow, keeperCall, type TermContext, untilDone } from './keeper-cal
 import type { ChangeBatch } from './keeper-task.ts';
 import { grouped, isProbeable, type Loss } from './losses.ts';
 import { ProbeQueue, type Probes } from './probe-queue.ts';
+import { agentOfHold } from './returned-agents.ts';
 import type { Silent, Succession } from './succession.ts';
 import { callsOf, hasLease, isAbsent, onlyIf, put, remove } from './term-writes.ts';
 
@@ -31,6 +33,7 @@ export interface Hold extends Silent {
   readonly leaseId: bigint;
   /** Only changes of the instance after this revision concern the hold. */
   readonly expiredRevision: number;
+  readonly agent: SilentAgent | undefined;
 }
 
 export interface HoldsOptions extends TermContext, Probes {
@@ -44,6 +47,8 @@ export class Holds {
   readonly #probes: ProbeQueue;
   /** By the key of the instance. A hold is here from the first attempt to write its record. */
   readonly #holds = new Map<string, Hold>();
+  /** Holds whose records are being deleted. */
+  readonly #dropping = new WeakSet<Hold>();
 
   constructor(options: HoldsOptions) {
     this.#options = options;
@@ -52,6 +57,10 @@ export class Holds {
 
   get(key: string): Hold | undefined {
     return this.#holds.get(key);
+  }
+
+  keysWhere(matches: (hold: Hold) => boolean): readonly string[] {
+    return [...this.#holds.values()].filter(matches).map(({ key }) => key);
   }
 
   close(): void {
@@ -123,22 +132,29 @@ export class Holds {
 
   /** Ends the holds of instances that are registered again. */
   async release(keys: readonly string[]): Promise<void> {
-    const count = await this.#end(keys, []);
+    const count = await this.#end(this.#holdsOf(keys), []);
     if (count > 0) this.#options.log.info('instances that were held are registered again', { count });
   }
 
   /** Takes held instances out of the answers. `why` is for the journal. */
   async drop(keys: readonly string[], why: string): Promise<void> {
-    const count = await this.#end(keys, [noteOperation('keeper', { by: keeperName, why }, this.#options.prefix)]);
+    const holds = this.#holdsOf(keys).filter((hold) => !this.#dropping.has(hold));
+    if (holds.length === 0) return;
+    for (const hold of holds) this.#dropping.add(hold);
+    const count = await this.#end(holds, [noteOperation('keeper', { by: keeperName, why }, this.#options.prefix)]);
     if (count > 0) this.#options.log.info('held instances are dropped', { count, why });
+  }
+
+  #holdsOf(keys: readonly string[]): readonly Hold[] {
+    return keys.flatMap((key) => this.#holds.get(key) ?? []);
   }
 
   /** Writes each record only if its instance has not been registered again. */
   async #write(losses: readonly Loss[], leaseId: bigint): Promise<readonly Loss[]> {
     const { clock, prefix, term } = this.#options;
     // A write that times out may still take effect.
-    const holds = losses.map(({ expiredRevision, heardRevision, instance, key }) =>
-      this.#follow({ expiredRevision, heardRevision, instance, key, leaseId }),
+    const holds = losses.map(({ agent, expiredRevision, heardRevision, instance, key }) =>
+      this.#follow({ agent, expiredRevision, heardRevision, instance, key, leaseId }),
     );
     const responses = await term.write(
       losses.map((loss) => {
@@ -152,10 +168,10 @@ export class Holds {
   }
 
   /** Resolves with the number of holds that it has ended. */
-  async #end(keys: readonly string[], notes: readonly m.RequestOp[]): Promise<number> {
+  async #end(holds: readonly Hold[], notes: readonly m.RequestOp[]): Promise<number> {
     const { prefix, term } = this.#options;
     let count = 0;
-    for (const part of callsOf(keys.flatMap((key) => this.#holds.get(key) ?? []))) {
+    for (const part of callsOf(holds)) {
       const deletions = part.map(({ key, leaseId }) =>
         onlyIf([hasLease(heldKeyOf(key, prefix), leaseId)], remove(heldKeyOf(key, prefix))),
       );
@@ -176,7 +192,8 @@ export class Holds {
     if (!('instance' in parsed)) return undefined;
     succession.wasHeld(key, parsed.instance, createRevision);
     const { expiredRevision = modRevision } = record;
-    return { key, instance: parsed.instance, heardRevision: 0, leaseId: lease, expiredRevision };
+    const agent = agentOfHold(record, parsed.instance, createRevision);
+    return { key, instance: parsed.instance, heardRevision: 0, leaseId: lease, expiredRevision, agent };
   }
 
   #adopt(hold: Hold): void {
@@ -214,9 +231,10 @@ function holdSeconds({ instance, lease }: Loss): number {
 }
 
 function recordOf(loss: Loss, sinceMs: number): HeldRecord {
-  const { expiredRevision, instance, lease, value } = loss;
+  const { agent, expiredRevision, instance, lease, value } = loss;
   const reason = isProbeable(instance)
     ? 'its agent went silent, but it accepts connections'
     : 'its agent went silent, and it has no TCP port that could be probed';
-  return { sinceMs, untilMs: sinceMs + holdSeconds(loss) * 1000, reason, value, holder: lease.holder, expiredRevision };
+  const untilMs = sinceMs + holdSeconds(loss) * 1000;
+  return { sinceMs, untilMs, reason, value, holder: lease.holder, expiredRevision, agent };
 }

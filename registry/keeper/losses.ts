@@ -1,6 +1,7 @@
 // Instances whose leases have expired. The keeper remembers them for one lease time, to notice that
 // most of a service vanishes one by one.
 
+import type { SilentAgent } from '../model/held-record.ts';
 import type { Instance } from '../model/instance.ts';
 import type { LeaseRecord } from '../model/lease-record.ts';
 import type { Silent } from './succession.ts';
@@ -13,6 +14,7 @@ export interface Loss extends Silent {
   readonly value: string;
   readonly lease: LeaseRecord;
   readonly expiredRevision: number;
+  readonly agent: SilentAgent | undefined;
   /** When the keeper saw the expiry, on its monotonic clock. */
   readonly atMs: number;
 }

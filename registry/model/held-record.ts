@@ -6,6 +6,16 @@ import type { Hold } from './instance.ts';
 import { registryPrefix } from './keeper-keys.ts';
 import { defaultPrefix, instanceKey, servicesPrefix } from './key-layout.ts';
 
+/** The agent whose lease has expired, as the record of that lease describes it. */
+export interface SilentAgent {
+  readonly node: string;
+  readonly address: string;
+  /** Unknown for agents of version 0.2. */
+  readonly hostName: string | undefined;
+  /** The store revision at which the record of the lease was created. */
+  readonly leaseRevision: number;
+}
+
 export interface HeldRecord extends Hold {
   /** The value that the instance had when its lease expired. */
   readonly value: string;
@@ -16,6 +26,7 @@ export interface HeldRecord extends Hold {
   readonly holder?: string;
   /** The store revision at which the lease expired. Absent in records of older versions. */
   readonly expiredRevision?: number;
+  readonly agent?: SilentAgent | undefined;
 }
 
 /** The prefix of all held instances, or of those of one service. */
@@ -42,16 +53,15 @@ export function keyOfHeld(key: string, prefix: string = defaultPrefix): string |
 }
 
 export function formatHeldRecord(record: HeldRecord): string {
-  const { sinceMs, untilMs, reason, value, holder, expiredRevision } = record;
-  return JSON.stringify({ sinceMs, untilMs, reason, value, holder, expiredRevision });
+  const { sinceMs, untilMs, reason, value, holder, expiredRevision, agent } = record;
+  return JSON.stringify({ sinceMs, untilMs, reason, value, holder, expiredRevision, agent });
 }
 
 /** Undefined if the value is not a record. */
 export function parseHeldRecord(text: Buffer): HeldRecord | undefined {
   try {
-    const { expiredRevision, holder, sinceMs, untilMs, reason, value } = JSON.parse(text.toString()) as Partial<
-      Record<string, unknown>
-    >;
+    const fields = JSON.parse(text.toString()) as Partial<Record<string, unknown>>;
+    const { agent, expiredRevision, holder, sinceMs, untilMs, reason, value } = fields;
     if (typeof sinceMs !== 'number' || typeof untilMs !== 'number' || typeof value !== 'string') return undefined;
     return {
       sinceMs,
@@ -60,8 +70,15 @@ export function parseHeldRecord(text: Buffer): HeldRecord | undefined {
       reason: typeof reason === 'string' ? reason : '',
       ...(typeof holder === 'string' ? { holder } : {}),
       ...(typeof expiredRevision === 'number' ? { expiredRevision } : {}),
+      ...agentField(agent),
     };
   } catch {
     return undefined;
   }
+}
+
+function agentField(value: unknown): Pick<HeldRecord, 'agent'> {
+  const { node, address, hostName, leaseRevision } = Object(value) as Partial<Record<string, unknown>>;
+  if (typeof node !== 'string' || typeof address !== 'string' || typeof leaseRevision !== 'number') return {};
+  return { agent: { node, address, hostName: typeof hostName === 'string' ? hostName : undefined, leaseRevision } };
 }

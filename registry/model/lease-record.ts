@@ -7,6 +7,9 @@
 import { leasesPrefix } from './keeper-keys.ts';
 import { defaultPrefix } from './key-layout.ts';
 
+/** The `holder` of an agent's lease. */
+export const agentHolder = 'agent';
+
 /** Where the holder of a lease runs, and in which release. Only agents say so, and none before version 0.3. */
 export interface HolderPlace {
   /** The address of its node. */
@@ -27,6 +30,11 @@ export interface LeaseRecord extends HolderPlace {
   readonly since: number;
   /** Its instances are dropped as soon as it expires. */
   readonly dropExpired?: boolean | undefined;
+  /**
+   * The agent has registered all its instances under this lease, so the holds from its older leases
+   * can end. No agent before version 0.3 says so.
+   */
+  readonly isComplete?: boolean | undefined;
 }
 
 /** `/rollcall/registry/leases/host-a~694d8f0a`. The node comes first, for permissions. */
@@ -39,7 +47,8 @@ export function leaseRecordsOf(node: string, prefix: string = defaultPrefix): st
   return `${leasesPrefix(prefix)}${node}~`;
 }
 
-export function formatLeaseRecord({ node, holder, ttlSeconds, since, dropExpired, ...place }: LeaseRecord): string {
+export function formatLeaseRecord(record: LeaseRecord): string {
+  const { node, holder, ttlSeconds, since, dropExpired, isComplete, ...place } = record;
   return JSON.stringify({
     node,
     holder,
@@ -47,6 +56,7 @@ export function formatLeaseRecord({ node, holder, ttlSeconds, since, dropExpired
     since,
     ...(dropExpired ? { dropExpired } : {}),
     ...placeIn(place),
+    ...(isComplete ? { isComplete } : {}),
   });
 }
 
@@ -59,9 +69,9 @@ function placeIn({ address, hostName, process, release }: Partial<Record<keyof H
 /** Undefined if the value is not a record. */
 export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
   try {
-    const { node, holder, ttlSeconds, since, dropExpired, ...place } = JSON.parse(value.toString()) as Partial<
-      Record<string, unknown>
-    >;
+    const { node, holder, ttlSeconds, since, dropExpired, isComplete, ...place } = JSON.parse(
+      value.toString(),
+    ) as Partial<Record<string, unknown>>;
     if (typeof node !== 'string' || typeof ttlSeconds !== 'number' || !(ttlSeconds > 0)) return undefined;
     return {
       node,
@@ -70,6 +80,7 @@ export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
       since: typeof since === 'number' ? since : 0,
       ...(dropExpired === true ? { dropExpired } : {}),
       ...placeIn(place),
+      ...(isComplete === true ? { isComplete } : {}),
     };
   } catch {
     return undefined;

@@ -635,3 +635,35 @@ test('two hosts with one node name are a warning, an agent that starts again is 
   t.is(warnings.length, 1);
   t.regex(warnings[0]!, /another agent has the same node name "localhost"\..* set a different --node on each host/);
 });
+
+const agentHolder = { node: 'host-a', name: 'agent', dropExpired: false };
+const isComplete = (cluster: DistantCluster): boolean => cluster.contents().join().includes('"isComplete":true');
+
+test('the record of the lease says that it is complete only after all records, and then rests', async (t) => {
+  const { clock, cluster, start } = world();
+  const registrar = start(undefined, agentHolder);
+  registrar.setDesired(records({ '/a': '1' }));
+  await clock.runFor(100);
+  t.false(isComplete(cluster), 'the owner may still recover records');
+  registrar.change(records({ '/b': '2' }));
+  registrar.complete({ replacesPredecessor: true });
+  await clock.runFor(600_000);
+  t.true(isComplete(cluster));
+  const puts = cluster.calls.filter((call) => call.startsWith('put'));
+  t.deepEqual(
+    puts.map((call) => /\/(a|b|leases)\b/.exec(call)?.[1]),
+    ['leases', 'a', 'b', 'leases'],
+  );
+});
+
+test('without a predecessor, only a later lease says that it is complete', async (t) => {
+  const { clock, cluster, start } = world();
+  const registrar = start(undefined, agentHolder);
+  registrar.setDesired(records({ '/a': '1' }));
+  registrar.complete({ replacesPredecessor: false });
+  await clock.runFor(100);
+  t.false(isComplete(cluster));
+  cluster.leases.clear();
+  await clock.runFor(20_000);
+  t.true(isComplete(cluster));
+});

@@ -1,0 +1,74 @@
+// Knows which agents have registered everything under which lease, from the records of their
+// leases. What such an agent had under an older lease and has not registered again is not wanted any
+// more, so it is not held. Namesakes have another address, or another host name.
+
+import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import type { HeldRecord, SilentAgent } from '../model/held-record.ts';
+import type { Instance } from '../model/instance.ts';
+import { leasesPrefix } from '../model/keeper-keys.ts';
+import { agentHolder, type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
+import { eachBelow, type TaskOptions } from './keeper-calls.ts';
+
+/** More are forgotten, the oldest first. */
+const agentsMax = 50_000;
+
+export class ReturnedAgents {
+  readonly #options: TaskOptions;
+  /** The newest complete lease, by node and address. It counts even when it has ended. */
+  readonly #complete = new Map<string, Pick<SilentAgent, 'hostName' | 'leaseRevision'>>();
+
+  constructor(options: TaskOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects if the cluster does not answer. */
+  async load(): Promise<void> {
+    const { prefix, service } = this.#options;
+    await eachBelow(service, { below: leasesPrefix(prefix) }, (kv) => this.#add(kv));
+  }
+
+  /** Returns whether an agent has become complete. */
+  see(events: readonly Event[]): boolean {
+    const leases = leasesPrefix(this.#options.prefix);
+    let hasChanged = false;
+    for (const { type, kv } of events) {
+      if (type === EventEventType.PUT && kv?.key.toString().startsWith(leases) && this.#add(kv)) hasChanged = true;
+    }
+    return hasChanged;
+  }
+
+  /** Whether the agent has registered everything under a newer lease. */
+  isBack(agent: SilentAgent | undefined): boolean {
+    const complete = agent && this.#complete.get(`${agent.node} ${agent.address}`);
+    if (agent === undefined || complete === undefined) return false;
+    const isSame = agent.hostName === undefined || agent.hostName === complete.hostName;
+    return isSame && complete.leaseRevision > agent.leaseRevision;
+  }
+
+  #add({ createRevision, value }: KeyValue): boolean {
+    const record = parseLeaseRecord(value);
+    if (record?.holder !== agentHolder || !record.isComplete || record.address === undefined) return false;
+    const name = `${record.node} ${record.address}`;
+    if (createRevision <= (this.#complete.get(name)?.leaseRevision ?? 0)) return false;
+    this.#complete.delete(name);
+    this.#complete.set(name, { hostName: record.hostName, leaseRevision: createRevision });
+    if (this.#complete.size > agentsMax) this.#complete.delete(this.#complete.keys().next().value!);
+    return true;
+  }
+}
+
+/** Undefined if the holder is no agent, or if nothing tells it from a namesake. */
+export function silentAgent(
+  lease: Pick<LeaseRecord, 'address' | 'holder' | 'hostName' | 'node'>,
+  instance: Instance,
+  leaseRevision: number,
+): SilentAgent | undefined {
+  // The lease records of version 0.2 have no address.
+  const { address = instance.onHostAddress ? instance.address : undefined, holder, hostName, node } = lease;
+  return holder === agentHolder && address !== undefined ? { node, address, hostName, leaseRevision } : undefined;
+}
+
+/** A keeper of version 0.2 names no agent. Then every lease after the held record counts as newer. */
+export function agentOfHold(record: HeldRecord, instance: Instance, heldRevision: number): SilentAgent | undefined {
+  return record.agent ?? silentAgent({ node: instance.node, holder: record.holder ?? '' }, instance, heldRevision);
+}
