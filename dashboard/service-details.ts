@@ -11,6 +11,7 @@ import { shellWord } from '../common/shell-word.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import { type ExplainedInstance, explain } from '../registry/journal/explanation.ts';
+import { labelOfService } from '../registry/model/dns-label.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { servicePrefix } from '../registry/model/key-layout.ts';
@@ -73,6 +74,17 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
     ...(entry === undefined ? {} : { dns: dnsAnswer(entry, dns, answered) }),
     command: `rollcall explain ${shellWord(name)}`,
   };
+}
+
+/** The name of the other system to which this instance belongs, if it does. */
+export function foreignLayoutOf(catalog: Catalog, service: string, slot: string): string | undefined {
+  const members = [...(catalog.service(labelOfService(service))?.whole().members() ?? [])];
+  return [
+    ...foreignLayoutsOf(
+      catalog,
+      members.filter(({ instance }) => instance.slot === slot),
+    ).values(),
+  ][0];
 }
 
 /** The names of the layouts of those members whose keys belong to other systems. */

@@ -6,10 +6,10 @@ import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts
 export function goneAdvice(end: JournalEntry): string {
   const { actor, event, node } = end;
   const place = node === '' ? 'its host' : node;
-  if (event === 'expired') {
-    return `start ${place}, or the agent there: it registers the instance again; nothing if it is gone for good`;
+  if (isLost(end)) {
+    const also = event === 'expired' ? '' : 'the service, and ';
+    return `on ${place}, start ${also}what registered it (the agent, or "rollcall run"); nothing if it is gone for good`;
   }
-  if (isLost(end)) return `start the service on ${place}, and the agent there; nothing if it is gone for good`;
   if (actor !== '') return '';
   return (
     'if that was a mistake, register it again; who did it left no name, so look at the audit log of the core ' +
