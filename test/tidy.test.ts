@@ -59,6 +59,9 @@ test('imports go one way: every folder knows only what it may', (t) => {
     ['registry/model/', /^(registry\/model|common)\//],
     ['registry/keeper/', /^(registry\/(model|keeper)|common)\//],
     ['registry/journal/', /^(registry\/(model|keeper|journal)|common)\//],
+    ['registry/catalog/', /^(registry\/(model|catalog)|registry\/sites\/site-options|common)[/.]/],
+    ['registry/resolve/', /^(registry\/(model|catalog|resolve)|common)\//],
+    ['registry/follow/', /^(registry\/(model|catalog|follow|sites)|common)\//],
     ['registry/', /^(registry|common)\//],
     ['dashboard/', /^(dashboard|registry|common)\//],
     ...['server', 'agent', 'proxy', 'dns', 'cli', 'ui'].map((role): [string, RegExp] => [
@@ -76,6 +79,22 @@ test('imports go one way: every folder knows only what it may', (t) => {
     }
   }
   t.deepEqual(wrong, []);
+});
+
+test('interfaces ask the resolver, and cannot import what feeds it or ranks for it', (t) => {
+  const feeds = /^registry\/(follow\/|resolve\/placements?\.ts)/;
+  const outside = all.filter(({ path }) => !/^(registry|test)\//.test(path));
+  t.deepEqual(
+    outside.flatMap(({ path, imports }) =>
+      imports.filter((name) => feeds.test(name)).map((name) => `${path}: ${name}`),
+    ),
+    [],
+  );
+  const ranking = outside.filter(({ code }) => /\b(rankTiers|gradeOf|registry\.(home|datacenters))\b/.test(code));
+  t.deepEqual(
+    ranking.map(({ path }) => path),
+    [],
+  );
 });
 
 test('only one file imports the RocksDB binding', (t) => {
