@@ -5,6 +5,7 @@ import { nodeDrain, serviceDrain } from './service/drain.ts';
 import { explain } from './service/explain.ts';
 import { serviceHistory } from './service/history.ts';
 import { serviceList } from './service/list.ts';
+import { nodeForget } from './service/node-forget.ts';
 import { nodeList } from './service/node-list.ts';
 import { serviceRegister } from './service/register.ts';
 import { serviceRelease } from './service/release.ts';
@@ -60,6 +61,7 @@ export const registryVerbs: readonly Verb[] = [
   serviceRelease,
   serviceDrain,
   nodeDrain,
+  nodeForget,
   nodeList,
   serviceHistory,
   serviceWatch,

@@ -11,7 +11,6 @@ const noGossip = 'agents do not join each other, they only need the cluster';
 /** What a path below `/v1/` begins with, and why there is nothing. */
 const reasons: ReadonlyMap<string, string> = new Map([
   ['agent/connect', noMesh],
-  ['agent/force-leave', noGossip],
   ['agent/join', noGossip],
   ['agent/leave', 'to stop an agent, send it SIGTERM, or SIGINT to remove its services as well'],
   ['agent/metrics', 'use /metrics'],

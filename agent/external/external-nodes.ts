@@ -10,6 +10,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
+import { forgetNode } from '../../registry/forget-node.ts';
 import { type ChangeNote, noteOperation } from '../../registry/model/change-note.ts';
 import { requestSource } from '../api/consul-registration.ts';
 import type { IgnoredFields } from '../api/ignored-fields.ts';
@@ -71,11 +72,24 @@ export class ExternalNodes {
     const ignored: Problem[] = [];
     const removal = readBody(body, readExternalRemoval, ignored);
     this.#options.ignored.log({ node: removal.name }, ignored);
+    if (removal.serviceId === undefined && removal.checkId === undefined) await this.forget(removal.name);
     await this.#change(removal.name, noteBy(by, this.#options.node, true), async (before) => {
       const problem = await removalProblem(this.#options, before, removal).catch(refuse);
       if (problem !== undefined) throw new Refusal(409, problem);
       return withoutRemoved(before, removal, this.#options.clock.wallMs());
     });
+  }
+
+  /** Removes a host from the lists if it has failed. Resolves with whether it had. */
+  async forget(name: string): Promise<boolean> {
+    const { registry, service } = this.#options;
+    const catalog = await registry.current();
+    const node = catalog.failed.node(name);
+    if (node === undefined) return false;
+    const { revision } = catalog;
+    await forgetNode(service, node.name, () => outgoingCall({ timeoutMs: callTimeoutMs })).catch(refuse);
+    await registry.reached(revision + 1, shownWithinMs);
+    return true;
   }
 
   async #change(

@@ -1,4 +1,4 @@
-// Sets the marks of drained instances, or takes them back.
+// Sets the marks of drained instances and nodes, or takes them back.
 
 import {
   DeleteRangeRequest,
@@ -7,7 +7,12 @@ import {
   RangeRequest,
   RequestOp,
 } from '../../common/api/generated/messages.ts';
-import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../../registry/model/drained-instances.ts';
+import {
+  drainedKey,
+  drainedNodesPrefix,
+  drainedTtlSeconds,
+  formatDrainedMark,
+} from '../../registry/model/drained-instances.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
@@ -20,14 +25,17 @@ export interface Marked {
   readonly slot: string;
 }
 
-/**
- * Sets the marks, or takes them back. Resolves with the revision from which on they are set.
- * `command`: for the journal.
- */
+export interface MarkChange {
+  readonly isDrained: boolean;
+  /** For the journal. */
+  readonly command: string;
+}
+
+/** Sets the marks, or takes them back. Resolves with the revision from which on they are set. */
 export async function markDrained(
   session: Session,
   instances: readonly Marked[],
-  { isDrained, command }: { readonly isDrained: boolean; readonly command: string },
+  { isDrained, command }: MarkChange,
 ): Promise<number> {
   const { client, clock } = session;
   const value = Buffer.from(formatDrainedMark(clock.wallMs()));
@@ -46,4 +54,14 @@ export async function markDrained(
   if (last === undefined) return 0;
   const request = RangeRequest.create({ key: Buffer.from(drainedKey(last.service, last.slot)), keysOnly: true });
   return (await orExit(client.range(request, session.call()))).kvs[0]?.modRevision ?? 0;
+}
+
+/** The mark has no lease: it lasts until it is taken back. */
+export async function markNode(session: Session, node: string, { isDrained, command }: MarkChange): Promise<void> {
+  const key = Buffer.from(drainedNodesPrefix() + node);
+  const value = Buffer.from(formatDrainedMark(session.clock.wallMs()));
+  const operation = isDrained
+    ? RequestOp.create({ requestPut: PutRequest.create({ key, value }) })
+    : RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) });
+  await changeWithNote(session, [operation], command);
 }

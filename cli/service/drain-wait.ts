@@ -1,11 +1,18 @@
 // Waits until drained instances can be stopped: every DNS responder and proxy has confirmed the
 // drain, the answers that clients may still use have expired, and the requests that proxies had at
-// the instances are over. Meanwhile it says on stderr what it waits for.
+// the instances are over, here and in the other datacenters. Meanwhile it says on stderr what it waits for.
 
 import { printableLine } from '../../common/printable-text.ts';
-import { type Drain, type DrainProgress, drainProgress } from '../../registry/catalog/drain-progress.ts';
+import {
+  combinedProgress,
+  type Drain,
+  type DrainProgress,
+  drainProgress,
+} from '../../registry/catalog/drain-progress.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
+import { RemoteDrain } from './remote-drains.ts';
 
 const pollMs = 200;
 /** The first line of progress comes after this time, and others only for a change. */
@@ -14,12 +21,29 @@ const namesMax = 5;
 
 /** `timeoutMs` limits the wait for confirmations and requests, not that for the TTL. */
 export async function awaitDrain(session: Session, drain: Drain, timeoutMs: number): Promise<DrainProgress> {
-  const { client, clock, out } = session;
+  const { datacenters } = (await readRoutingIfAllowed(session)).table;
+  const remotes = Array.from(datacenters.values(), (record) => new RemoteDrain(session, record));
+  const read = async (): Promise<DrainProgress> => {
+    const own = orExit(drainProgress(session.client, drain, session.call()));
+    return combinedProgress(await Promise.all([own, ...remotes.map((remote) => remote.progress(drain))]));
+  };
+  try {
+    return await poll(session, read, timeoutMs);
+  } finally {
+    await Promise.all(remotes.map((remote) => remote.close()));
+  }
+}
+
+async function poll(
+  { clock, out }: Session,
+  read: () => Promise<DrainProgress>,
+  timeoutMs: number,
+): Promise<DrainProgress> {
   const beganMs = clock.monotonicMs();
   let confirmedAtMs: number | undefined;
   let reported = { text: '', atMs: beganMs };
   for (;;) {
-    const progress = await orExit(drainProgress(client, drain, session.call()));
+    const progress = await read();
     const { missing, ttlSeconds } = progress;
     const nowMs = clock.monotonicMs();
     if (missing.length === 0) confirmedAtMs ??= nowMs;

@@ -1,14 +1,21 @@
 // `service drain` and `node drain`: take instances out of the answers without stopping them, and
 // return when nobody gets them any more, and the requests of proxies there are over.
 
+import { isDenied } from '../../common/client/is-denied.ts';
+import { goneForMs } from '../../registry/journal/explanation.ts';
+import { drainedNodesPrefix, drainedPrefix } from '../../registry/model/drained-instances.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { usageError } from './arguments.ts';
-import { type Marked, markDrained } from './drain-marks.ts';
+import { type Marked, markDrained, markNode } from './drain-marks.ts';
 import { awaitDrain, openText } from './drain-wait.ts';
 import { findInstance } from './find-instance.ts';
-import { readRegistry } from './registry-read.ts';
+import { readJournalIfPossible } from './journal-read.ts';
+import { readNodes } from './node-read.ts';
+import { readRegistry, readRows } from './registry-read.ts';
 
 const options = {
   undo: flag('return the instance again'),
@@ -26,20 +33,25 @@ const details =
   'Returns when every DNS responder and proxy has confirmed that it no longer returns the instance, the TTL of\n' +
   'older answers has passed, and the HTTP requests and gRPC calls that proxies had there are over. After --timeout,\n' +
   'it names what is missing and exits with 1. Connections of routes, tunnels and WebSockets stay, and are named.\n' +
-  'It lasts until --undo, or until the instance is deregistered.';
+  'It also waits for the other datacenters, and names those that it cannot read.\n';
 
 export const serviceDrain = defineVerb({
   name: 'service drain',
   usage: 'NAME ID [flags]',
   summary: 'takes an instance out of the answers, and waits until no client gets it',
-  details,
+  details: `${details}It lasts until --undo, or until the instance is deregistered.`,
   options,
   async run({ args, values, session }) {
     const [service, id, ...more] = args;
     if (!service || !id || more.length > 0) {
       throw usageError('service drain needs two arguments, the name of the service and the id of the instance');
     }
-    const { slot } = await findInstance(session, service, id);
+    const { instances, slot } = await findInstance(session, service, id);
+    const { instance } = instances.find((each) => each.instance.slot === slot) ?? {};
+    if (values.undo && instance?.isNodeDrained) {
+      const advice = `"rollcall node drain ${instance.node} --undo" takes that back`;
+      throw new ExitError(exitCodes.error, `${service}/${id} is drained with its whole node; ${advice}`);
+    }
     await drain(session, [{ service, slot }], {
       ...values,
       what: `${service}/${id}`,
@@ -53,19 +65,47 @@ export const nodeDrain = defineVerb({
   name: 'node drain',
   usage: 'NODE [flags]',
   summary: 'takes all instances on a node out of the answers, and waits until no client gets them',
-  details,
+  details: `${details}It lasts until --undo, also over restarts and for instances that are registered later.`,
   options,
   async run({ args, values, session }) {
     const [node, ...more] = args;
     if (!node || more.length > 0) throw usageError('node drain needs one argument, the name of the node');
-    const { instances } = await readRegistry(session);
-    const own = instances.filter(({ instance }) => instance.node === node).map(({ instance }) => instance);
-    if (own.length === 0) throw new ExitError(exitCodes.error, `node "${node}" has no instances`);
+    const instancesThere = async (): Promise<readonly Instance[]> =>
+      (await readRegistry(session)).instances.map(({ instance }) => instance).filter((each) => each.node === node);
+    if ((await instancesThere()).length === 0 && !(await isKnownNode(session, node))) {
+      throw new ExitError(exitCodes.error, `node "${node}" has no instances`);
+    }
+    const command = `rollcall node drain${values.undo ? ' --undo' : ''}`;
+    await markNode(session, node, { isDrained: !values.undo, command }).catch((error: Error) => {
+      if (!isDenied(error.cause)) throw error;
+      session.out.complain(
+        `Warning: this user may not write ${drainedNodesPrefix()}, so only the present instances change`,
+      );
+    });
+    // Their own marks are what readers confirm, and all that releases before 0.3 know.
+    const own = await instancesThere();
     const what = `${own.length} ${own.length === 1 ? 'instance' : 'instances'} on ${node}`;
+    if (values.undo) await markDrained(session, await leftMarks(session, node, own), { isDrained: false, command });
     await drain(session, own, { ...values, what, command: 'rollcall node drain' });
     return 0;
   },
 });
+
+/** A node without instances may be drained in advance, or while it is switched off. */
+async function isKnownNode(session: Session, node: string): Promise<boolean> {
+  const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
+  return (await readNodes(session, { instances: [], entries })).some((listed) => listed.node === node);
+}
+
+/** The marks of instances that this node has lost since. They would apply when those return. */
+async function leftMarks(session: Session, node: string, present: readonly Marked[]): Promise<readonly Marked[]> {
+  const { rows } = await readRows(session, drainedPrefix());
+  return rows.flatMap(({ key }) => {
+    const [service = '', slot = ''] = key.toString().slice(drainedPrefix().length).split('/');
+    const isPresent = present.some((each) => each.service === service && each.slot === slot);
+    return nodeOfSlot(slot) === node && !isPresent ? [{ service, slot }] : [];
+  });
+}
 
 interface DrainRequest {
   readonly undo: boolean;

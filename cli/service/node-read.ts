@@ -1,5 +1,7 @@
 // Reads the nodes of the registry, with those that disappeared in the last day.
 
+import { drainedNodesPrefix } from '../../registry/model/drained-instances.ts';
+import { failedNodesPrefix, forgottenNodesPrefix } from '../../registry/model/failed-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { leasesPrefix } from '../../registry/model/keeper-keys.ts';
@@ -8,7 +10,7 @@ import { type LeaseRecord, parseLeaseRecord } from '../../registry/model/lease-r
 import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import type { Session } from '../session.ts';
 import { type ListedNode, nodeRows } from './node-rows.ts';
-import { readRows } from './registry-read.ts';
+import { readRows, readRowsIfAllowed } from './registry-read.ts';
 
 /** The records of nodes that can be read. */
 export async function recordedNodes(session: Session): Promise<readonly Node[]> {
@@ -30,5 +32,19 @@ export async function readNodes(
 ): Promise<ListedNode[]> {
   const nodes = await recordedNodes(session);
   const leases = await recordedLeases(session);
-  return nodeRows({ nodes, leases, instances, entries, nowMs: session.clock.wallMs() });
+  const [failed, forgotten, drained] = await Promise.all(
+    [failedNodesPrefix(), forgottenNodesPrefix(), drainedNodesPrefix()].map(async (prefix) => {
+      const rows = await readRowsIfAllowed(session, prefix);
+      return new Map(rows.map(({ key, modRevision }) => [key.toString().slice(prefix.length), modRevision]));
+    }),
+  );
+  return nodeRows({
+    nodes,
+    leases,
+    instances,
+    entries: entries.filter(({ kind, name, revision }) => kind !== 'node' || revision > (forgotten!.get(name) ?? -1)),
+    failed: new Set(failed!.keys()),
+    drained: new Set(drained!.keys()),
+    nowMs: session.clock.wallMs(),
+  });
 }

@@ -19,7 +19,7 @@ export interface ListedNode {
   readonly total: number;
   /** Only if it is gone: `deregistered` if its agent stopped on purpose. */
   readonly end?: 'expired' | 'deregistered';
-  /** Why it is gone, or the problem of one of its instances; otherwise empty. */
+  /** Why it is gone, that it is drained, or the problem of one of its instances; otherwise empty. */
   readonly cause: string;
 }
 
@@ -29,11 +29,15 @@ export interface NodeFacts {
   readonly instances: readonly Instance[];
   /** The journal of the time in which a node that is gone is worth mentioning. */
   readonly entries: readonly JournalEntry[];
+  /** The names of the nodes that are listed as failed, and of those that are drained. */
+  readonly failed?: ReadonlySet<string>;
+  readonly drained?: ReadonlySet<string>;
   readonly nowMs: number;
 }
 
 /** Sorted by name. */
-export function nodeRows({ nodes, leases, instances, entries, nowMs }: NodeFacts): ListedNode[] {
+export function nodeRows(facts: NodeFacts): ListedNode[] {
+  const { nodes, leases, instances, entries, failed = new Set(), drained = new Set(), nowMs } = facts;
   const agents = new Map(leases.filter(({ holder }) => holder === 'agent').map((lease) => [lease.node, lease]));
   const known = new Map(nodes.map((node) => [node.name, node]));
   const last = new Map<string, JournalEntry>();
@@ -49,17 +53,21 @@ export function nodeRows({ nodes, leases, instances, entries, nowMs }: NodeFacts
     else if (!problems.has(name)) problems.set(name, problemText(instance));
     counts.set(name, count);
   }
-  const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys()]);
+  const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys(), ...failed, ...drained]);
   return [...names].sort().map((name) => {
     const end = known.has(name) ? undefined : ends.get(name);
+    const hasFailed = !known.has(name) && failed.has(name);
+    const why = end?.cause ?? (hasFailed ? 'its lease expired' : drained.has(name) ? undefined : problems.get(name));
     return {
       node: name,
       address: known.get(name)?.address ?? '',
-      status: end !== undefined ? 'gone' : known.has(name) ? 'up' : 'no agent',
+      status: end !== undefined || hasFailed ? 'gone' : known.has(name) ? 'up' : 'no agent',
       since: end?.atMs ?? upSince(agents.get(name), last.get(name), nowMs),
       ...(counts.get(name) ?? { passing: 0, total: 0 }),
-      ...(end === undefined ? {} : { end: end.event === 'expired' ? 'expired' : 'deregistered' }),
-      cause: end?.cause ?? problems.get(name) ?? '',
+      ...(end === undefined && !hasFailed
+        ? {}
+        : { end: hasFailed || end?.event === 'expired' ? 'expired' : 'deregistered' }),
+      cause: [why, drained.has(name) && 'the node is drained'].filter(Boolean).join('; '),
     };
   });
 }

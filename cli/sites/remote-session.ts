@@ -12,20 +12,30 @@ import type { Session } from '../session.ts';
 /** A command that can do without a datacenter does not wait longer for it. */
 const callMsMax = 3_000;
 
+export interface OpenSession extends Session {
+  close(): Promise<void>;
+}
+
+/** Throws if the files of this host are wrong. */
+export function openRemote(session: Session, record: DatacenterRecord): OpenSession {
+  const { clock, global, random, readFile } = session;
+  const environment = { clock, random, log: silentLogger };
+  const client = remoteAccess(record, { directory: global.datacenterDir, readFile }).open(environment);
+  const call = () => session.call(Math.min(global.commandTimeout, callMsMax));
+  return { ...session, client: withFormatGuard(client, environment), call, close: () => client.close() };
+}
+
 /** Rejects if the files of this host are wrong, or if `use` does. */
 export async function inRemote<T>(
   session: Session,
   record: DatacenterRecord,
   use: (remote: Session) => Promise<T>,
 ): Promise<T> {
-  const { clock, global, random, readFile } = session;
-  const environment = { clock, random, log: silentLogger };
-  const client = remoteAccess(record, { directory: global.datacenterDir, readFile }).open(environment);
+  const remote = openRemote(session, record);
   try {
-    const call = () => session.call(Math.min(global.commandTimeout, callMsMax));
-    return await use({ ...session, client: withFormatGuard(client, environment), call });
+    return await use(remote);
   } finally {
-    await client.close();
+    await remote.close();
   }
 }
 

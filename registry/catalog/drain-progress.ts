@@ -1,19 +1,28 @@
 // Who may still return an instance that was drained: the DNS responders and proxies whose answers
 // are older than the mark. When all have confirmed it, their clients may use older answers for one
-// more TTL, and proxies may still have requests and connections at the instance.
+// more TTL, and proxies may still have requests and connections at the instance. Readers in
+// other datacenters write their records into their own clusters.
 
 import type { Call } from '../../common/api/call.ts';
 import { RangeRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
-import { type OpenTraffic, parseReaderRecord, type ReaderRecord, readersPrefix } from './reader-presence.ts';
+import {
+  type OpenTraffic,
+  parseReaderRecord,
+  type ReaderRecord,
+  type ReadPosition,
+  readersPrefix,
+} from './reader-presence.ts';
 
 export interface DrainProgress {
   /** How many have confirmed it. */
   readonly confirmed: number;
   /** The names of the others, such as `dns on host-a`. */
   readonly missing: readonly string[];
+  /** How many readers in another datacenter are of a release that does not say what it uses here. */
+  readonly unable: number;
   /** How long clients may go on using an answer. */
   readonly ttlSeconds: number;
   /** What each proxy has at each of the instances. */
@@ -26,17 +35,30 @@ export interface Drain {
   readonly revision: number;
 }
 
+/** Another datacenter whose readers may use the instances. */
+export interface RemoteReaders {
+  readonly name: string;
+  readonly service: Pick<Service, 'range'>;
+  /** The id of the cluster that has the instances, in hex. */
+  readonly clusterId: string;
+}
+
+type Reader = ReadPosition & Pick<ReaderRecord, 'name' | 'ttlSeconds'>;
+
+/** How far the readers of our own cluster are, or those of `remote`. */
 export async function drainProgress(
   service: Pick<Service, 'range'>,
   { instances, revision }: Drain,
   call: Call,
+  remote?: RemoteReaders,
 ): Promise<DrainProgress> {
-  const { kvs } = await service.range(RangeRequest.create({ ...prefixRange(readersPrefix()) }), call);
+  const { kvs } = await (remote?.service ?? service).range(RangeRequest.create(prefixRange(readersPrefix())), call);
+  const records = kvs.flatMap(({ value }) => parseReaderRecord(value) ?? []);
   const names = [...new Set(instances.map((instance) => instance.service))];
-  const followedBy = ({ follows = {} }: ReaderRecord): string[] => names.filter((name) => Object.hasOwn(follows, name));
-  const readers = kvs
-    .flatMap(({ value }) => parseReaderRecord(value) ?? [])
-    .filter((reader) => reader.follows === undefined || followedBy(reader).length > 0);
+  const followedBy = ({ follows = {} }: Reader): string[] => names.filter((name) => Object.hasOwn(follows, name));
+  const readers = (remote === undefined ? records : records.flatMap((record) => readersOfUs(record, remote))).filter(
+    (reader: Reader) => reader.follows === undefined || followedBy(reader).length > 0,
+  );
   const marked = new Map<string, number>();
   for (const name of new Set(readers.flatMap(followedBy))) {
     const marks = await service.range(
@@ -51,7 +73,7 @@ export async function drainProgress(
       ),
     );
   }
-  const isBehind = (reader: ReaderRecord): boolean =>
+  const isBehind = (reader: Reader): boolean =>
     reader.follows === undefined
       ? reader.revision < revision
       : followedBy(reader).some((name) => reader.follows![name]! < marked.get(name)!);
@@ -62,7 +84,24 @@ export async function drainProgress(
     open: open.filter((traffic) => drained.has(nameOf(traffic))),
     confirmed: readers.length - missing.length,
     missing: missing.sort(),
+    unable: remote === undefined ? 0 : records.filter(({ remotes }) => remotes === undefined).length,
     ttlSeconds: Math.max(0, ...readers.map(({ ttlSeconds }) => ttlSeconds)),
+  };
+}
+
+function readersOfUs({ name, remotes = [], ttlSeconds }: ReaderRecord, remote: RemoteReaders): readonly Reader[] {
+  const positions = remotes.filter(({ clusterId }) => clusterId === remote.clusterId);
+  return positions.map((position) => ({ ...position, name: `${name} in ${remote.name}`, ttlSeconds }));
+}
+
+/** The progress of all datacenters together. */
+export function combinedProgress(parts: readonly DrainProgress[]): DrainProgress {
+  return {
+    confirmed: parts.reduce((sum, { confirmed }) => sum + confirmed, 0),
+    unable: parts.reduce((sum, { unable }) => sum + unable, 0),
+    missing: parts.flatMap(({ missing }) => missing),
+    ttlSeconds: Math.max(0, ...parts.map(({ ttlSeconds }) => ttlSeconds)),
+    open: parts.flatMap(({ open }) => open),
   };
 }
 

@@ -25,3 +25,8 @@ export function keyOfFailed(key: string, prefix: string = defaultPrefix): string
 export function failedNodesPrefix(prefix: string = defaultPrefix): string {
   return `${registryPrefix(prefix)}failed-nodes/`;
 }
+
+/** Followed by the name of a node. Such a key says that the journal's entries before it are done with. */
+export function forgottenNodesPrefix(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}forgotten-nodes/`;
+}

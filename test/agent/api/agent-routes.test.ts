@@ -109,7 +109,7 @@ test('requests for what only Consul has say what to use instead', async (t) => {
     ['GET', 'snapshot', 404, /^no such path: \/v1\/snapshot: use "rollcall snapshot save"/],
     ['GET', 'operator/raft/configuration', 404, /rollcall member list/],
     ['PUT', 'event/fire/deploy', 404, /no events/],
-    ['PUT', 'agent/force-leave/host-b', 404, /agents do not join each other/],
+    ['PUT', 'agent/join/host-b', 404, /agents do not join each other/],
     ['GET', 'agent/monitor?loglevel=debug', 404, /standard error/],
     // There is an empty list for GET.
     ['POST', 'connect/intentions', 404, /no service mesh/],
