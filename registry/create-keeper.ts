@@ -1,6 +1,7 @@
 // The keeper with all its tasks. Every agent, DNS node and proxy creates one and is a candidate.
 
 import { journalTask } from './journal/journal-task.ts';
+import { FailedHosts } from './keeper/failed-hosts.ts';
 import { ForgetDrains } from './keeper/forget-drains.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
@@ -19,6 +20,7 @@ export function createKeeper(
   const tasks: readonly KeeperTask[] = [
     new HoldInstances({ ...options, ...probes, prefix }),
     new ForgetDrains({ ...options, prefix }),
+    new FailedHosts({ ...options, prefix }),
     new ListNames({ ...options, prefix }),
     journalTask({ ...options, prefix, reach: probes.reach }),
   ];
