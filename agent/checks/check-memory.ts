@@ -1,7 +1,9 @@
 // The state that a check keeps when its definition is edited or the agent restarts. Pure;
 // store/check-states.ts stores it. `afterAbsence` decides what remains valid after a restart.
 
+import { formatDuration } from '../../common/config/units.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
+import { type ProbeResult, probeResult } from './probe.ts';
 
 export interface CheckMemory {
   readonly status: CheckStatus;
@@ -73,7 +75,8 @@ const excusedMax = 5;
  *
  * The TTL continues while the agent is down, but reports made during that time are lost. So a
  * process that reported regularly gets time for its next report, and one whose deadline passed
- * during the absence gets a whole TTL.
+ * during the absence gets a whole TTL. After an absence longer than the TTL, nothing shows that the
+ * process still runs, so the check is critical until it reports.
  */
 export function afterAbsence(
   memory: CheckMemory,
@@ -93,17 +96,27 @@ export function afterAbsence(
   };
   if (ttlMs === undefined || silence === undefined) return recent || isCritical ? rest : undefined;
   const leftMs = Math.min(ttlMs, silence.leftMs) - ms;
-  const excused =
-    recent && silence.excused < excusedMax ? Math.min(ttlMs, timeForNextReport(silence.paceMs, leftMs)) : 0;
-  if (leftMs <= 0 && excused === 0 && !isCritical) return undefined;
+  const isExcusable = recent && ms <= ttlMs && silence.excused < excusedMax;
+  const excused = isExcusable ? Math.min(ttlMs, timeForNextReport(silence.paceMs, leftMs)) : 0;
+  const hasRunOut = leftMs <= 0 && excused === 0 && !isCritical;
   return {
-    ...rest,
+    ...(hasRunOut ? runOut(rest, ttlMs) : rest),
     silence: {
       leftMs: Math.max(leftMs, excused, 0),
       paceMs: silence.paceMs,
       excused: silence.excused + (excused > leftMs ? 1 : 0),
     },
   };
+}
+
+/** The initial status must not apply instead, because it may be `passing`. */
+function runOut({ since: _, changes = 0, ...memory }: CheckMemory, ttlMs: number): CheckMemory {
+  return { ...memory, ...noReport(ttlMs), changes: changes + 1 };
+}
+
+/** The result of a TTL check whose deadline has passed. */
+export function noReport(ttlMs: number): ProbeResult {
+  return probeResult('critical', `no report within ${formatDuration(ttlMs)}`);
 }
 
 /** Whether the processes of this host are most likely those of before the absence. */

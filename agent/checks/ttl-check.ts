@@ -2,10 +2,9 @@
 // becomes critical if it does not report within the TTL. The deadline survives a restart of the
 // agent (check-memory.ts).
 
-import { formatDuration } from '../../common/config/units.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
-import { type CheckMemory, timeForNextReport } from './check-memory.ts';
+import { type CheckMemory, noReport, timeForNextReport } from './check-memory.ts';
 import type { CheckState } from './check-runner.ts';
 import { probeOutput, probeResult } from './probe.ts';
 
@@ -90,7 +89,7 @@ export class TtlCheck {
         this.#expiry = this.#arm(Math.min(ttlMs, timeForNextReport(this.#paceMs, 0)));
         return;
       }
-      this.#become(probeResult('critical', `no report within ${formatDuration(ttlMs)}`));
+      this.#become(noReport(ttlMs));
       onMemory?.();
     });
   }

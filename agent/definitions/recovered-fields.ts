@@ -22,19 +22,23 @@ export interface Evidence {
   readonly leaseTtlMs: number;
   /** Ports of this host that receive datagrams. Consul's clients do not say which ones do. */
   readonly udpPorts: ReadonlySet<number>;
+  /** Wall-clock time, for the age of a hold. */
+  readonly nowMs: number;
 }
 
 /** In the format of a definition file. */
-export function recoveredFields(instance: Instance, { leaseTtlMs, udpPorts }: Evidence): DefinitionFields {
+export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPorts }: Evidence): DefinitionFields {
   const { address, checks, enableTagOverride, id, meta, onHostAddress, port, priority, protocol } = instance;
   const own = checks.filter(({ ofNode, type }) => !ofNode && type !== maintenanceType);
   const leaseTtl = formatDuration(leaseTtlMs);
   const isReported = ({ type }: InstanceCheck): boolean => type === 'ttl';
-  const reported = own.filter(isReported).map(({ name, status, ttlMs, ...check }) => ({
+  // A hold begins one lease time after the agent was last heard.
+  const silentMs = instance.hold === undefined ? 0 : Math.max(0, nowMs - instance.hold.sinceMs) + leaseTtlMs;
+  const reported = own.filter(isReported).map(({ name, status, ttlMs = leaseTtlMs, ...check }) => ({
     id: check.id,
     name: name ?? check.id,
-    status,
-    ttl: ttlMs === undefined ? leaseTtl : formatDuration(ttlMs),
+    status: silentMs > ttlMs ? 'critical' : status,
+    ttl: formatDuration(ttlMs),
   }));
   const isUdp = protocol === 'udp' || (onHostAddress === true && udpPorts.has(port));
   const last = {

@@ -81,7 +81,13 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<Re
     const found = instances.filter((it) => !seen.has(it.id) && !isElsewhere(it) && !files.had(it.id));
     if (found.length === 0) return;
     for (const { id } of found) seen.add(id);
-    const losses = { changed, isDamaged: isDamaged || isNew, leaseTtlMs, udpPorts: options.udpPorts() };
+    const losses = {
+      changed,
+      isDamaged: isDamaged || isNew,
+      leaseTtlMs,
+      udpPorts: options.udpPorts(),
+      nowMs: options.clock.wallMs(),
+    };
     const entries = found
       .flatMap((instance) => recoveredEntries(instance, table.row(instance.id), losses))
       .filter(([key, text]) => store.recover(key, text));

@@ -44,7 +44,7 @@ export async function heldInstances(service: Service, node: string): Promise<rea
     const held = parseHeldRecord(value);
     if (instanceKey === undefined || held?.holder !== agentHolder) return;
     const parsed = parseInstance(instanceKey, held.value);
-    if ('instance' in parsed && parsed.instance.node === node) found.push(parsed.instance);
+    if ('instance' in parsed && parsed.instance.node === node) found.push({ ...parsed.instance, hold: held });
   });
   return found;
 }

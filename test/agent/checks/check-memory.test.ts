@@ -38,17 +38,24 @@ test('a process that reports regularly has time for its next report', (t) => {
   t.is(leftAfter(reported(80_000, 1_000), 5_000), 75_000, 'never less than what was left');
 });
 
-test('a deadline that passed while the agent was away leaves the process a TTL, but not when the host started again', (t) => {
-  t.is(leftAfter(reported(10_000), 120_000), ttlMs);
-  t.is(leftAfter(reported(10_000, 5_000), 120_000), 11_000);
-  t.is(leftAfter(reported(10_000), 120_000, true), undefined);
-  t.is(leftAfter(reported(10_000), 3_600_000), undefined, 'too long ago to say anything');
+test('a deadline that passed during a short absence leaves the process time to report, but not after a reboot', (t) => {
+  t.is(leftAfter(reported(10_000), 30_000), ttlMs);
+  t.is(leftAfter(reported(10_000, 5_000), 30_000), 11_000);
+  t.is(afterAbsence(reported(10_000), ttlMs, { ms: 30_000, rebooted: true })?.status, 'critical');
+});
+
+test('after an absence longer than the TTL, the check is critical until a report, whatever its initial status', (t) => {
+  for (const paceMs of [0, 5_000]) {
+    const memory = afterAbsence({ ...reported(ttlMs, paceMs), since: 1 }, ttlMs, { ms: ttlMs + 1, rebooted: false });
+    t.like(memory, { status: 'critical', summary: 'no report within 1m30s', since: undefined, changes: 1 });
+  }
 });
 
 test('an agent that never stays up does not keep a silent process passing for ever', (t) => {
   let memory: CheckMemory | undefined = reported(10_000, 30_000);
   let restarts = 0;
-  for (; memory !== undefined; restarts++) memory = afterAbsence(memory, ttlMs, { ms: 62_000, rebooted: false });
+  for (; memory?.status === 'passing'; restarts++)
+    memory = afterAbsence(memory, ttlMs, { ms: 62_000, rebooted: false });
   t.true(restarts > 3 && restarts < 10, String(restarts));
 });
 

@@ -1,0 +1,19 @@
+import test from 'ava';
+import { recoveredFields } from '../../../agent/definitions/recovered-fields.ts';
+import type { Instance } from '../../../registry/model/instance.ts';
+import { parseInstanceValue } from '../../../registry/model/instance-value.ts';
+
+const nowMs = 1_000_000;
+
+function statusAfter(heldMs: number | undefined): unknown {
+  const checks = [{ id: 'alive', type: 'ttl', status: 'passing', output: '', ttlMs: 25_000 }];
+  const parsed = parseInstanceValue(JSON.stringify({ address: '10.0.0.1', checks }), { service: 'jobs', id: 'jobs-1' });
+  const { instance } = parsed as { readonly instance: Instance };
+  const hold = heldMs === undefined ? {} : { hold: { sinceMs: nowMs - heldMs, untilMs: nowMs, reason: '' } };
+  const fields = recoveredFields({ ...instance, ...hold }, { leaseTtlMs: 15_000, udpPorts: new Set(), nowMs });
+  return (fields.checks as readonly { readonly status: string }[])[0]?.status;
+}
+
+test('a recovered TTL check waits for a report if its agent was silent for longer than the TTL', (t) => {
+  t.deepEqual([undefined, 5_000, 11_000].map(statusAfter), ['passing', 'passing', 'critical']);
+});
