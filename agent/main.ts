@@ -120,6 +120,8 @@ async function serve(setup: Setup): Promise<RunningRole> {
       reload: () => opened.agent.reload(),
     };
   } catch (error) {
+    // As for a restart: what the last process has registered stays.
+    stopSignal = 'SIGTERM';
     await closers.close();
     throw error;
   }

@@ -9,7 +9,7 @@ import { keepSockets, keepSocketsOnRequest } from '../common/listener/kept-socke
 import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
-import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
+import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import { ProxyInstead } from '../common/serve/proxy-mode.ts';
 import { versionText } from '../common/version-text.ts';
 import { createLogger } from '../common/winston-log.ts';
@@ -28,6 +28,10 @@ export interface RunContext {
 
 export async function runRole(name: RoleName, argv: readonly string[], context: RunContext): Promise<number> {
   const { shell } = context;
+  const hasAgent = name === 'agent' || name === 'host';
+  // Loading the role takes a moment, in which a signal would end the process at once.
+  let earlySignal: StopSignal | undefined;
+  if (hasAgent) shell.onStopSignal((signal) => (earlySignal ??= signal));
   const module = await loadRole(name);
   const table = roleTable(module);
   const { prefixes } = roles[name];
@@ -41,6 +45,8 @@ export async function runRole(name: RoleName, argv: readonly string[], context: 
   const environment: RoleEnvironment = { clock: context.clock, random: context.random, log };
   const sockets = await (name === 'server' ? keepSocketsOnRequest : keepSockets)(shell.env, log);
   shell.onStopSignal(() => sockets?.leave());
+  if (earlySignal !== undefined) sockets?.leave();
+  const leavesOnTerminate = (loaded.values as { readonly leaveOnTerminate?: boolean }).leaveOnTerminate === true;
   const start = (): Promise<RunningRole> =>
     module
       .start(loaded.values as never, environment)
@@ -56,6 +62,8 @@ export async function runRole(name: RoleName, argv: readonly string[], context: 
       allocateYoung();
       shell.print(`ready: ${role.addresses.join(', ')}\n`);
     },
+    deregistersOn: hasAgent ? ['SIGINT', ...(leavesOnTerminate ? (['SIGTERM'] as const) : [])] : [],
+    earlySignal,
     shell,
     log,
     clock: context.clock,

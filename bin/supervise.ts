@@ -3,6 +3,7 @@
 // one line, exit code 1. A role that has finished its work (RoleOver) ends with 0.
 
 import type { Logger } from '../common/log.ts';
+import { atMost } from '../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { createNotifier, type Notifier } from '../common/runtime/notify.ts';
@@ -11,6 +12,9 @@ import { type ProcessShell, signalExitCode } from './process-shell.ts';
 
 /** Time limit for a clean stop; systemd's own limit is 90 s. */
 export const stopMsMax = 30_000;
+
+/** How long a role that must deregister gets to finish its start after the signal. */
+const finishStartMsMax = 10_000;
 
 /**
  * A second signal this soon after the first does not count: npm forwards the Ctrl-C that the
@@ -27,6 +31,13 @@ export interface Supervised {
   readonly start: () => Promise<RunningRole>;
   /** Called once the role is ready. */
   readonly announce: (role: RunningRole) => void;
+  /**
+   * On these signals the role removes registrations, those of its last process included. So it is
+   * stopped cleanly even if the signal comes while it starts.
+   */
+  readonly deregistersOn?: readonly StopSignal[];
+  /** A signal that came before `supervise` was called. */
+  readonly earlySignal?: StopSignal | undefined;
   readonly shell: ProcessShell;
   readonly log: Logger;
   readonly clock: Clock;
@@ -38,24 +49,30 @@ type End = { readonly signal: StopSignal } | { readonly failure: Error };
  * Resolves with the exit code. Rejects with the error of `start`, or with a StartError if the role
  * fails later.
  */
-export async function supervise({ start, announce, shell, log, clock }: Supervised): Promise<number> {
+export async function supervise(supervised: Supervised): Promise<number> {
+  const { start, announce, deregistersOn = [], earlySignal, shell, log, clock } = supervised;
   const notifier = createNotifier(shell.env, log);
   const signalled = new Promise<End>((resolve) => {
     let firstMs: number | undefined;
-    shell.onStopSignal((signal) => {
+    const listener = (signal: StopSignal): void => {
       if (firstMs === undefined) {
         firstMs = clock.monotonicMs();
         resolve({ signal });
       } else if (clock.monotonicMs() - firstMs > sameSignalMs) {
         shell.exit(signalExitCode(signal));
       }
-    });
+    };
+    shell.onStopSignal(listener);
+    if (earlySignal !== undefined) listener(earlySignal);
   });
   const notices = startNotices({ clock, log, notifier });
-  const started = await Promise.race([start(), signalled]).finally(() => notices.cancel());
+  const starting = start();
+  const started = await Promise.race([starting, signalled]).finally(() => notices.cancel());
   if ('signal' in started || 'failure' in started) {
+    const mustStop = 'signal' in started && deregistersOn.includes(started.signal);
+    const stopped = mustStop ? await stopOnceStarted(starting, started.signal, supervised) : true;
     log.info('stopped before it was ready');
-    return 0;
+    return stopped ? 0 : 1;
   }
   shell.onReloadSignal(() => reload(started, log));
   const ended = Promise.race([signalled, started.failed.then((failure): End => ({ failure }))]);
@@ -76,6 +93,24 @@ export async function supervise({ start, announce, shell, log, clock }: Supervis
   }
   if ('failure' in end) throw new StartError(end.failure.message, { cause: end.failure });
   return stopped ? 0 : 1;
+}
+
+/** Returns false if the role has started, but could not be stopped. */
+async function stopOnceStarted(
+  starting: Promise<RunningRole>,
+  signal: StopSignal,
+  { clock, log }: Supervised,
+): Promise<boolean> {
+  let role: RunningRole | undefined;
+  let problem = `it did not start within ${finishStartMsMax} ms`;
+  const settled = starting.then(
+    (started) => (role = started),
+    (error: unknown) => (problem = messageOf(error)),
+  );
+  await atMost(clock, finishStartMsMax, settled);
+  if (role !== undefined) return stopInTime(() => role!.stop(signal), clock, log);
+  log.warn('could not deregister; the registrations expire with their lease', { error: problem });
+  return true;
 }
 
 /** Waits until the role is ready. Returns false if it ended before that. */

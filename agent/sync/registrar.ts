@@ -202,8 +202,8 @@ export class Registrar {
   }
 
   /**
-   * Removes everything at once by revoking the lease. Gives up after `timeoutMs` if the cluster
-   * does not answer.
+   * Removes everything at once by revoking the lease, and those of the last process that still
+   * exist. Gives up after `timeoutMs` if the cluster does not answer.
    */
   async stop(timeoutMs: number): Promise<void> {
     if (this.#stopped) return;
@@ -211,10 +211,16 @@ export class Registrar {
     // Without a lease, there is almost nothing to remove: only a grant whose response has not
     // arrived yet.
     const patienceMs = this.#leaseId === undefined ? Math.min(timeoutMs, unregisteredPatienceMs) : timeoutMs;
+    const { clock, service } = this.#options;
+    const retired = atMost(
+      clock,
+      timeoutMs,
+      this.#retired.revokeAll(service, (id) => this.#goodbye(id)),
+    );
     if (this.#leaseId !== undefined) await this.#goodbye(this.#leaseId);
     // The keeper first waits for a grant in progress, which may take longer than the caller can
     // wait.
-    await withDeadline(this.#options.clock, patienceMs, this.#keeper.revoke(patienceMs));
+    await withDeadline(clock, patienceMs, this.#keeper.revoke(patienceMs)).finally(() => retired);
   }
 
   /**

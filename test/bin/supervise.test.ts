@@ -48,6 +48,7 @@ function stage(
     start?: () => Promise<RunningRole>;
     reload?: () => Promise<void>;
     readiness?: Readiness;
+    deregistersOn?: readonly StopSignal[];
   } = {},
 ): Stage {
   const shell = new FakeShell();
@@ -79,6 +80,7 @@ function stage(
       events.push('ready');
       announce();
     },
+    deregistersOn: options.deregistersOn ?? [],
     shell,
     log: options.log ?? silentLogger,
     clock: options.clock ?? realClock,
@@ -116,6 +118,24 @@ test('a signal before the role is ready ends without waiting for it', async (t) 
   shell.signal('SIGTERM');
   t.is(await end, 0);
   t.deepEqual(events, []);
+});
+
+test('a role that deregisters on a signal finishes its start, and is stopped without being announced', async (t) => {
+  const starting: Stage = stage({
+    deregistersOn: ['SIGINT'],
+    start: () => new Promise((resolve) => setImmediate(() => resolve(starting.role))),
+  });
+  starting.shell.signal('SIGINT');
+  starting.finishStop();
+  t.is(await starting.end, 0);
+  t.deepEqual(starting.events, ['stop']);
+});
+
+test('a start that hangs does not keep such a role from ending', async (t) => {
+  const clock = new SimulatedClock();
+  const { shell, end } = stage({ clock, deregistersOn: ['SIGINT'], start: () => new Promise(() => {}) });
+  shell.signal('SIGINT');
+  t.is(await clock.outcome(end), 0);
 });
 
 test('a role is announced once it is ready, and says now and then what it waits for until then', async (t) => {

@@ -667,3 +667,17 @@ test('without a predecessor, only a later lease says that it is complete', async
   await clock.runFor(20_000);
   t.true(isComplete(cluster));
 });
+
+test('a stop before the first pass removes the records of the last process, as a goodbye', async (t) => {
+  const { clock, cluster, start } = world();
+  const journal = memoryJournal();
+  const first = start(journal, agentHolder);
+  first.setDesired(records({ '/a': '1' }));
+  await clock.runFor(100);
+  await clock.outcome(first.handOver(1_000));
+  await stopped(clock, start(memoryJournal(journal.saved), agentHolder));
+  t.deepEqual(cluster.contents(), []);
+  const [goodbye, removal] = cluster.etcd.history.slice(-2).map(({ kv }) => kv!);
+  t.is(removal!.key.toString(), '/a');
+  t.true(goodbye!.modRevision < removal!.modRevision);
+});
