@@ -1,4 +1,5 @@
 import test from 'ava';
+import { apiError } from '../../../common/api/errors.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { Datacenter } from '../../../registry/follow/datacenter.ts';
 import { skydnsLayout } from '../../../registry/model/foreign-layouts.ts';
@@ -92,4 +93,18 @@ test('subscribers hear of changes that were missed while the store was wiped and
   t.true(calls.length > 0);
   t.is(catalog.serviceRevision('web'), etcd.revision);
   t.true(etcd.revision < before);
+});
+
+test('a forbidden layout of another system does not stop the others, and allows no denial', async (t) => {
+  const { clock, etcd, feed } = feeding();
+  t.teardown(() => feed.close());
+  etcd.put('/rollcall/services/web/1', '10.0.0.1:80');
+  const { range } = etcd.service;
+  etcd.service.range = (request, call) =>
+    request.key.includes('/skydns/') ? Promise.reject(apiError('permissionDenied')) : range(request, call);
+  feed.connect(etcd.service);
+  await clock.runFor(2 * staleForMs);
+  t.deepEqual([feed.freshness, feed.lostForMs, feed.obstacleTo({ service: 'web' })], ['live', 0, undefined]);
+  t.regex(feed.doubtAbout({ service: 'api' }, true)!.problem!, /permission denied \(reading \/skydns\/\)/);
+  t.like(feed.obstacleTo('everything'), { cause: 'unread' });
 });

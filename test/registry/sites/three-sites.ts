@@ -12,6 +12,7 @@ import { createZone } from '../../../dns/zone.ts';
 import { Balancer } from '../../../proxy/routes/balancer.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
+import type { CopyMedium } from '../../../registry/follow/registry-copy.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { waitsMax } from '../../../registry/resolve/resolution.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
@@ -41,7 +42,7 @@ export class ThreeSites {
   readonly registry: HostRegistry;
   readonly balancer: Balancer;
 
-  constructor(follow: 'all' | 'used') {
+  constructor(follow: 'all' | 'used', medium?: CopyMedium) {
     const parts = { clock: this.clock, random: seededRandom(1), log: silentLogger, probes };
     for (const name of names) createKeeper({ ...parts, service: this.etcd[name].service, name }, probes).start();
     for (const name of names.slice(1)) this.addDatacenter(name);
@@ -49,15 +50,28 @@ export class ThreeSites {
       ...parts,
       service: this.etcd.dc1.service,
       name: 'host',
-      values: { ...registryDefaults, follow, zone: 'A', staleFor: this.staleForMs, endpoints: [], discoverySrv: '' },
+      values: {
+        ...registryDefaults,
+        follow,
+        zone: 'A',
+        staleFor: this.staleForMs,
+        endpoints: ['dc1:2379'],
+        discoverySrv: '',
+        dataDir: medium ? '/data' : '',
+      },
+      medium,
       access: (record) => ({ fingerprint: JSON.stringify(record), open: () => this.#client(record.name as Name) }),
     });
     const { resolver } = this.registry;
     this.balancer = new Balancer({ ...parts, resolver, resolve: () => undefined, thawed: async () => {} });
   }
 
-  static async started(follow: 'all' | 'used', fill: (world: ThreeSites) => void): Promise<ThreeSites> {
-    const world = new ThreeSites(follow);
+  static async started(
+    follow: 'all' | 'used',
+    fill: (world: ThreeSites) => void,
+    medium?: CopyMedium,
+  ): Promise<ThreeSites> {
+    const world = new ThreeSites(follow, medium);
     fill(world);
     await world.clock.runFor(5_000);
     world.registry.answer({});
@@ -99,10 +113,18 @@ export class ThreeSites {
   }
 
   lookUp(name: string, type: number = RecordType.SRV, mayWait = true) {
+    return this.#resolve(`${name}.test`, type, mayWait);
+  }
+
+  reverse(address: string, type: number) {
+    return this.#resolve(`${address.split('.').reverse().join('.')}.in-addr.arpa`, type, true);
+  }
+
+  #resolve(name: string, type: number, mayWait: boolean) {
     const { home, resolver } = this.registry;
     const hosts = { version: 0, octets: () => undefined };
     const view = { zone, resolver, hosts, bootstrap: new BootstrapNames([]), freshness: home.freshness };
-    return resolve(view, { name: nameFromText(`${name}.test`), type }, mayWait);
+    return resolve(view, { name: nameFromText(name), type }, mayWait);
   }
 
   /** As the responder does it. */
