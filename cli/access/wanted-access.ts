@@ -16,7 +16,7 @@
 //                             /rollcall/answering/*                 which changes they have seen
 //
 // Agents and readers may also read the prefixes of other systems' layouts, such as /skydns/local/*.
-// A role that is set to read such a prefix cannot load its catalog without that right.
+// A role that is set to read such a prefix cannot tell that a name is unknown without that right.
 
 import { PermissionType } from '../../common/api/generated/messages.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
