@@ -4,7 +4,7 @@
 //     run.mjs --full[=SUITE,…]  all suites of groups.mjs, or these, with nothing left out
 //     run.mjs ARGUMENT…         ava's arguments (files, --match), with nothing left out
 //
-// ROLLCALL_TEST_COUNTS names a file to which the counts are appended. ROLLCALL_TEST_SKIPS names a
+// ROLLCALL_TEST_COUNTS names a file to which the counts and the failures are appended. ROLLCALL_TEST_SKIPS names a
 // file of patterns: a skipped test that matches none counts as failed. What an interrupted run has
 // left is removed: processes and data directories.
 
@@ -75,7 +75,8 @@ await removeLeftovers();
 if (signal !== null) failed.push(`ava was ended by ${signal}: not all tests have run`);
 if (code !== 0 && failed.length === 0) failed.push('an error outside any test, such as an unhandled rejection');
 if (passed + skipped + failed.length === 0) failed.push('no test has run');
-if (countsFile) appendFileSync(countsFile, `${passed} ${failed.length}\n`);
+if (countsFile)
+  appendFileSync(countsFile, `${passed} ${failed.length}\n${failed.map((name) => `0 0 failed: ${name}\n`).join('')}`);
 const slowest = linesOf(times)
   .map((line) => [Number.parseInt(line, 10), line.slice(line.indexOf(' ') + 1)])
   .sort(([one], [other]) => other - one)

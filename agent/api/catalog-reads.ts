@@ -341,7 +341,7 @@ function checksOf({ member, node }: Entry): readonly CatalogCheck[] {
 /** Instances from other systems have no agent that could be alive. */
 function checksOfNode({ member: { instance }, node }: Entry): readonly CatalogCheck[] {
   const { external } = node;
-  if (instance.node === '') return [];
+  if (instance.node === '' && !node.isFailed) return [];
   return nodeChecks(node, external === undefined ? instance.checks.filter(({ ofNode }) => ofNode) : node.checks);
 }
 

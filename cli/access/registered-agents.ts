@@ -1,11 +1,12 @@
 // Finds the hosts with an agent, and the services of each, in the registry of a running cluster.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
+import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { defaultPrefix, parseKey } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';
-import { ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import { pagesOf } from '../service/registry-read.ts';
 import type { Session } from '../session.ts';
 import type { AgentServices } from './wanted-access.ts';
 
@@ -15,15 +16,9 @@ const servicesMax = 5_000;
 
 export async function registeredAgents(session: Session): Promise<AgentServices> {
   const agents = new Map<string, Set<string>>();
-  let { key, rangeEnd } = prefixRange(defaultPrefix);
-  for (;;) {
-    const request = RangeRequest.create({ key, rangeEnd, limit: pageKeys, keysOnly: true });
-    const page = await orExit(session.client.range(request, session.call()));
-    for (const kv of page.kvs) note(kv.key.toString(), agents);
-    const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return agents;
-    key = Buffer.concat([last.key, Buffer.of(0)]);
-  }
+  const range = { ...prefixRange(defaultPrefix), limit: pageKeys, keysOnly: true };
+  await eachKey(pagesOf(session), range, ({ key }) => note(key.toString(), agents));
+  return agents;
 }
 
 /** Ignores keys that no agent can have written: anybody may have put them. */

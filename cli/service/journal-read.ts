@@ -2,29 +2,24 @@
 // permission to read the journal, commands that also show other things go on without it.
 
 import { RangeRequest, RangeRequestSortOrder } from '../../common/api/generated/messages.ts';
+import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { batchesSince, batchTime, journalPrefix, parseBatch } from '../../registry/journal/journal-batch.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
+import { pagesOf } from './registry-read.ts';
 
 const pageKeys = 200;
 
 /** The entries that were written at or after `sinceMs`, oldest first. */
 export async function readJournal(session: Session, sinceMs: number): Promise<JournalEntry[]> {
   const entries: JournalEntry[] = [];
-  let { key, rangeEnd } = batchesSince(sinceMs);
-  for (;;) {
-    const request = RangeRequest.create({ key, rangeEnd, limit: pageKeys });
-    const page = await orExit(session.client.range(request, session.call()));
-    for (const { key: name, value } of page.kvs) {
-      if (batchTime(name.toString()) !== undefined) entries.push(...parseBatch(value).entries);
-    }
-    const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return entries;
-    key = Buffer.concat([last.key, Buffer.of(0)]);
-  }
+  await eachKey(pagesOf(session), { ...batchesSince(sinceMs), limit: pageKeys }, ({ key, value }) => {
+    if (batchTime(key.toString()) !== undefined) entries.push(...parseBatch(value).entries);
+  });
+  return entries;
 }
 
 /** Like `readJournal`, but a failure is only reported. */

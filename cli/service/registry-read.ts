@@ -1,8 +1,9 @@
 // Reads the registry: the instances of one service or of all, page by page at one revision, and the
 // entries that cannot be parsed. A catalog applies holds and drains, as it does on a host.
 
-import { type KeyValue, RangeRequest } from '../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../common/api/generated/messages.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
+import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isUnchecked } from '../../dashboard/instance-state.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
@@ -21,7 +22,6 @@ import { asAnswered } from '../../registry/resolve/selector.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 
-const pageKeys = 1_000;
 const namePageKeys = 10_000;
 
 export interface ListedInstance {
@@ -98,32 +98,20 @@ export function readRowsIfAllowed(session: Session, prefix: string, atRevision =
 /** Reads everything below a prefix, at one revision; default: the present one. */
 export async function readRows(session: Session, prefix: string, atRevision = 0): Promise<Rows> {
   const rows: KeyValue[] = [];
-  let { key, rangeEnd } = prefixRange(prefix);
-  let revision = atRevision;
-  for (;;) {
-    const request = RangeRequest.create({ key, rangeEnd, limit: pageKeys, revision });
-    const page = await orExit(session.client.range(request, session.call()));
-    for (const kv of page.kvs) rows.push(kv);
-    revision ||= page.header?.revision ?? 0;
-    const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return { rows, revision };
-    key = Buffer.concat([last.key, Buffer.of(0)]);
-  }
+  const range = { ...prefixRange(prefix), revision: atRevision };
+  return { rows, revision: await eachKey(pagesOf(session), range, (kv) => rows.push(kv)) };
 }
 
 /** The names of all services. Reads only keys. */
 export async function readServiceNames(session: Session): Promise<string[]> {
   const names = new Set<string>();
-  let { key, rangeEnd } = prefixRange(servicesPrefix());
-  for (;;) {
-    const request = RangeRequest.create({ key, rangeEnd, limit: namePageKeys, keysOnly: true });
-    const page = await orExit(session.client.range(request, session.call()));
-    for (const kv of page.kvs) {
-      const parsed = parseKey(kv.key.toString());
-      if (parsed.kind === 'instance') names.add(parsed.service);
-    }
-    const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return [...names];
-    key = Buffer.concat([last.key, Buffer.of(0)]);
-  }
+  await eachKey(pagesOf(session), { ...prefixRange(servicesPrefix()), limit: namePageKeys, keysOnly: true }, (kv) => {
+    const parsed = parseKey(kv.key.toString());
+    if (parsed.kind === 'instance') names.add(parsed.service);
+  });
+  return [...names];
+}
+
+export function pagesOf(session: Session): ReadPage {
+  return (request) => orExit(session.client.range(request, session.call()));
 }

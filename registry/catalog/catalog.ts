@@ -294,12 +294,12 @@ export class Catalog implements Versioned {
     if (hasRestarted) this.#entries.restartIndexes(revision);
     this.#loaded.set(layout, revision);
     this.#ownChecks.retain((key) => this.hasInstance(key));
-    this.silent?.names.settle(this.#entries.services);
+    this.silent?.names.settle((label) => this.#entries.hasKeyOf(label));
     this.changes.loaded(revision, hasRestarted);
   }
 
   #applied(revision: number): void {
-    if (this.silent?.names.settle(this.#entries.services)) this.changes.wakeAll();
+    if (this.silent?.names.settle((label) => this.#entries.hasKeyOf(label))) this.changes.wakeAll();
     this.changes.applied(revision);
   }
 }

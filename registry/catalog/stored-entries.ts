@@ -87,6 +87,14 @@ export class StoredEntries {
     return entry?.kind === 'instance' ? entry.registered : undefined;
   }
 
+  /** Whether the service has an instance, or a key that cannot be read. */
+  hasKeyOf(label: string): boolean {
+    if (this.services.has(label)) return true;
+    return [...this.unreadable.values()].some(({ key }) =>
+      key.split('/').slice(1, -1).map(labelOfService).includes(label),
+    );
+  }
+
   at(address: Buffer): Iterable<Occupant> {
     if (this.#addresses === undefined) {
       this.#addresses = new AddressIndex();

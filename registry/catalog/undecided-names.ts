@@ -54,18 +54,18 @@ export class UndecidedNames {
   }
 
   /** Call this after each batch of changes. Returns whether a doubt has ended. */
-  settle(services: Pick<ReadonlySet<string>, 'has'>): boolean {
+  settle(hasKey: (label: string) => boolean): boolean {
     if (this.#listed.size + this.size === 0 && !this.hasChanged) return false;
     const isForAll = this.#listed.has(everyLabel);
     for (const label of this.#listed) {
       if (!this.#isKeeperCurrent && (!isForAll || label === everyLabel))
         this.#awaitingKeeper.set(label, this.#waitedMs);
-      if (label !== everyLabel && !services.has(label)) this.#empty.set(label, this.#waitedMs);
+      if (label !== everyLabel && !hasKey(label)) this.#empty.set(label, this.#waitedMs);
     }
     this.#listed.clear();
     const { size } = this;
     if (this.#isKeeperCurrent) this.#awaitingKeeper.clear();
-    for (const label of this.#empty.keys()) if (services.has(label)) this.#empty.delete(label);
+    for (const label of this.#empty.keys()) if (hasKey(label)) this.#empty.delete(label);
     const hasChanged = this.hasChanged || this.size < size;
     this.hasChanged = false;
     return hasChanged;

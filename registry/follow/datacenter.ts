@@ -11,6 +11,7 @@ import type { ReadPosition } from '../catalog/reader-presence.ts';
 import type { Freshness, Need, Obstacle, ServiceNeed, Source, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
+import { CopyUse } from './copy-use.ts';
 import { Coverage, wholeKey } from './coverage.ts';
 import { Feed, type FeedOptions } from './feed.ts';
 import { LayoutAge } from './layout-age.ts';
@@ -19,8 +20,6 @@ import { SlicedLoads } from './sliced-loads.ts';
 import { keyOfTopic, Subscriptions } from './subscriptions.ts';
 import { Waits } from './waits.ts';
 
-/** How long a starting process waits for the cluster before it uses the saved copy. */
-const loadMsMax = 1_000;
 /** How long an answer waits for a read, and for one that it can do without. */
 const waitMsMax = 3_000;
 const fallbackMsMax = 1_000;
@@ -62,10 +61,8 @@ export class Datacenter implements Source {
   readonly #ages: ReadonlyMap<KeyLayout, LayoutAge>;
   readonly #loads: SlicedLoads;
   readonly #waits: Waits;
+  readonly #copyUse: CopyUse;
   #feed: Feed | undefined;
-  #copy: RegistryCopy | undefined;
-  /** Defined from the start until the registry has been read, or its copy. */
-  #patience: Timer | 'reading the copy' | undefined;
   #started: Promise<unknown> | undefined;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
   /** Runs while the keeper has yet to decide about something. */
@@ -73,7 +70,7 @@ export class Datacenter implements Source {
 
   /** Nothing is read until `connect`. */
   constructor(options: DatacenterOptions) {
-    const { clock, layouts, log, staleForMs, translate } = options;
+    const { clock, copy, follow = 'all', layouts, log, staleForMs, translate } = options;
     this.#options = options;
     this.name = options.name;
     this.catalog = new Catalog(layouts, {
@@ -86,6 +83,12 @@ export class Datacenter implements Source {
     this.subscriptions = new Subscriptions(clock);
     this.#loads = new SlicedLoads(clock);
     this.#waits = new Waits(clock);
+    const onRead = (saved: RestoredRegistry | undefined): void =>
+      this.#loads.after(() => {
+        if (saved !== undefined) this.#restore(saved);
+        this.#changed();
+      });
+    this.#copyUse = new CopyUse({ clock, copy, prefix: layouts[0]!.prefix, takesPart: follow !== 'all', onRead });
     const ageOf = (layout: KeyLayout): LayoutAge =>
       new LayoutAge({ clock, staleForMs, onExpired: () => this.#loads.after(() => this.#expired(layout)) });
     this.#ages = new Map(layouts.map((layout) => [layout, ageOf(layout)]));
@@ -97,7 +100,7 @@ export class Datacenter implements Source {
   }
 
   get problem(): string | undefined {
-    if (this.#patience === 'reading the copy') return undefined;
+    if (this.#copyUse.isReading) return undefined;
     const found = [...this.#ages.values()].find(({ problem }) => problem !== undefined)?.problem;
     return found && (this.#options.whyLost?.() ?? found);
   }
@@ -162,22 +165,20 @@ export class Datacenter implements Source {
     const possession = this.#possession(need);
     const { freshness } = this;
     if (freshness === 'expired') return this.#obstacle('expired');
-    const isSlow = this.#options.clock.monotonicMs() < this.#slowUntilMs;
     if (freshness === 'loading') {
-      const mayCome = this.#started !== undefined && this.problem === undefined && !isSlow;
+      const mayCome = this.#started !== undefined && this.problem === undefined && !this.#isSlow;
       return this.#obstacle('unread', mayCome ? need : undefined);
     }
-    if (possession === 'has')
-      return need !== 'everything' || this.catalog.complete ? undefined : this.#obstacle('unread');
-    return this.#obstacle('unread', possession === 'reads' && !(isSlow && isFallback(need)) ? need : undefined);
+    if (possession === 'has' && (need !== 'everything' || this.catalog.complete)) return undefined;
+    return this.#obstacle('unread', possession === 'reads' ? need : undefined);
   }
 
   doubtAbout(need: ServiceNeed, isEmpty: boolean): Obstacle | undefined {
     const { complete, silent } = this.catalog;
-    if (!silent?.names.has(labelOfService(need.service)))
-      return isEmpty && !complete ? this.#obstacle('unread') : undefined;
-    const isSlow = this.#options.clock.monotonicMs() < this.#slowUntilMs && isFallback(need);
-    return this.#obstacle('undecided', this.freshness === 'live' && !isSlow ? need : undefined);
+    if (silent?.isWaiting === true && silent.names.has(labelOfService(need.service))) {
+      return this.#obstacle('undecided', this.#hearsKeeper ? need : undefined);
+    }
+    return isEmpty && !complete ? this.#obstacle('unread') : undefined;
   }
 
   subscribe(topic: Topic): () => void {
@@ -202,8 +203,7 @@ export class Datacenter implements Source {
     this.#waits.close();
     this.#keeperTick?.cancel();
     this.#keeperTick = undefined;
-    if (typeof this.#patience === 'object') this.#patience.cancel();
-    this.#patience = undefined;
+    this.#copyUse.cancel();
     for (const age of this.#ages.values()) age.reset();
     this.freshness = 'loading';
   }
@@ -211,6 +211,15 @@ export class Datacenter implements Source {
   close(): void {
     this.#loads.close();
     this.pause();
+  }
+
+  get #isSlow(): boolean {
+    return this.#options.clock.monotonicMs() < this.#slowUntilMs;
+  }
+
+  /** Without the cluster, it is unknown whether the keeper has decided. */
+  get #hearsKeeper(): boolean {
+    return this.#ages.get(this.catalog.layouts[0]!)!.freshness === 'live';
   }
 
   #hangUp(state: MirrorState, error?: Error): void {
@@ -233,7 +242,8 @@ export class Datacenter implements Source {
   /** `awaited`: given if the obstacle may soon be gone. */
   #obstacle(cause: Obstacle['cause'], awaited?: Need): Obstacle {
     const datacenter = this.#options.isRemote === true ? this.name : undefined;
-    return { cause, datacenter, problem: this.problem, wait: awaited && (() => this.#wait(cause, awaited)) };
+    const waits = awaited !== undefined && !(isFallback(awaited) && this.#isSlow);
+    return { cause, datacenter, problem: this.problem, wait: waits ? () => this.#wait(cause, awaited) : undefined };
   }
 
   #wait(cause: Obstacle['cause'], need: Need): Promise<boolean> {
@@ -251,12 +261,7 @@ export class Datacenter implements Source {
 
   /** Resolves when the services that the last process used have their subscriptions. */
   async #start(): Promise<void> {
-    const { clock, copy, follow = 'all' } = this.#options;
-    if (copy === undefined) return;
-    this.#patience = clock.after(loadMsMax, () => void this.#useCopy());
-    this.#copy = await copy;
-    if (follow === 'all') return;
-    for (const service of (await this.#copy?.usedLabels()) ?? []) this.subscriptions.use({ service });
+    for (const service of await this.#copyUse.start()) this.subscriptions.use({ service });
   }
 
   #onConnection(layout: KeyLayout, state: MirrorState, error: Error | undefined): void {
@@ -265,37 +270,19 @@ export class Datacenter implements Source {
     const fields = { prefix: layout.prefix, error: error?.message };
     const place = layout.holdsExpired === undefined ? ` (reading ${layout.prefix})` : '';
     if (state === 'lost') age.failed((error?.message ?? 'the connection to the cluster was lost') + place);
+    const isUnread = age.freshness === 'loading' && state === 'lost';
     if (state === 'live') {
       age.live();
-    } else if (
-      age.freshness === 'live' ||
-      (state === 'lost' && age.freshness === 'loading' && this.catalog.hasLoaded(layout))
-    ) {
+    } else if (age.freshness === 'live' || (isUnread && this.catalog.hasLoaded(layout))) {
       if (this.freshness !== 'stale') {
         log.warn('the cluster is unavailable: using the last known state of the registry', fields);
       }
       age.stale(0);
-    } else if (state === 'lost' && age.freshness === 'loading') {
+    } else if (isUnread) {
       log.warn('cannot read the registry yet', fields);
-      void this.#useCopy();
+      void this.#copyUse.read();
     }
     this.#changed();
-  }
-
-  /** Once only: a copy that cannot be used does not get better. */
-  async #useCopy(): Promise<void> {
-    if (typeof this.#patience !== 'object') return;
-    this.#patience.cancel();
-    this.#patience = 'reading the copy';
-    const { follow = 'all', layouts } = this.#options;
-    await this.#started;
-    const saved = await this.#copy?.read(layouts[0]!.prefix, follow !== 'all');
-    this.#loads.after(() => {
-      if (this.#patience === undefined) return;
-      this.#patience = undefined;
-      if (saved !== undefined) this.#restore(saved);
-      this.#changed();
-    });
   }
 
   #restore({ ageMs, empty, entries, isWhole, prefixes, revision, routing }: RestoredRegistry): void {
@@ -326,20 +313,15 @@ export class Datacenter implements Source {
   }
 
   #changed(): void {
-    const { clock, log, onChange } = this.#options;
+    const { clock, copy, log, onChange } = this.#options;
     const before = this.freshness;
     this.freshness = freshnessOf([...this.#ages.values()]);
     if (this.freshness !== before && this.freshness === 'live') {
       log.info('the registry is up to date', { revision: this.catalog.revision, was: before });
     }
-    if (this.freshness !== before && this.freshness !== 'expired')
-      void this.#started?.then(() => this.#copy?.keep(this));
-    if (this.catalog.complete && typeof this.#patience === 'object') {
-      this.#patience.cancel();
-      this.#patience = undefined;
-    }
-    // Without the cluster, it is unknown whether the keeper has decided.
-    if (this.freshness === 'live' && this.catalog.silent?.isWaiting === true) {
+    if (this.freshness !== before && this.freshness !== 'expired') void copy?.then((opened) => opened?.keep(this));
+    if (this.catalog.complete) this.#copyUse.cancel();
+    if (this.#hearsKeeper && this.catalog.silent?.isWaiting === true) {
       this.#keeperTick ??= clock.every(keeperTickMs, () => this.#loads.after(() => this.#waitedForKeeper()));
     } else {
       this.#keeperTick?.cancel();

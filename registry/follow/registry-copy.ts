@@ -268,8 +268,8 @@ export class RegistryCopy {
 
   /** A failure is logged once, until saving succeeds again. The last copy then stays as it is. */
   async #save(registry: FollowedRegistry): Promise<void> {
-    // It may have only some instances of a service.
-    if (registry.isLoading) return;
+    // It may lack instances: some of a snapshot, or those that are about to be held.
+    if (registry.isLoading || (registry.catalog.silent?.names.size ?? 0) > 0) return;
     const { clock, log, medium } = this.#options;
     const { version } = registry.catalog;
     const savedAtMs = clock.monotonicMs();

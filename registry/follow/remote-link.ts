@@ -73,7 +73,10 @@ export class RemoteLink {
   /** Connects if the record has changed, or the files of this host have. */
   follow(record: DatacenterRecord): void {
     const { access, clock, log, random } = this.#options;
-    if (record !== this.record) this.#hangUp();
+    if (record !== this.record) {
+      this.#hangUp();
+      this.#refusal = undefined;
+    }
     this.record = record;
     try {
       const { fingerprint, open } = access(record);
@@ -84,8 +87,9 @@ export class RemoteLink {
       this.#connection = { fingerprint, client };
       this.datacenter.connect(client);
     } catch (error) {
-      if (messageOf(error) !== this.#refusal) log.error(`cannot connect to the datacenter: ${messageOf(error)}`);
+      if (messageOf(error) === this.#refusal) return;
       this.#refusal = messageOf(error);
+      log.error(`cannot connect to the datacenter: ${this.#refusal}`);
       // A connection that works goes on.
       if (this.#connection === undefined) this.datacenter.disconnect(new Error(this.#refusal));
     }

@@ -54,8 +54,7 @@ export async function startPort(
   const log = new RecordingLogger();
   const random = seededRandom(1);
   const balancer = new Balancer({
-    catalog: registry.catalog,
-    isExpired: () => false,
+    resolver: registry.resolver,
     resolve: () => undefined,
     clock,
     random,

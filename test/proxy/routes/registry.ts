@@ -27,6 +27,9 @@ export class Registry {
   readonly hosts = new Map<string, readonly string[]>();
   readonly #layout = rollcallLayout();
   readonly catalog = new Catalog([this.#layout]);
+  readonly resolver = fixedResolver(this.catalog, () =>
+    this.isExpired ? 'expired' : this.catalog.complete ? 'live' : 'loading',
+  );
   readonly balancer: Balancer;
   #revision = 0;
 
@@ -34,9 +37,7 @@ export class Registry {
   constructor(seed = 1, clock: Clock = this.clock, thawed?: BalancerOptions['thawed']) {
     this.balancer = new Balancer({
       thawed,
-      resolver: fixedResolver(this.catalog, () =>
-        this.isExpired ? 'expired' : this.catalog.complete ? 'live' : 'loading',
-      ),
+      resolver: this.resolver,
       resolve: (host) => this.hosts.get(host),
       clock,
       random: seededRandom(seed),

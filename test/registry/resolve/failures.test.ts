@@ -122,7 +122,10 @@ for (const follow of ['all', 'used'] as const) {
       await clock.runFor(5_000);
       await reader.ask('other');
       const query: Query = { service: 'web', datacenter: 'dc1' };
-      const look = () => ({ text: JSON.stringify(reader.members('web').toSorted((a, b) => a.port - b.port)), index: reader.resolver.indexOf(query) });
+      const look = () => ({
+        text: JSON.stringify(reader.members('web').toSorted((a, b) => a.port - b.port)),
+        index: reader.resolver.indexOf(query),
+      });
       let seen = look();
       let [known, wakes] = [0, 0];
       reader.resolver.subscribe(query, () => wakes++);
@@ -240,6 +243,9 @@ test('a drain waits for the hosts of another datacenter that use the service, an
   await world.ask();
   const attempt = world.balancer.pick({ service: 'web' }, { tried: [] })!;
   await world.clock.runFor(100);
+  const { put } = world.etcd.dc1.service;
+  world.etcd.dc1.service.put = (request, call) =>
+    new Promise((resolve) => world.clock.after(50, () => resolve(put(request, call))));
   const drain = {
     instances: [{ service: 'web', slot: 'i21' }],
     revision: world.etcd.dc2.put(drainedKey('web', 'i21'), '{}'),
@@ -252,9 +258,17 @@ test('a drain waits for the hosts of another datacenter that use the service, an
     });
   t.like(await progress(), { missing: ['host in dc1'] });
   t.like(await progress('d3'), { confirmed: 0, missing: [] });
-  await world.clock.runFor(100);
+  await world.clock.runFor(200);
   t.like(await progress(), { confirmed: 1, missing: [], open: [{ slot: 'i21', reader: 'host in dc1' }] });
   attempt.closed();
   await world.clock.runFor(1_000);
   t.deepEqual((await progress()).open, []);
+});
+
+test('a service whose only value is unreadable is absent, and not undecided', async (t) => {
+  const world = new World();
+  world.keeper();
+  world.etcd.put('/rollcall/services/web/bad', '{');
+  await world.clock.runFor(5_000);
+  for (const follow of ['all', 'used'] as const) t.deepEqual(await world.reader(follow).ask('web'), []);
 });
