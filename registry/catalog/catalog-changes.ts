@@ -105,9 +105,10 @@ export class CatalogChanges {
     this.#absent.left(label, index);
   }
 
-  /** All listeners are called at the end of this batch. */
-  wakeAll(): void {
-    this.#subscribers.touchAll();
+  /** The listeners of this service, or else all, are called at the end of this batch. No index grows. */
+  wake(label?: string): void {
+    if (label === undefined) this.#subscribers.touchAll();
+    else this.#subscribers.touch(label);
   }
 
   /** The catalog has applied a batch of changes. Calls those who wait for one of them. */
@@ -132,7 +133,7 @@ export class CatalogChanges {
     }
     // Not the maximum, because a cluster that was wiped restarts at 1.
     this.#revision = revision;
-    this.wakeAll();
+    this.wake();
     this.applied(revision);
   }
 

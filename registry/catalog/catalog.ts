@@ -212,8 +212,9 @@ export class Catalog implements Versioned {
    * Without a label, any number of services are.
    */
   wasRead(label: string | undefined, revision: number): void {
-    if (label === undefined) this.changes.wakeAll();
-    else this.#entries.touchService(label, revision);
+    // A client that waits for an absent service has had the right answer.
+    if (label !== undefined && this.service(label) !== undefined) this.#entries.touchService(label, revision);
+    else this.changes.wake(label);
     this.#applied(revision);
   }
 
@@ -299,7 +300,7 @@ export class Catalog implements Versioned {
   }
 
   #applied(revision: number): void {
-    if (this.silent?.names.settle((label) => this.#entries.hasKeyOf(label))) this.changes.wakeAll();
+    if (this.silent?.names.settle((label) => this.#entries.hasKeyOf(label))) this.changes.wake();
     this.changes.applied(revision);
   }
 }

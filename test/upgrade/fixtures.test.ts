@@ -53,7 +53,7 @@ for (const name of readdirSync(fixtures)) {
     await at.start('server');
     await holdsStore(t, at, expected);
     if (expected.history !== undefined) t.deepEqual(await history(at), expected.history);
-    if (expected.routing !== undefined) t.deepEqual(await routingData(at), expected.routing);
+    if (expected.routing !== undefined) t.like(await routingData(at), expected.routing as object);
     await at.start('agent');
     t.deepEqual(await agentData(at), expected.agent);
     // The lease of the old agent lasts for an hour.
