@@ -18,7 +18,7 @@ import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actio
 import { readKey, readLevel } from './key-reader.ts';
 import { PageFiles } from './page-files.ts';
 import { rowsAt } from './past.ts';
-import { foreignLayoutOf, leasesOf, serviceDetails } from './service-details.ts';
+import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts';
 
 /** What a client that may read the agent's API can read there as well. */
 const agentPrefixes = [defaultPrefix, dataPrefix];
@@ -150,13 +150,8 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const { service, slot } = context.query;
       const subject = { service: String(service), slot: String(slot) };
       const writer = dashboard.hello.name;
-      const system = foreignLayoutOf(dashboard.registry.catalog, subject.service, subject.slot);
-      if (system !== undefined) {
-        throw new ApiError(
-          Status.FAILED_PRECONDITION,
-          `this instance belongs to another system (${system}): change it there`,
-        );
-      }
+      const refusal = whyUnchangeable(dashboard.registry.catalog, { verb, ...subject });
+      if (refusal !== undefined) throw new ApiError(Status.FAILED_PRECONDITION, refusal);
       await changeInstance(caller, { verb, ...subject, by: caller.name, writer, nowMs: clock.wallMs() });
       return {};
     }),

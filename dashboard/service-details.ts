@@ -18,6 +18,7 @@ import { servicePrefix } from '../registry/model/key-layout.ts';
 import { isMaintenance, nodeMaintenanceId, problemOf } from '../registry/model/verdict.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import { dnsAnswer } from './dns-answer.ts';
+import type { InstanceAction } from './instance-actions.ts';
 import { type InstanceState, isUnchecked, severityOf, stateOf } from './instance-state.ts';
 import type { InstanceDetails, ServiceDetails } from './messages.ts';
 
@@ -76,15 +77,18 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
   };
 }
 
-/** The name of the other system to which this instance belongs, if it does. */
-export function foreignLayoutOf(catalog: Catalog, service: string, slot: string): string | undefined {
-  const members = [...(catalog.service(labelOfService(service))?.whole().members() ?? [])];
-  return [
-    ...foreignLayoutsOf(
-      catalog,
-      members.filter(({ instance }) => instance.slot === slot),
-    ).values(),
-  ][0];
+/** Why the dashboard cannot make this change, as far as the catalog shows. */
+export function whyUnchangeable(
+  catalog: Catalog,
+  { service, slot, verb }: Pick<InstanceAction, 'service' | 'slot' | 'verb'>,
+): string | undefined {
+  const all = [...(catalog.service(labelOfService(service))?.whole().members() ?? [])];
+  const members = all.filter(({ instance }) => instance.slot === slot);
+  const [system] = foreignLayoutsOf(catalog, members).values();
+  if (system !== undefined) return `this instance belongs to another system (${system}): change it there`;
+  const instance = members[0]?.instance;
+  if (verb !== 'resume' || instance?.isNodeDrained !== true) return undefined;
+  return `its whole node is drained: "rollcall node drain ${instance.node} --undo" takes that back`;
 }
 
 /** The names of the layouts of those members whose keys belong to other systems. */

@@ -10,7 +10,7 @@ import { Dashboard, type RegistryView } from '../../dashboard/dashboard.ts';
 import { pulseMs, type Update } from '../../dashboard/messages.ts';
 import { pagesMax, updatePauseMaxMs, updatePauseMs } from '../../dashboard/page-streams.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
-import type { Freshness } from '../../registry/follow/datacenter.ts';
+import type { Freshness } from '../../registry/catalog/source.ts';
 import { journalEntry } from '../../registry/model/journal-entry.ts';
 import { rollcallLayout } from '../../registry/model/key-layout.ts';
 import { emptyOverview, withUpdate } from '../../ui/model/overview.ts';
