@@ -16,7 +16,7 @@ export async function forgetNode(service: Service, node: string, call: () => Cal
   } catch (error) {
     if (!isApiError(error, 'leaseNotFound')) throw error;
   }
-  // `node list` also shows nodes that only the journal remembers.
+  // Commands also show what only the journal remembers.
   const lease = (await service.leaseGrant(LeaseGrantRequest.create({ ttl: goneForMs / 1000 }), call())).id;
   await service.put(PutRequest.create({ key: Buffer.from(forgottenNodesPrefix() + node), lease }), call());
 }

@@ -6,10 +6,11 @@ import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { batchesSince, batchTime, journalPrefix, parseBatch } from '../../registry/journal/journal-batch.ts';
+import { forgottenNodesPrefix } from '../../registry/model/failed-records.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
-import { pagesOf } from './registry-read.ts';
+import { pagesOf, readRowsIfAllowed } from './registry-read.ts';
 
 const pageKeys = 200;
 
@@ -22,10 +23,13 @@ export async function readJournal(session: Session, sinceMs: number): Promise<Jo
   return entries;
 }
 
-/** Like `readJournal`, but a failure is only reported. */
+/** Like `readJournal`, but without what `node forget` has dealt with, and a failure is only reported. */
 export async function readJournalIfPossible(session: Session, sinceMs: number): Promise<JournalEntry[]> {
   try {
-    return await readJournal(session, sinceMs);
+    const prefix = forgottenNodesPrefix();
+    const [entries, rows] = await Promise.all([readJournal(session, sinceMs), readRowsIfAllowed(session, prefix)]);
+    const forgotten = new Map(rows.map(({ key, modRevision }) => [key.toString().slice(prefix.length), modRevision]));
+    return entries.filter(({ node, revision }) => revision > (forgotten.get(node) ?? -1));
   } catch (error) {
     session.out.complain(`cannot read the journal: ${messageOf(error)}`);
     return [];

@@ -9,6 +9,7 @@ import { usageError } from './arguments.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
 import { readNodes } from './node-read.ts';
+import { readRegistry } from './registry-read.ts';
 
 export const nodeForget = defineVerb({
   name: 'node forget',
@@ -29,6 +30,13 @@ export const nodeForget = defineVerb({
     }
     await orExit(forgetNode(session.client, node, () => session.call()));
     session.out.write(`forgot ${node}\n`);
+    const { instances } = await readRegistry(session);
+    const held = instances.flatMap(({ instance }) => (instance.node === node && instance.hold ? instance.service : []));
+    for (const service of new Set(held)) {
+      session.out.complain(
+        `Warning: ${service} still responds there, and is held; "rollcall service release ${service}" ends that`,
+      );
+    }
     return 0;
   },
 });

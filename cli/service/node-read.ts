@@ -1,7 +1,8 @@
 // Reads the nodes of the registry, with those that disappeared in the last day.
 
+import type { KeyValue } from '../../common/api/generated/messages.ts';
 import { drainedNodesPrefix } from '../../registry/model/drained-instances.ts';
-import { failedNodesPrefix, forgottenNodesPrefix } from '../../registry/model/failed-records.ts';
+import { failedNodesPrefix } from '../../registry/model/failed-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { leasesPrefix } from '../../registry/model/keeper-keys.ts';
@@ -14,8 +15,11 @@ import { readRows, readRowsIfAllowed } from './registry-read.ts';
 
 /** The records of nodes that can be read. */
 export async function recordedNodes(session: Session): Promise<readonly Node[]> {
-  const prefix = nodesPrefix();
-  return (await readRows(session, prefix)).rows.flatMap(({ key, value }) => {
+  return nodesIn((await readRows(session, nodesPrefix())).rows, nodesPrefix());
+}
+
+function nodesIn(rows: readonly KeyValue[], prefix: string): readonly Node[] {
+  return rows.flatMap(({ key, value }) => {
     const parsed = parseNodeValue(value, key.toString().slice(prefix.length));
     return 'node' in parsed ? [parsed.node] : [];
   });
@@ -32,19 +36,8 @@ export async function readNodes(
 ): Promise<ListedNode[]> {
   const nodes = await recordedNodes(session);
   const leases = await recordedLeases(session);
-  const [failed, forgotten, drained] = await Promise.all(
-    [failedNodesPrefix(), forgottenNodesPrefix(), drainedNodesPrefix()].map(async (prefix) => {
-      const rows = await readRowsIfAllowed(session, prefix);
-      return new Map(rows.map(({ key, modRevision }) => [key.toString().slice(prefix.length), modRevision]));
-    }),
-  );
-  return nodeRows({
-    nodes,
-    leases,
-    instances,
-    entries: entries.filter(({ kind, name, revision }) => kind !== 'node' || revision > (forgotten!.get(name) ?? -1)),
-    failed: new Set(failed!.keys()),
-    drained: new Set(drained!.keys()),
-    nowMs: session.clock.wallMs(),
-  });
+  const failed = nodesIn(await readRowsIfAllowed(session, failedNodesPrefix()), failedNodesPrefix());
+  const marks = await readRowsIfAllowed(session, drainedNodesPrefix());
+  const drained = new Set(marks.map(({ key }) => key.toString().slice(drainedNodesPrefix().length)));
+  return nodeRows({ nodes, leases, instances, entries, failed, drained, nowMs: session.clock.wallMs() });
 }

@@ -29,17 +29,19 @@ export interface NodeFacts {
   readonly instances: readonly Instance[];
   /** The journal of the time in which a node that is gone is worth mentioning. */
   readonly entries: readonly JournalEntry[];
-  /** The names of the nodes that are listed as failed, and of those that are drained. */
-  readonly failed?: ReadonlySet<string>;
+  /** The last records of the nodes that are listed as failed. */
+  readonly failed?: readonly Node[];
+  /** The names of the drained nodes. */
   readonly drained?: ReadonlySet<string>;
   readonly nowMs: number;
 }
 
 /** Sorted by name. */
 export function nodeRows(facts: NodeFacts): ListedNode[] {
-  const { nodes, leases, instances, entries, failed = new Set(), drained = new Set(), nowMs } = facts;
+  const { nodes, leases, instances, entries, drained = new Set(), nowMs } = facts;
   const agents = new Map(leases.filter(({ holder }) => holder === 'agent').map((lease) => [lease.node, lease]));
   const known = new Map(nodes.map((node) => [node.name, node]));
+  const failed = new Map(facts.failed?.map((node) => [node.name, node]));
   const last = new Map<string, JournalEntry>();
   for (const entry of entries) if (entry.kind === 'node') last.set(entry.name, entry);
   const ends = new Map([...last].filter(([, entry]) => hasEnded(entry)));
@@ -53,14 +55,14 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
     else if (!problems.has(name)) problems.set(name, problemText(instance));
     counts.set(name, count);
   }
-  const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys(), ...failed, ...drained]);
+  const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys(), ...failed.keys(), ...drained]);
   return [...names].sort().map((name) => {
     const end = known.has(name) ? undefined : ends.get(name);
     const hasFailed = !known.has(name) && failed.has(name);
     const why = end?.cause ?? (hasFailed ? 'its lease expired' : drained.has(name) ? undefined : problems.get(name));
     return {
       node: name,
-      address: known.get(name)?.address ?? '',
+      address: (known.get(name) ?? failed.get(name))?.address ?? '',
       status: end !== undefined || hasFailed ? 'gone' : known.has(name) ? 'up' : 'no agent',
       since: end?.atMs ?? upSince(agents.get(name), last.get(name), nowMs),
       ...(counts.get(name) ?? { passing: 0, total: 0 }),
