@@ -20,6 +20,8 @@ const yieldedPeriodMs = 1000;
 export interface Findings {
   /** Keys that must be put again. */
   readonly damaged: readonly string[];
+  /** The damaged keys that still belong to the lease of their put: they do not vanish by themselves. */
+  readonly rewritten: ReadonlySet<string>;
   /** Keys that now belong to the lease of somebody else. */
   readonly taken: ReadonlyMap<string, bigint>;
 }
@@ -40,14 +42,16 @@ export function findingsOf(
   ours: ReadonlySet<bigint>,
 ): Findings {
   const damaged: string[] = [];
+  const rewritten = new Set<string>();
   const taken = new Map<string, bigint>();
   for (const [key, known] of published) {
     const observation = seen.get(key);
     const verdict = judge(known, observation, ours);
     if (verdict === 'damaged') damaged.push(key);
     else if (verdict === 'taken' && known.kind === 'held') taken.set(key, observation?.leaseId ?? 0n);
+    if (verdict === 'damaged' && observation?.leaseId === known.leaseId) rewritten.add(key);
   }
-  return { damaged, taken };
+  return { damaged, rewritten, taken };
 }
 
 /** Varies by a tenth, so that agents that started together do not stay together. */

@@ -20,6 +20,8 @@ import type { WrittenChanges } from './written-changes.ts';
 const keysLoggedMax = 5;
 /** Keys may have a reason but never be deleted, because they were not registered yet. */
 const reasonsMax = 1_000;
+/** Differs from every record, so a key that is wanted is put again. */
+const unknownValue = { value: '', essence: '', modRevision: 0 } as const;
 
 export interface PublishedKeysOptions extends SharedRecordsOptions {
   readonly log: Logger;
@@ -112,8 +114,7 @@ export class PublishedKeys {
     const putAtMs = clock.monotonicMs();
     // Remember the key before the call: a put that times out may still take effect, and must then
     // be found and removed.
-    const unknown = { ...record, value: '', essence: '' };
-    this.#known.set(key, { kind: 'held', ...unknown, leaseId, modRevision: 0, putAtMs });
+    this.#known.set(key, { kind: 'held', ...record, ...unknownValue, leaseId, putAtMs });
     const outcome = record.isShared
       ? await this.#shared.put(key, record, leaseId)
       : { ...(await putRecord(service, { key, value: record.value, leaseId })), record };
@@ -156,11 +157,16 @@ export class PublishedKeys {
    */
   async audit(): Promise<boolean> {
     const { counters, log, retired, service } = this.#options;
-    const { damaged: changed, taken } = await auditKeys(service, this.#known, () => retired.all());
+    const { damaged: changed, rewritten, taken } = await auditKeys(service, this.#known, () => retired.all());
     counters.audits++;
     // Others may change these, and the next put finds out how.
     const damaged = changed.filter((key) => !this.#shared.has(key));
-    for (const key of changed) this.#known.delete(key);
+    for (const key of changed) {
+      const known = this.#known.get(key);
+      // Only its value is unknown: it must still be deleted if it is not wanted.
+      if (known?.kind === 'held' && rewritten.has(key)) this.#known.set(key, { ...known, ...unknownValue });
+      else this.#known.delete(key);
+    }
     for (const [key, leaseId] of taken) {
       this.#known.set(key, { kind: 'yielded', leaseId });
       log.warn(`another agent or process registered this key; leaving it alone until it is deleted${adviceFor(key)}`, {

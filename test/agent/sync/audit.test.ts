@@ -23,6 +23,7 @@ test('an audit finds the keys that must be put again, and those that somebody el
   ]);
   t.deepEqual(findingsOf(published, seen, new Set([5n])), {
     damaged: ['deleted', 'rewritten', 'free again'],
+    rewritten: new Set(['rewritten']),
     taken: new Map([['taken', 9n]]),
   });
 });

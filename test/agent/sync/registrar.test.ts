@@ -369,6 +369,21 @@ test('a put whose answer was lost is known as ours: it is deleted when it is no 
   t.deepEqual(cluster.contents(), []);
 });
 
+test('a key that an audit finds changed is still deleted when it is no longer desired', async (t) => {
+  const { clock, cluster, start } = world();
+  const registrar = start();
+  const at = (key: string) => new Map([[key, { value: '1', essence: '1', subject: 'instance web-1' }]]);
+  registrar.setDesired(at('/old'));
+  await clock.runFor(100);
+  cluster.etcd.put('/old', '2', registrar.leaseId);
+  cluster.refusedKeys.add('/new');
+  registrar.setDesired(at('/new'));
+  await clock.runFor(40_000);
+  cluster.refusedKeys.clear();
+  await clock.runFor(40_000);
+  t.deepEqual(cluster.contents(), ['/new=1']);
+});
+
 test('stopping takes everything back at once', async (t) => {
   const { clock, cluster, start } = world();
   const registrar = start();
