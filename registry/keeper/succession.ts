@@ -36,6 +36,8 @@ interface Departure {
   readonly service: string;
   readonly place: string | undefined;
   readonly role: Role;
+  /** Its role without a drain, which may begin and end while it is away. */
+  readonly ownRole: Role;
   revision: number;
   isBack: boolean;
 }
@@ -78,6 +80,7 @@ export class Succession {
       service,
       place: placeOf(instance),
       role: this.#roleOf(instance),
+      ownRole: instance.status === 'passing' ? instance.tags : this.#roleOf(instance),
       revision,
       isBack: false,
     });
@@ -175,7 +178,7 @@ export class Succession {
     const newcomers = [...arrivals].flatMap(([key, { instance, roleBefore }]) => {
       const departure = this.#departures.get(key);
       const before =
-        roleBefore ?? (departure !== undefined && departure.revision > beginning ? departure.role : undefined);
+        roleBefore ?? (departure !== undefined && departure.revision > beginning ? departure.ownRole : undefined);
       return this.#isServing(instance) && !covers(before, instance.tags) ? [{ instance, before }] : [];
     });
     if (newcomers.length === 0 || holds.size === 0) return [];

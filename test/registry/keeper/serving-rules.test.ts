@@ -48,6 +48,20 @@ test('a drained instance becomes a successor only when the drain is undone', asy
   t.deepEqual(store.below('held'), []);
 });
 
+test('an instance that was drained during its hold is no successor when it returns', async (t) => {
+  const store = await KeptStore.start(t);
+  const leases = ['a', 'b'].map((node) => store.lease(node));
+  store.register('Web/a', leases[0]!);
+  store.register('Web/b', leases[1]!);
+  await store.expire(...leases);
+  store.etcd.put(drainedKey('Web', 'b'), '{}');
+  await store.replayFrom(store.etcd.revision);
+  store.etcd.delete(drainedKey('Web', 'b'));
+  store.register('Web/b', store.lease('b'));
+  await store.settle();
+  t.deepEqual(store.below('held'), ['Web/a']);
+});
+
 test('a warning counts as the policy of the service says, or else that of all services', async (t) => {
   const rows = [
     { policies: {}, lost: warning, other: undefined, isHeld: false },
