@@ -16,6 +16,8 @@ export interface CheckMemory {
   /** See flap-window.ts. */
   readonly streak: number;
   readonly weakened?: boolean;
+  /** The agent was away for long, and no probe has confirmed the status since. */
+  readonly isInDoubt?: boolean;
   /** What remains of the grace period. Missing after the first success. */
   readonly graceLeftMs?: number;
   /** See `RunningCheck.criticalMs`. */
@@ -65,6 +67,8 @@ export interface Absence {
 
 /** After a longer absence, the old status is no longer used. */
 const believedMs = 600_000;
+/** After a longer absence, the lease may have expired, and a dead process left the answers. */
+const trustedMs = 10_000;
 /** An agent that keeps crashing must not keep a dead process passing forever. */
 const excusedMax = 5;
 
@@ -94,6 +98,7 @@ export function afterAbsence(
     ...(leftOfGraceMs > 0 ? { graceLeftMs: leftOfGraceMs } : {}),
     ...(rebooted || criticalMs === 0 ? {} : { criticalMs }),
   };
+  if (ttlMs === undefined && recent && !isCritical && ms > trustedMs) return { ...rest, isInDoubt: true };
   if (ttlMs === undefined || silence === undefined) return recent || isCritical ? rest : undefined;
   const leftMs = Math.min(ttlMs, silence.leftMs) - ms;
   const isExcusable = recent && ms <= ttlMs && silence.excused < excusedMax;

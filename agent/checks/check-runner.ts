@@ -100,11 +100,15 @@ export class CheckRunner {
 
   /**
    * Whether the state is meaningful yet. A remembered `critical` is not: the last run may have
-   * ended before it could save the recovery.
+   * ended before it could save the recovery. Nor is a status in doubt.
    */
   get hasRun(): boolean {
     const { past } = this.#options;
-    return this.#probes > 0 || (past !== undefined && past.status !== 'critical');
+    return this.#probes > 0 || (past !== undefined && past.status !== 'critical' && !this.#isInDoubt);
+  }
+
+  get #isInDoubt(): boolean {
+    return this.#probes === 0 && this.#options.past?.isInDoubt === true;
   }
 
   /** The process may still be starting: failures do not count. */
@@ -119,6 +123,7 @@ export class CheckRunner {
       ...this.#state,
       streak,
       ...(weakened === true ? { weakened } : {}),
+      ...(this.#isInDoubt ? { isInDoubt: true } : {}),
       ...(graceLeftMs > 0 ? { graceLeftMs } : {}),
     };
   }
@@ -188,7 +193,9 @@ export class CheckRunner {
     }
     const { streak } = this.#window;
     if (result.status !== 'critical') this.#graceEndMs = 0;
-    if (!this.isStarting) this.#window = observe(this.#window, result.status, schedule);
+    const wasInDoubt = this.#isInDoubt;
+    const thresholds = wasInDoubt ? { ...schedule, fall: 1 } : schedule;
+    if (!this.isStarting) this.#window = observe(this.#window, result.status, thresholds);
     this.#state = { status: this.#window.status, summary: result.summary, output: result.output };
     this.#probes++;
     if (this.#state.status !== 'critical') this.#everGood = true;
@@ -196,7 +203,7 @@ export class CheckRunner {
     this.#dueMs = this.#after(Math.max(0, this.#pauseMs() - tookMs));
     const changed = before.status !== this.#state.status || before.summary !== this.#state.summary;
     if (changed) onChange(this.#state, before);
-    if (changed || streak !== this.#window.streak) onMemory?.();
+    if (changed || wasInDoubt || streak !== this.#window.streak) onMemory?.();
   }
 
   /** The time from the start of one probe to the start of the next. */

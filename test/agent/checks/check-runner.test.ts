@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { CheckMemory } from '../../../agent/checks/check-memory.ts';
+import { afterAbsence, type CheckMemory } from '../../../agent/checks/check-memory.ts';
 import { CheckRunner, type CheckSchedule } from '../../../agent/checks/check-runner.ts';
 import { type ProbeResult, probeResult } from '../../../agent/checks/probe.ts';
 import { ProbeGate, type ProbeGateOptions } from '../../../agent/checks/probe-gate.ts';
@@ -145,6 +145,20 @@ test('a check goes on from where an earlier run left off, its count of failures 
   await clock.runFor(5_000);
   t.is(runner.state.status, 'critical');
   t.deepEqual(changes.slice(1), ['passing -> critical: connection refused']);
+});
+
+test('after a long absence, a passing status awaits the first probe, and one failure ends it', async (t) => {
+  const saved = { status: 'passing', summary: '200 OK', output: '', streak: 0 } as const;
+  const after = (ms: number, answers: readonly ProbeResult[]) =>
+    running({ schedule: { fall: 3 }, past: afterAbsence(saved, undefined, { ms, rebooted: false })!, answers });
+  const [brief, dead, alive] = [after(5_000, [bad]), after(20_000, [bad]), after(20_000, [ok, bad])];
+  t.deepEqual([brief.runner.hasRun, dead.runner.hasRun], [true, false]);
+  t.true(dead.runner.memory.isInDoubt, 'another restart does not end the doubt');
+  await Promise.all([brief.clock.runFor(2_000), dead.clock.runFor(250), alive.clock.runFor(6_000)]);
+  t.deepEqual(
+    [brief, dead, alive].map(({ runner }) => runner.state.status),
+    ['passing', 'critical', 'passing'],
+  );
 });
 
 test('in the grace period, failures do not count, and the check probes every second', async (t) => {
