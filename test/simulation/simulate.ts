@@ -72,6 +72,8 @@ function add(outcome: RunOutcome | EdgeOutcome): void {
   }
 }
 
+// Only messages are printed then, and the stacks of expected errors take time.
+if (values['keep-going'] && isEdge) Error.stackTraceLimit = 0;
 const beganMs = performance.now();
 for (let next = seed; next < seed + count; next++) {
   totals.runs++;

@@ -4,12 +4,12 @@
 import type { TxnRequest } from '../../../common/api/generated/messages.ts';
 import type { Catalog } from '../../../registry/catalog/catalog.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
+import type { RemoteClient } from '../../../registry/follow/remote-link.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { policyDefaults } from '../../../registry/model/service-policy.ts';
-import { wholeService } from '../../../registry/sites/choice.ts';
-import type { RemoteClient } from '../../../registry/sites/link.ts';
 import { Breach, demand } from '../journal.ts';
 import { type Life, Machine, type Site } from './machine.ts';
+import { Watcher } from './watcher.ts';
 
 export const siteRules = {
   nearest: 'a client gets the nearest instances, and none only if no site has any',
@@ -38,6 +38,7 @@ class Gateway extends Machine {
 }
 
 interface Seen {
+  readonly clients: Watcher;
   datacenter: string | undefined;
   /** On the clock of the process; undefined while no instance here passes. */
   passingSinceMs: number | undefined;
@@ -48,7 +49,8 @@ export class BorderHost extends Machine {
   failovers = 0;
   readonly #services: readonly string[];
   readonly #fail: (error: Error) => void;
-  #registry: HostRegistry | undefined;
+  /** By service. */
+  readonly #seen = new Map<string, Seen>();
 
   constructor([own, other]: readonly [Site, Site], services: readonly string[], fail: (error: Error) => void) {
     super('border', own);
@@ -59,10 +61,12 @@ export class BorderHost extends Machine {
 
   /** The slots of the instances that a client gets; undefined for an error. */
   answer(service: string): readonly string[] | undefined {
-    const { feed, sites } = this.#registry!;
-    if (feed.need({ service }) !== true) return undefined;
-    const serving = sites.placement(service)?.choose(wholeService).tier.selection.serving ?? [];
-    return serving.map(({ instance }) => instance.slot).sort();
+    const answer = this.#seen.get(service)!.clients.ask();
+    return 'returned' in answer ? answer.returned.toSorted() : undefined;
+  }
+
+  checkWatchers(): void {
+    if (this.isServing) for (const { clients } of this.#seen.values()) clients.check(clients.ask());
   }
 
   protected async open(life: Life) {
@@ -75,8 +79,8 @@ export class BorderHost extends Machine {
       values: { ...registryDefaults, follow, endpoints: this.endpoints, discoverySrv: '' },
       access: () => ({ fingerprint: '', open: () => this.gateway.client(life, this.#fail) }),
     });
-    this.#registry = registry;
-    const seen = new Map(this.#services.map((name) => [name, { datacenter: undefined, passingSinceMs: undefined }]));
+    const seen = this.#seen;
+    seen.clear();
     registry.onChange(() => {
       try {
         for (const [service, state] of seen) this.#check(registry, service, state, life.clock.monotonicMs());
@@ -85,26 +89,33 @@ export class BorderHost extends Machine {
       }
     });
     registry.answer({});
-    for (const service of this.#services) registry.keep(service);
+    for (const service of this.#services) {
+      const { resolver } = registry;
+      const clients = new Watcher({ name: this.name, timeline: this.site.timeline, resolver, query: { service } });
+      seen.set(service, { clients, datacenter: undefined, passingSinceMs: undefined });
+    }
     return () => registry.close();
   }
 
-  #check({ catalog, sites }: HostRegistry, service: string, seen: Seen, nowMs: number): void {
+  #check({ datacenters, home }: HostRegistry, service: string, seen: Seen, nowMs: number): void {
     const passing = (of: Catalog | undefined) => of?.service(service)?.whole().serving.length ?? 0;
-    const link = sites.links.get('dc2');
-    const [here, there] = [passing(catalog), passing(link?.hasState ? link.catalog : undefined)];
+    const remote = datacenters.remotes.get('dc2');
+    const [here, there] = [
+      passing(home.catalog),
+      passing(remote?.freshness === 'loading' ? undefined : remote?.catalog),
+    ];
     seen.passingSinceMs = here === 0 ? undefined : (seen.passingSinceMs ?? nowMs);
-    const answer = catalog.complete ? this.answer(service) : undefined;
-    const tier = sites.placements.get(service)?.whole.tier;
+    const got = seen.clients.ask();
     const before = seen.datacenter;
-    seen.datacenter = answer === undefined || answer.length === 0 ? undefined : tier?.datacenter;
-    if (answer === undefined) return;
+    seen.datacenter = got.kind === 'found' ? got.datacenter : undefined;
+    if (!('returned' in got)) return;
+    const answer = got.returned;
     const text = `${service}: ${here} here, ${there} there, ${answer.length} from ${seen.datacenter}`;
     demand(answer.length === (seen.datacenter === 'dc2' ? there : here), () => `${siteRules.nearest}: ${text}`);
     demand(answer.length > 0 || here + there === 0, () => `${siteRules.nearest}: ${text}`);
     demand(before !== 'dc1' || here === 0 || seen.datacenter === 'dc1', () => `${siteRules.nearest}: ${text}`);
     if (before === 'dc1' && seen.datacenter === 'dc2') this.failovers++;
-    const isBack = before === 'dc2' && seen.datacenter === 'dc1' && there > 0 && link?.freshness === 'live';
+    const isBack = before === 'dc2' && seen.datacenter === 'dc1' && there > 0 && remote?.freshness === 'live';
     // Timers have whole milliseconds.
     const isSteady = nowMs - (seen.passingSinceMs ?? nowMs) >= policyDefaults.failbackMs - 1;
     demand(!isBack || isSteady, () => `${siteRules.steady}: ${text}`);

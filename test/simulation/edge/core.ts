@@ -20,6 +20,7 @@ import { clusterToken, SimMember, type Surroundings } from '../member.ts';
 import { SimNetwork } from '../network.ts';
 import { noFaults, worldOf } from '../options.ts';
 import type { Timeline } from '../timeline.ts';
+import { StoreView } from './store-view.ts';
 import { Trouble } from './trouble.ts';
 
 const clusterId = 0x5151n;
@@ -34,15 +35,21 @@ export interface CoreParts {
   readonly fail: (error: Error) => void;
 }
 
+interface Backup {
+  readonly rows: readonly RowChange[];
+  readonly revision: number;
+}
+
 export class EdgeCore {
   readonly size: number;
   readonly caller: Caller;
   readonly network: SimNetwork;
   readonly trouble: Trouble;
+  readonly store = new StoreView();
   members: readonly SimMember[];
   readonly #parts: CoreParts;
   readonly #around: Surroundings;
-  #backup: readonly RowChange[] | undefined;
+  #backup: Backup | undefined;
   #restores = 0;
 
   constructor(parts: CoreParts) {
@@ -51,7 +58,7 @@ export class EdgeCore {
       members: size,
       faults: noFaults,
       network: { delayMsMin: 0.2, delayMsMax: 2, lossRate: 0, duplicateRate: 0, straggleRate: 0 },
-      budgets: { segmentBytes: 65_536, indexPageBytes: 65_536, unwrittenBytesMax: 1_000_000, releaseBytes: 30_000 },
+      budgets: { segmentBytes: 8_192, indexPageBytes: 65_536, unwrittenBytesMax: 1_000_000, releaseBytes: 30_000 },
       quotaBytes: undefined,
       autoCompactionMs: 0,
       corruptCheckMs: 0,
@@ -69,7 +76,7 @@ export class EdgeCore {
       journal,
       network: this.network,
       peer: (id) => this.members.find((member) => member.id === id),
-      onOpened: () => {},
+      onOpened: ({ node }) => this.store.follow(node!.service),
       onSent: () => {},
       onEnded: (_, process) => this.caller.ended(process),
       onGivenUp: ({ name }, error) => fail(new Breach(`${name} gave up: ${error.stack}`)),
@@ -120,12 +127,10 @@ export class EdgeCore {
     for await (const page of leader.data.store.scan({ gte: Buffer.of(0), lt: Buffer.of(255) })) {
       for (const row of page) rows.push({ kind: 'put', ...row });
     }
-    const value = encodeSafeU64(revision + bumpRevision * ++this.#restores);
-    this.#backup = [
-      ...rows,
-      { kind: 'put', key: currentRevisionKey, value },
-      { kind: 'put', key: compactRevisionKey, value },
-    ];
+    const bumped = revision + bumpRevision * ++this.#restores;
+    const value = encodeSafeU64(bumped);
+    rows.push({ kind: 'put', key: currentRevisionKey, value }, { kind: 'put', key: compactRevisionKey, value });
+    this.#backup = { rows, revision: bumped };
   }
 
   get hasBackup(): boolean {
@@ -138,10 +143,11 @@ export class EdgeCore {
     this.#backup = undefined;
     for (const member of this.members) member.end('kill');
     this.members = [];
+    this.store.restore(backup.revision);
     const members = this.#newMembers();
     for (const { id, data } of members) {
       data.store = new MemoryStore();
-      await data.store.write(backup);
+      await data.store.write(backup.rows);
       await data.store.flush();
       const base = appliedPosition(await loadMeta(data.store));
       const metadata = encodeIdentity({ memberId: id, clusterId });

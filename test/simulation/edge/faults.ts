@@ -5,6 +5,8 @@ import type { DiskState } from './disk.ts';
 import type { SimHost } from './host.ts';
 import type { EdgeInvariants } from './invariants.ts';
 import type { Machine, Site } from './machine.ts';
+import { drawOverload } from './overload.ts';
+import { leaseTtlMs } from './rules.ts';
 
 const wallJumpMsMax = 3_600_000;
 /** Shorter than anything notices, about a lease time, and longer. */
@@ -14,6 +16,7 @@ const hostLossMs = 50_000;
 export interface EdgeFaultParts {
   readonly site: Site;
   readonly hosts: readonly SimHost[];
+  readonly readers: readonly Machine[];
   readonly machines: readonly Machine[];
   readonly invariants: EdgeInvariants;
   /** By name; undefined lets the seed choose. */
@@ -28,11 +31,13 @@ export class EdgeFaults {
   readonly #kinds: readonly [string, (machine: Machine, member: SimMember) => unknown][];
   /** Each ends a disturbance. */
   readonly #ends = new Set<() => void>();
+  /** Waits for the next expiry of a lease. */
+  #atExpiry: (() => void) | undefined;
   #isStopped = false;
 
   constructor(parts: EdgeFaultParts) {
     this.#parts = parts;
-    const { site, hosts, invariants } = parts;
+    const { site, hosts, invariants, machines, readers } = parts;
     const { core, random } = site;
     const all: Record<string, (machine: Machine, member: SimMember) => unknown> = {
       kill: (machine) => this.#interrupt(machine, () => machine.kill()),
@@ -47,6 +52,24 @@ export class EdgeFaults {
       pause: (machine) => this.#pause(machine),
       partition: (machine) => this.#cut([machine]),
       'partition of all agents': () => this.#cut(hosts),
+      'long partition of agents': () => this.#expire(undefined),
+      'refused calls': (machine) => this.#overload(random.below(2) === 0 ? [machine] : machines, 'refused'),
+      'slow calls': (machine) => this.#overload(random.below(2) === 0 ? [machine] : machines, 'slow'),
+      'change of keeper': () => this.#depose(),
+      'change of keeper at an expiry': () => this.#expire(() => this.#depose()),
+      'busy core at an expiry': () =>
+        this.#expire(() => {
+          const { keeper } = invariants;
+          const isAlone = keeper !== undefined && random.below(2) === 0;
+          this.#overload(isAlone ? [keeper] : machines, random.below(3) === 0 ? 'slow' : 'refused');
+        }),
+      'start of a reader at an expiry': () =>
+        this.#expire(() => {
+          if (random.below(2) === 0) this.#depose();
+          const reader = readers[random.below(readers.length)]!;
+          reader.kill();
+          reader.start();
+        }),
       'full disk': (machine) => this.#spoil(machine, 'full'),
       'read-only disk': (machine) => this.#spoil(machine, 'readOnly'),
       'unreadable disk': (machine) => this.#spoil(machine, 'unreadable'),
@@ -66,7 +89,7 @@ export class EdgeFaults {
       },
       'clock jump': (machine) => machine.jumpClock(Math.floor((2 * random.next() - 1) * wallJumpMsMax)),
       compaction: () => {
-        invariants.compactions.note();
+        if (core.leader !== undefined) invariants.compacted();
         core.compact();
       },
       'power loss in the core': (_, member) => {
@@ -86,7 +109,7 @@ export class EdgeFaults {
       },
       'backup or restore': () => (core.hasBackup ? this.#restore() : core.backUp()),
     };
-    this.#kinds = Object.entries(all).filter(([name]) => parts.only?.includes(name) ?? random.below(2) === 0);
+    this.#kinds = Object.entries(all).filter(([name]) => parts.only?.includes(name) ?? random.below(5) < 2);
     if (this.#kinds.length > 0) this.#next([3_000, 6_000, 15_000][random.below(3)]!);
   }
 
@@ -94,6 +117,20 @@ export class EdgeFaults {
     this.#isStopped = true;
     this.#parts.site.journal.note('no more faults');
     for (const end of this.#ends) end();
+  }
+
+  /** The lease of an agent has just expired in the store. Nobody else knows yet. */
+  expired(): void {
+    const { invariants, site } = this.#parts;
+    const task = this.#atExpiry;
+    this.#atExpiry = undefined;
+    if (task === undefined) return;
+    // Before the keeper hears of it, or while it decides.
+    site.timeline.after(site.random.below(2) * site.random.next() * 30, () => {
+      if (this.#isStopped) return;
+      task();
+      invariants.look();
+    });
   }
 
   #next(everyMs: number): void {
@@ -126,14 +163,48 @@ export class EdgeFaults {
 
   /** Ends a process, often in the middle of a change, and starts the next one later. */
   #interrupt(machine: Machine, end: () => unknown): void {
-    const { hosts, invariants, provoke, site } = this.#parts;
+    const { hosts, provoke, site } = this.#parts;
     const host = hosts.find((each) => each === machine);
     if (host !== undefined && site.random.below(2) === 0) provoke(host);
-    site.timeline.after(site.random.next() * 30, async () => {
-      const ending = end();
-      invariants.look();
-      await ending;
-      this.#later(() => machine.start());
+    site.timeline.after(site.random.next() * 30, () => void this.#restart(machine, end));
+  }
+
+  async #restart(machine: Machine, end: () => unknown): Promise<void> {
+    const ending = end();
+    this.#parts.invariants.look();
+    await ending;
+    this.#later(() => machine.start());
+  }
+
+  /** Cuts off some agents for longer than a lease time, and runs `task` at the first expiry. */
+  #expire(task: (() => void) | undefined): void {
+    const { hosts, site } = this.#parts;
+    const spared = hosts[site.random.below(2 * hosts.length)];
+    const silent = hosts.filter((host) => host !== spared);
+    this.#cut(silent, leaseTtlMs * (1 + site.random.next()));
+    this.#atExpiry = task;
+  }
+
+  #depose(): void {
+    const { invariants, site } = this.#parts;
+    const { keeper } = invariants;
+    if (keeper === undefined) return;
+    const way = (['kill', 'stop', 'pause', 'cut off'] as const)[site.random.below(4)];
+    site.journal.note(`FAULT ${way} the keeper (${keeper.name})`);
+    if (way === 'pause') this.#pause(keeper);
+    else if (way === 'cut off') this.#cut([keeper]);
+    else void this.#restart(keeper, () => (way === 'kill' ? keeper.kill() : keeper.stop('SIGTERM')));
+  }
+
+  #overload(machines: readonly Machine[], kind: 'refused' | 'slow'): void {
+    const { journal, random } = this.#parts.site;
+    const overload = drawOverload(kind, random);
+    const names = machines.map(({ name }) => name);
+    journal.note(`FAULT ${JSON.stringify(overload)} for ${names}`);
+    for (const machine of machines) machine.overload = overload;
+    this.#later(() => {
+      journal.note(`the overload for ${names} ends`);
+      for (const machine of machines) if (machine.overload === overload) machine.overload = undefined;
     });
   }
 
@@ -144,12 +215,13 @@ export class EdgeFaults {
     this.#later(() => process?.resume());
   }
 
-  #cut(machines: readonly Machine[]): void {
+  #cut(machines: readonly Machine[], forMs?: number): void {
+    this.#parts.site.journal.note(`the partition of ${machines.map(({ name }) => name)} begins`);
     for (const { link } of machines) link.pause();
     this.#later(() => {
       this.#parts.site.journal.note(`the partition of ${machines.map(({ name }) => name)} ends`);
       for (const { link } of machines) link.resume();
-    });
+    }, forMs);
   }
 
   #spoil(machine: Machine, state: DiskState): void {

@@ -14,17 +14,23 @@ import { MetricsRegistry } from '../../../common/operations/metrics.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import { type Life, Machine, type Signal, type Site } from './machine.ts';
 import { none, Offer } from './offer.ts';
+import { checkTtlMs, leaseTtlMs, reportMs } from './rules.ts';
+import { Fact } from './subject.ts';
+import { Trouble } from './trouble.ts';
 
-export const leaseTtlMs = 15_000;
-export const checkTtlMs = 6_000;
 const registrationsFile = 'registrations.log';
-const reportMs = 2_000;
 /** The agent tries its files again every 10 s. */
 const diskRetryMs = 11_000;
 
 export class SimHost extends Machine {
   readonly address: string;
   readonly offers: readonly Offer[];
+  /** Nothing renews its lease. */
+  readonly silence = new Fact();
+  /** Its agent takes no reports. */
+  readonly absence = new Fact();
+  /** Writes may be on their way for long. */
+  readonly linkTrouble = new Trouble(this.site.timeline);
   hasPower = true;
   /** Its agent has deregistered on SIGINT, and no other has started. */
   hasLeft = false;
@@ -44,6 +50,10 @@ export class SimHost extends Machine {
 
   get agent(): Agent | undefined {
     return this.isServing ? this.#opened?.agent : undefined;
+  }
+
+  get isInContact(): boolean {
+    return this.process?.isPaused === false && !this.link.isPaused;
   }
 
   /** Whether the agent may lack what its disk has. */
@@ -160,15 +170,12 @@ export class SimHost extends Machine {
     this.agent?.setContainers([...this.#containers.values()]);
   }
 
-  /** `none` deregisters. The second port of the API has a TTL check. */
+  /** `none` deregisters. */
   async register(offer: Offer, port: number): Promise<void> {
     const { agent } = this;
     if (agent === undefined || offer.isBusy) return;
     const { id, service } = offer;
-    const Check =
-      port === offer.portsOf('api')[1]
-        ? { TTL: `${checkTtlMs}ms` }
-        : { TCP: `${this.address}:${port}`, Interval: '2s' };
+    const Check = offer.hasTtl(port) ? { TTL: `${checkTtlMs}ms` } : { TCP: `${this.address}:${port}`, Interval: '2s' };
     offer.allow([port]);
     offer.registeredMs = this.site.timeline.nowMs;
     this.#changed(offer, port);

@@ -1,217 +1,234 @@
-// The promises of the edge. They are checked at every change of a reader's catalog, and four times
-// a second. A promise with a deadline counts from the last disturbance of the parts that it needs.
+// Checks what the clients of each reader get, at every change and four times a second. This file
+// decides when a fact about an instance (subject.ts) becomes due: a deadline counts from the last
+// disturbance of the parts that it needs. hold-model.ts and drain-model.ts say what else may end it.
 
 import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { type Instance, isServing } from '../../../registry/model/instance.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
-import { demand } from '../journal.ts';
-import { checkTtlMs, leaseTtlMs, type SimHost } from './host.ts';
-import type { Site } from './machine.ts';
-import { none, type Offer } from './offer.ts';
+import type { RegistryChange } from '../../../registry/model/registry-change.ts';
+import { Breach, demand } from '../journal.ts';
+import { type Known, stateOf, textOf } from './answer.ts';
+import { DrainModel } from './drain-model.ts';
+import { HoldModel } from './hold-model.ts';
+import type { SimHost } from './host.ts';
+import { HostInvariants } from './host-invariants.ts';
+import type { Machine, Site } from './machine.ts';
 import type { SimReader } from './reader.ts';
+import { checkTtlMs, keeperMs, leaseTtlMs, readMs, reportMs, rules, settleMs, spreadMs } from './rules.ts';
+import { Subject } from './subject.ts';
 import { lookMs, Trouble } from './trouble.ts';
 
-export const rules = {
-  kept: 'an acknowledged registration is never lost',
-  gone: 'a deregistered service never returns',
-  live: 'a live service has no gap',
-  dead: 'a dead service leaves in time',
-  drain: 'a confirmed drain is in effect',
-  agree: 'readers agree after healing',
-  idle: 'an idle fleet writes nothing',
-} as const;
+/** Without its agent: the lease, and the time that a keeper takes. */
+const expiryMs = leaseTtlMs + keeperMs;
 
-/** After a disturbance: for broken connections, back-offs, and the lease of an earlier agent. */
-const settleMs = leaseTtlMs + 5_000;
-/** From a change on a host to all readers. A TTL check takes longest. */
-const spreadMs = checkTtlMs + 2_000;
-/** Without its agent: the lease, and the time for which readers wait for a keeper. */
-const expiryMs = leaseTtlMs + 12_000;
-const recoveryMs = 2_000;
-/** Disturbances that are shorter in sum must not cost a lease. */
-const harmlessMs = 3_500;
-
-/** One definition of a service, and since when each statement about it has been true. */
-interface Subject {
-  readonly host: SimHost;
-  readonly offer: Offer;
-  readonly port: number;
-  /** It is certainly registered, and works. */
-  liveMs: number | undefined;
-  /** It is certainly not registered. */
-  goneMs: number | undefined;
-  /** It accepts no connections. */
-  deadMs: number | undefined;
-  inMaintenanceMs: number | undefined;
-  /** The catalogs that have caught up with `liveMs`, or with `goneMs`. */
-  knownLive: WeakSet<Catalog>;
-  knownGone: WeakSet<Catalog>;
+export interface Checked {
+  readonly hosts: readonly SimHost[];
+  readonly readers: readonly SimReader[];
+  /** All candidates for the keeper. */
+  readonly machines: readonly Machine[];
 }
 
 export class EdgeInvariants {
-  /** The history was compacted, so a reader or a new keeper may have missed an expiry. */
-  readonly compactions: Trouble;
+  readonly subjects: readonly Subject[];
+  readonly drains: DrainModel;
+  readonly #holds: HoldModel;
   readonly #site: Site;
-  readonly #hosts: readonly SimHost[];
+  readonly #hosts: readonly HostInvariants[];
   readonly #readers: readonly SimReader[];
-  readonly #subjects: readonly Subject[];
+  readonly #machines: readonly Machine[];
+  /** The subjects that have ever been defined, by service. */
+  readonly #used = new Map<string, Subject[]>();
+  /** There is no keeper, or its machine is disturbed. */
+  readonly #keeperTrouble: Trouble;
+  /** There is a keeper. */
+  readonly #term: Trouble;
+  /** A reader cannot know which instances will be held. */
+  readonly #doubt: Trouble;
 
-  constructor(site: Site, hosts: readonly SimHost[], readers: readonly SimReader[]) {
-    this.#site = site;
-    this.#hosts = hosts;
-    this.#readers = readers;
-    this.compactions = new Trouble(site.timeline);
-    const unknown = { liveMs: undefined, goneMs: undefined, deadMs: undefined, inMaintenanceMs: undefined };
-    this.#subjects = hosts.flatMap((host) =>
-      host.offers.flatMap((offer) =>
-        offer.ports.map((port) => ({
-          host,
-          offer,
-          port,
-          ...unknown,
-          knownLive: new WeakSet(),
-          knownGone: new WeakSet(),
-        })),
-      ),
+  constructor(site: Site, { hosts, readers, machines }: Checked) {
+    this.subjects = hosts.flatMap((host) =>
+      host.offers.flatMap((offer) => offer.ports.map((port) => new Subject(host, offer, port))),
     );
+    this.drains = new DrainModel(site.core.store, site.timeline);
+    this.#holds = new HoldModel(site, this.subjects);
+    this.#site = site;
+    this.#hosts = hosts.map((host) => new HostInvariants(site, host, this.subjects));
+    this.#readers = readers;
+    this.#machines = machines;
+    for (const { service } of this.subjects) this.#used.set(service, []);
+    this.#keeperTrouble = new Trouble(site.timeline);
+    this.#term = new Trouble(site.timeline);
+    this.#doubt = new Trouble(site.timeline);
+  }
+
+  /** The machine whose process has the keeper's key. */
+  get keeper(): Machine | undefined {
+    const holder = this.#site.core.store.keeper?.replace('agent on ', '');
+    return this.#machines.find(({ name }) => name === holder);
+  }
+
+  /** Takes note of a revision of the store. */
+  see(changes: readonly RegistryChange[]): void {
+    for (const change of changes) {
+      const key = (change.after ?? change.before)!.key.toString();
+      const subject = this.subjects.find(({ keys }) => keys.instance === key);
+      if (subject === undefined) for (const host of this.#hosts) host.see(change);
+      else this.#holds.see(subject, change);
+      if (subject !== undefined && change.cause === 'deregistered') this.drains.deregistered(subject);
+    }
+    this.update();
   }
 
   /** Takes note of what the hosts and their clients have done. */
   update(): void {
-    const { nowMs } = this.#site.timeline;
-    const since = (isTrue: boolean, beforeMs: number | undefined) => (isTrue ? (beforeMs ?? nowMs) : undefined);
-    for (const subject of this.#subjects) {
+    const { core, timeline } = this.#site;
+    const { nowMs } = timeline;
+    for (const { host } of this.#hosts) {
+      host.silence.set(!host.isInContact, nowMs);
+      host.absence.set(!host.isServing, nowMs);
+      if (host.link.isPaused || host.overload !== undefined) host.linkTrouble.note();
+    }
+    this.#holds.update();
+    if (this.#holds.hasUndecided) this.#doubt.note();
+    for (const subject of this.subjects) {
       const { host, offer, port } = subject;
       if (!offer.used.has(port)) continue;
+      const used = this.#used.get(subject.service)!;
+      if (!used.includes(subject)) used.push(subject);
       const possible = offer.possible(host.isBlind);
-      const isWanted = !host.hasLeft && !offer.drained.has(port) && ['never', 'no'].includes(offer.maintenance);
       const isCertain = possible.size === 1 && possible.has(port);
-      subject.liveMs = since(isCertain && isWanted && host.isListening(port), subject.liveMs);
-      subject.goneMs = since(!possible.has(port), subject.goneMs);
-      subject.deadMs = since(!host.isListening(port), subject.deadMs);
-      if (subject.deadMs !== undefined) subject.deadMs = Math.max(subject.deadMs, offer.registeredMs);
-      subject.inMaintenanceMs = since(isCertain && offer.maintenance === 'yes', subject.inMaintenanceMs);
-      if (subject.liveMs === undefined) subject.knownLive = new WeakSet();
-      if (subject.goneMs === undefined) subject.knownGone = new WeakSet();
+      const isWanted = !host.hasLeft && (offer.maintenance === 'never' || offer.maintenance === 'no');
+      const isListening = host.isListening(port);
+      subject.live.set(isCertain && isWanted && isListening && !this.drains.isOrdered(subject), nowMs);
+      // After an absence of a TTL since the last report, the next agent waits for a new one.
+      if (nowMs - host.absence.sinceMs > checkTtlMs - reportMs - lookMs && offer.hasTtl(port)) subject.live.excuse();
+      subject.gone.set(!possible.has(port), nowMs);
+      // A registration starts the TTL of its check again.
+      if (subject.dead.sinceMs < offer.registeredMs) subject.dead.set(false, nowMs);
+      subject.dead.set(!isListening, nowMs);
+      subject.inMaintenance.set(isCertain && offer.maintenance === 'yes', nowMs);
+      if (this.#holds.isUndecided(subject)) subject.undecidedMs = nowMs;
+      const isHeld = core.store.keys.has(subject.keys.held) || this.#holds.isUndecided(subject);
+      subject.unlisted.set(!isHeld && !this.#holds.isPassing(subject), nowMs);
     }
   }
 
   look(): void {
-    const { core } = this.#site;
+    const { core, timeline } = this.#site;
     if (!core.isWhole) core.trouble.note();
-    for (const machine of [...this.#hosts, ...this.#readers]) if (!machine.isWhole) machine.trouble.note();
-    for (const host of this.#hosts) for (const offer of host.offers) this.#checkAgent(host, offer);
+    for (const machine of this.#machines) if (!machine.isWhole) machine.trouble.note();
+    this.#checkKeeper();
+    const isKeeperSettled = this.#keeperTrouble.calmMs > keeperMs && core.trouble.calmMs > settleMs;
+    for (const host of this.#hosts) host.check(isKeeperSettled);
     this.update();
-    for (const reader of this.#readers) this.checkReader(reader);
+    for (const subjects of this.#used.values()) for (const each of subjects) this.#makeDue(each, isKeeperSettled);
+    for (const reader of this.#readers) {
+      if (this.#isSettled(reader)) reader.syncedMs = timeline.nowMs;
+      this.checkReader(reader, true);
+    }
+  }
+
+  /** The history is about to be compacted up to the present. */
+  compacted(): void {
+    for (const model of [this.#holds, this.drains, ...this.#hosts]) model.compacted();
   }
 
   /** The registry is that of an earlier time, until the agents have corrected it. */
   restored(): void {
-    for (const subject of this.#subjects) {
-      subject.knownLive = new WeakSet();
-      subject.knownGone = new WeakSet();
-      subject.offer.allow(subject.offer.overruled);
+    this.#site.core.trouble.note();
+    for (const { live, gone, dead, inMaintenance, unlisted } of this.subjects) {
+      for (const fact of [live, gone, dead, inMaintenance]) fact.excuse();
+      unlisted.set(false, 0);
     }
+    for (const model of [this.#holds, ...this.#hosts]) model.restored();
+    this.drains.restored(this.subjects);
   }
 
   /** The next agent of this machine starts its checks from scratch. */
-  checksForgotten(machine: object): void {
-    for (const subject of this.#subjects) if (subject.host === machine) subject.knownLive = new WeakSet();
+  checksForgotten(machine: Machine): void {
+    for (const { host, live } of this.subjects) if (host === machine) live.excuse();
   }
 
-  /** The next agent starts at once, without its registrations: the registry has them. */
   expectRecovery(host: SimHost): void {
-    const { core, timeline } = this.#site;
-    const fromMs = timeline.nowMs - spreadMs;
-    if (Math.min(host.trouble.calmMs, core.trouble.calmMs) <= settleMs) return;
-    const published = this.#subjects.filter(
-      (it) =>
-        it.host === host && it.offer.api.has(it.port) && (it.liveMs ?? fromMs) < fromMs && it.offer.container === none,
+    this.#hosts.find((each) => each.host === host)!.expectRecovery();
+  }
+
+  #isSettled({ trouble }: Machine): boolean {
+    return Math.min(trouble.calmMs, this.#site.core.trouble.calmMs) > settleMs;
+  }
+
+  #checkKeeper(): void {
+    const { keeper } = this;
+    if (keeper?.isWhole !== true) this.#keeperTrouble.note();
+    if (this.#site.core.store.keeper !== undefined) this.#term.note();
+    const candidate = this.#readers.find((reader) => this.#isSettled(reader));
+    demand(
+      candidate === undefined || this.#term.calmMs < keeperMs,
+      () => `${rules.keeper}: ${candidate!.name} has not taken over`,
     );
-    timeline.after(recoveryMs, () => {
-      if (host.trouble.calmMs < recoveryMs - lookMs || core.trouble.recentMs > 0) return;
-      for (const { offer, port } of published.filter(({ offer }) => offer.changedMs < fromMs)) {
-        const isThere = host.agent?.services().some(({ definition }) => definition.port === port) ?? true;
-        demand(isThere, () => `${rules.kept}: ${host.name} has not recovered ${offer.id} from the registry`);
-      }
-    });
   }
 
-  #checkAgent(host: SimHost, offer: Offer): void {
+  #makeDue(subject: Subject, isKeeperSettled: boolean): void {
     const { core, timeline } = this.#site;
-    const isSettled = Math.min(host.trouble.calmMs, core.trouble.calmMs) > settleMs;
-    if (isSettled && timeline.nowMs - (offer.unsavedRemovalMs ?? timeline.nowMs) > 1_000) offer.removalRemembered();
-    const { agent } = host;
-    if (agent === undefined || (offer.overruled.length > 0 && !isSettled)) return;
-    const port = agent.services().find(({ definition }) => definition.id === offer.id)?.definition.port ?? none;
-    const possible = offer.possible(host.isBlind);
-    demand(possible.has(port), () => {
-      const rule = port === none || !possible.has(offer.container) ? rules.kept : rules.gone;
-      return `${rule}: the agent of ${host.name} has port ${port} for ${offer.id}, not ${[...possible].join(' or ')}`;
-    });
+    const { nowMs } = timeline;
+    const { host, keys, live, gone, dead, inMaintenance, unlisted } = subject;
+    if (core.trouble.calmMs <= settleMs) return;
+    const needsKeeper =
+      core.store.keys.has(keys.held) || core.store.keys.has(keys.mark) || this.#holds.isUndecided(subject);
+    if (needsKeeper && !isKeeperSettled) subject.stalledMs = nowMs;
+    if (nowMs - subject.stalledMs <= readMs) return;
+    if (this.#isSettled(host)) {
+      for (const fact of [live, gone, dead, inMaintenance]) if (nowMs - fact.sinceMs > spreadMs) fact.makeDue(nowMs);
+    }
+    // Whatever happens to its agent: it leaves with the lease, and having left, it stays away.
+    const hasExpired = nowMs - Math.max(dead.sinceMs, host.silence.sinceMs) > expiryMs;
+    const mayArrive = host.linkTrouble.calmMs <= readMs && core.store.keys.has(keys.node);
+    const hasLeft = !mayArrive && nowMs - dead.sinceMs > spreadMs && nowMs - unlisted.sinceMs > readMs;
+    if (hasLeft || (hasExpired && core.trouble.calmMs > expiryMs)) dead.makeDue(nowMs);
   }
 
-  checkReader(reader: SimReader): void {
+  /** `isAtRest`: no change is being delivered. */
+  checkReader(reader: SimReader, isAtRest = false): void {
     if (!reader.isServing) return;
-    const isEmpty = reader.hasStarted && reader.disk.isFaultless && !reader.catalog.complete;
-    demand(!isEmpty, () => `${rules.live}: ${reader.name} has neither the registry nor its saved copy`);
-    for (const subject of this.#subjects) {
-      if (subject.offer.used.has(subject.port) && reader.follows(subject.offer.service)) this.#check(reader, subject);
+    for (const [service, subjects] of this.#used) {
+      const clients = reader.clientsOf(service);
+      const answer = clients.ask();
+      if (isAtRest) clients.check(answer);
+      if (answer.kind === 'error') this.#checkError(reader, service, answer.why);
+      else if (answer.kind !== 'pending') for (const subject of subjects) this.#checkAnswer(reader, subject, answer);
     }
   }
 
-  #check(reader: SimReader, subject: Subject): void {
-    const { core, timeline } = this.#site;
-    const { catalog } = reader;
-    const { host, offer, port, liveMs, goneMs, deadMs, inMaintenanceMs, knownLive, knownGone } = subject;
-    const instance = instanceIn(catalog, subject);
-    const isAnswered = instance !== undefined && isServing(instance);
-    const broken = (rule: string) => () => {
-      const state = instance === undefined ? 'missing' : `${instance.status}${instance.hold ? ' and held' : ''}`;
-      return `${rule}: ${offer.id} at ${host.name}:${port} is ${state} in ${reader.name}`;
-    };
-    const forMs = (sinceMs: number | undefined): number => timeline.nowMs - (sinceMs ?? timeline.nowMs);
-    const readerCalmMs = Math.min(core.trouble.calmMs, reader.trouble.calmMs);
-    const isSettled = Math.min(readerCalmMs, host.trouble.calmMs) > settleMs;
-    const isDue = (sinceMs: number | undefined): boolean => isSettled && forMs(sinceMs) > spreadMs;
-    // The keeper cannot know that an agent removed an instance while it was silent.
-    const isHeld = instance?.hold !== undefined;
-    if (knownGone.has(catalog) && !isHeld) demand(instance === undefined, broken(rules.gone));
-    if (isDue(goneMs) && !isHeld) {
-      demand(instance === undefined, broken(`${rules.dead}, and so does a deregistered one`));
-      knownGone.add(catalog);
-    }
-    if (isDue(liveMs)) knownLive.add(catalog);
-    if (!isAnswered && !isSettled && this.#mayBeDropped(reader, subject)) knownLive.delete(catalog);
-    if (knownLive.has(catalog)) demand(isAnswered, broken(rules.live));
-    if (isDue(inMaintenanceMs)) demand(!isAnswered, broken(`${rules.kept}, nor is a maintenance`));
-    // An agent that starts again publishes the status that it has saved, until it has a new one.
-    const isRemembered = forMs(host.startedMs) <= settleMs + spreadMs;
-    const hasExpired = !isRemembered && forMs(deadMs) > spreadMs + expiryMs && readerCalmMs > settleMs + expiryMs;
-    if (isDue(deadMs) || hasExpired) demand(!isAnswered, broken(rules.dead));
+  #checkError(reader: SimReader, service: string, why: string): void {
+    const { nowMs } = this.#site.timeline;
+    const broken = () => `${rules.answers}: ${reader.name} says of ${service}: ${why}`;
+    // A reader that has read the registry before the keeper decided waits for that decision.
+    const doubtMs = nowMs - Math.min(this.#doubt.calmMs, this.#keeperTrouble.calmMs);
+    if (doubtMs + readMs >= Math.max(reader.startedMs, reader.syncedMs)) return;
+    demand(!this.#isSettled(reader), broken);
+    // Without the cluster, there is the saved copy. That of a part may lack the service.
+    demand(reader.follow === 'used' || !reader.hasStarted || !reader.disk.isFaultless, broken);
   }
 
-  /**
-   * Its lease may have expired. Even then, the only instance of a service is held, unless the
-   * core or the reader was disturbed too: the reader itself can become the keeper.
-   */
-  #mayBeDropped(reader: SimReader, { host, offer }: Subject): boolean {
-    const { core } = this.#site;
-    if (host.trouble.recentMs + core.trouble.recentMs <= harmlessMs && reader.trouble.recentMs === 0) return false;
-    const isDisturbed = [this.compactions, core.trouble, reader.trouble].some(({ recentMs }) => recentMs > 0);
-    return isDisturbed || !offer.service.startsWith('only-');
+  #checkAnswer(reader: SimReader, subject: Subject, answer: Known): void {
+    const { syncedMs } = reader;
+    const instance = answer.listed.find(({ slot }) => slot === subject.slot);
+    const isReturned = answer.returned.includes(subject.slot);
+    let rule: string | undefined;
+    if (instance !== undefined && subject.gone.dueMs <= syncedMs) rule = rules.gone;
+    else if (!isReturned) rule = this.#isOwed(reader, subject, answer) ? rules.live : undefined;
+    else if (subject.dead.dueMs <= syncedMs) rule = rules.dead;
+    else if (subject.inMaintenance.dueMs <= syncedMs) rule = `${rules.kept}, nor is a maintenance`;
+    else if (this.drains.dueMs(subject) <= syncedMs) rule = rules.drain;
+    if (rule !== undefined)
+      throw new Breach(`${rule}: ${subject} is ${stateOf(instance)} in ${reader.name}: ${textOf(answer)}`);
   }
 
-  /** All readers that are in contact have confirmed the mark. */
-  drained(place: Pick<Subject, 'host' | 'offer' | 'port'>): void {
-    for (const reader of this.#readers) {
-      if (Math.min(reader.trouble.calmMs, this.#site.core.trouble.calmMs) <= settleMs) continue;
-      const instance = instanceIn(reader.catalog, place);
-      demand(
-        instance === undefined || !isServing(instance),
-        () => `${rules.drain}: ${reader.name} returns ${instance!.slot}`,
-      );
-    }
+  #isOwed(reader: SimReader, { live, service, slot, undecidedMs }: Subject, answer: Known): boolean {
+    if (live.dueMs > reader.syncedMs) return false;
+    // A process that starts before the keeper's decision cannot know the instance. It must not deny
+    // the service, but it returns the others.
+    const isUnknown = reader.syncedMs <= undecidedMs + lookMs && !reader.clientsOf(service).returned.has(slot);
+    return !isUnknown || answer.kind === 'absent';
   }
 
   /** Each reader has what a new one would read. */
@@ -219,26 +236,16 @@ export class EdgeInvariants {
     const layout = rollcallLayout();
     const fresh = new Catalog([layout]);
     fresh.load(layout, await this.#site.core.registry(), this.#site.core.revision);
+    const wanted = linesOf(fresh);
     for (const reader of this.#readers) {
-      const [has, wanted] = [linesOf(reader.catalog, reader), linesOf(fresh, reader)];
+      const has = linesOf(reader.catalog);
       const differing = [...has, ...wanted].filter((line) => has.includes(line) !== wanted.includes(line));
       demand(differing.length === 0, () => `${rules.agree}: ${reader.name} and the store differ in ${differing}`);
     }
   }
 }
 
-export function instanceIn(
-  catalog: Catalog,
-  { host, offer, port }: Pick<Subject, 'host' | 'offer' | 'port'>,
-): Instance | undefined {
-  for (const { instance } of catalog.service(offer.service)?.whole().members() ?? []) {
-    if (instance.port === port && instance.address === host.address) return instance;
-  }
-  return undefined;
-}
-
-function linesOf(catalog: Catalog, reader: SimReader): readonly string[] {
-  const instances = [...catalog.services()].flatMap((service) => [...service.whole().members()]);
-  const followed = instances.filter(({ instance }) => reader.follows(instance.service));
-  return [...followed.map(({ instance }) => instance), ...catalog.nodes()].map((it) => JSON.stringify(it));
+function linesOf(catalog: Catalog): readonly string[] {
+  const members = [...catalog.services()].flatMap((service) => [...service.whole().members()]);
+  return [...members.map(({ instance }) => instance), ...catalog.nodes()].map((it) => JSON.stringify(it));
 }

@@ -10,10 +10,10 @@ import type { Probes } from '../../../registry/keeper/probe-queue.ts';
 import { withFormatGuard } from '../../../registry/model/format-guard.ts';
 import { type Journal, JournalLogger } from '../journal.ts';
 import { SimProcess } from '../process.ts';
-import { ProxyConnection } from '../proxy-connection.ts';
 import type { Timeline } from '../timeline.ts';
 import type { EdgeCore } from './core.ts';
 import { SimDisk } from './disk.ts';
+import { BusyConnection, type Overload } from './overload.ts';
 import { Trouble } from './trouble.ts';
 
 /** Shared by all machines of one cluster. */
@@ -22,6 +22,8 @@ export interface Site {
   readonly journal: Journal;
   readonly random: Random;
   readonly core: EdgeCore;
+  /** Whether its policies name another site. */
+  readonly hasFallback: boolean;
   /** Whether a service accepts connections. */
   readonly isListening: (address: string, port: number) => boolean;
 }
@@ -43,6 +45,8 @@ export abstract class Machine {
   readonly link: SimProcess;
   readonly trouble: Trouble;
   process: SimProcess | undefined;
+  /** What a busy core does to its calls. */
+  overload: Overload | undefined;
   protected readonly site: Site;
   /** Undefined while the role starts or stops. */
   #stop: ((signal: Signal) => Promise<unknown>) | undefined;
@@ -66,7 +70,7 @@ export abstract class Machine {
   }
 
   get isWhole(): boolean {
-    return this.isServing && !this.link.isPaused;
+    return this.isServing && !this.link.isPaused && this.overload === undefined;
   }
 
   /** Does nothing while a process runs. */
@@ -124,7 +128,7 @@ export abstract class Machine {
   }
 
   protected connect(life: Life, more: Partial<ClientOptions> = {}): ClusterClient {
-    const { core, timeline } = this.site;
+    const { core, random, timeline } = this.site;
     const client = createClient({
       ...life,
       ...more,
@@ -134,7 +138,8 @@ export abstract class Machine {
       tls: { ...defaultClientTls, follow: () => () => {} },
       dial: ({ host }) => {
         const member = core.members.find(({ name }) => name === host);
-        return new ProxyConnection({ timeline, caller: core.caller, proxy: life.clock, link: this.link, member });
+        const way = { caller: core.caller, proxy: life.clock, link: this.link, overload: () => this.overload };
+        return new BusyConnection({ ...way, timeline, random, member });
       },
     });
     return withFormatGuard(client, life);

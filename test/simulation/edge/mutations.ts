@@ -3,22 +3,37 @@
 import { DurableMap } from '../../../agent/store/durable-map.ts';
 import { PublishedKeys } from '../../../agent/sync/published-keys.ts';
 import { Registrar } from '../../../agent/sync/registrar.ts';
-import type { Event } from '../../../common/api/generated/messages.ts';
+import { DeleteRangeRequest, type Event, RequestOp } from '../../../common/api/generated/messages.ts';
+import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { RegistryCopy } from '../../../registry/catalog/registry-copy.ts';
+import { DrainMarks } from '../../../registry/catalog/drain-marks.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
+import { UndecidedNames } from '../../../registry/catalog/undecided-names.ts';
+import { RegistryCopy } from '../../../registry/follow/registry-copy.ts';
+import type { Term } from '../../../registry/keeper/election.ts';
+import { Election } from '../../../registry/keeper/election.ts';
+import { FailedHosts } from '../../../registry/keeper/failed-hosts.ts';
+import { ForgetDrains } from '../../../registry/keeper/forget-drains.ts';
+import { Holds } from '../../../registry/keeper/holds.ts';
+import { LeaseWatch } from '../../../registry/keeper/lease-watch.ts';
 import { ProbeQueue } from '../../../registry/keeper/probe-queue.ts';
-import { DrainedInstances } from '../../../registry/model/drained-instances.ts';
+import { ReturnedAgents } from '../../../registry/keeper/returned-agents.ts';
+import { ServingRules } from '../../../registry/keeper/serving-rules.ts';
+import { drainedPrefix } from '../../../registry/model/drained-instances.ts';
+import { type Instance, isServing } from '../../../registry/model/instance.ts';
 import type { Inside, Method, Mutation } from '../../harness/mutation.ts';
 import { SimDisk } from './disk.ts';
-import { rules } from './invariants.ts';
+import { rules } from './rules.ts';
 
 export interface EdgeMutation extends Mutation {
   readonly breaks: string;
   /** The only faults of its runs, so that a few seeds are enough. */
   readonly faults: readonly string[];
+  /** Where the search begins, to save time. Default: 1. */
+  readonly seed?: number;
 }
 
+const waitedForEverMs = 1e9;
 const nothing = (): Method => () => {};
 
 export const edgeMutations: readonly EdgeMutation[] = [
@@ -40,8 +55,9 @@ export const edgeMutations: readonly EdgeMutation[] = [
   },
   {
     title: 'readers never save their copy',
-    breaks: rules.live,
+    breaks: rules.answers,
     faults: ['kill', 'partition'],
+    seed: 5,
     target: RegistryCopy,
     member: 'keep',
     mutate: nothing,
@@ -68,12 +84,14 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'readers do not wait for the keeper',
     breaks: rules.live,
-    faults: ['partition of all agents'],
+    faults: ['long partition of agents'],
+    seed: 3,
     target: SilentInstances,
     member: 'changes',
     mutate: (original) =>
       function (this: Inside, ...args: never[]) {
-        return [...(original.apply(this, args) as Event[]), ...(this as unknown as SilentInstances).giveUp()];
+        const events = original.apply(this, args) as Event[];
+        return [...events, ...(this as unknown as SilentInstances).waited(waitedForEverMs, false)];
       },
   },
   {
@@ -88,14 +106,105 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'readers confirm a drain that they ignore',
     breaks: rules.drain,
     faults: [],
-    target: DrainedInstances,
-    member: 'seen',
-    mutate: () => (_key, reading) => reading,
+    target: DrainMarks,
+    member: 'applyTo',
+    mutate: () => (_key, instance) => instance,
+  },
+  {
+    title: 'a new keeper removes the marks of drained instances',
+    breaks: rules.drain,
+    faults: ['change of keeper'],
+    target: ForgetDrains,
+    member: 'handle',
+    mutate: (original) =>
+      async function (this: Inside, ...args: never[]) {
+        const term = args[1] as unknown as Term;
+        const requestDeleteRange = DeleteRangeRequest.create({ ...prefixRange(drainedPrefix()) });
+        if (this.mutatedTerm !== term) await term.write([RequestOp.create({ requestDeleteRange })]);
+        this.mutatedTerm = term;
+        return original.apply(this, args);
+      },
+  },
+  {
+    title: 'the keeper counts drained instances',
+    breaks: rules.live,
+    faults: ['long partition of agents'],
+    seed: 3,
+    target: ServingRules,
+    member: 'standingOf',
+    mutate: () => (instance) => (isServing(instance as Instance) ? 'always' : 'never'),
+  },
+  {
+    title: 'the keeper overlooks that the other agents are silent too',
+    breaks: rules.live,
+    faults: ['long partition of agents'],
+    seed: 11,
+    target: LeaseWatch,
+    member: 'fadingAmong',
+    mutate: () => async () => 0,
+  },
+  {
+    title: 'an agent that is back does not end its holds',
+    breaks: rules.gone,
+    faults: ['partition of all agents'],
+    seed: 4,
+    target: ReturnedAgents,
+    member: 'isBack',
+    mutate: () => () => false,
+  },
+  {
+    title: 'the keeper gives up a hold when the core refuses a call',
+    breaks: rules.live,
+    faults: ['busy core at an expiry'],
+    seed: 5,
+    target: Holds,
+    member: 'begin',
+    mutate: (original) =>
+      function (this: Inside, losses: never) {
+        // One attempt asks once for the call, and once for each loss.
+        let answersLeft = 1 + (losses as unknown[]).length;
+        return original.call(this, losses, (() => answersLeft-- > 0) as never);
+      },
+  },
+  {
+    title: 'a reader that starts denies a service that is about to be held',
+    breaks: rules.live,
+    faults: ['start of a reader at an expiry'],
+    seed: 3,
+    target: UndecidedNames,
+    member: 'has',
+    mutate: () => () => false,
+  },
+  {
+    title: 'the keeper lists no failed hosts',
+    breaks: rules.failed,
+    faults: ['long loss of a host'],
+    target: FailedHosts,
+    member: 'begin',
+    mutate: nothing,
+  },
+  {
+    title: 'readers do not notice that the keeper is gone',
+    breaks: rules.keeper,
+    faults: ['change of keeper'],
+    seed: 2,
+    target: Election,
+    member: 'see',
+    mutate: nothing,
+  },
+  {
+    title: 'the index of a service stays',
+    breaks: rules.watch,
+    faults: [],
+    target: Catalog,
+    member: 'serviceRevision',
+    mutate: () => () => 1,
   },
   {
     title: 'readers miss changes of nodes',
     breaks: rules.agree,
     faults: ['kill'],
+    seed: 2,
     target: Catalog,
     member: 'apply',
     mutate: (original) =>

@@ -29,8 +29,6 @@ export class Offer {
   /** A client waits for an answer. */
   isBusy = false;
   isCrashed = false;
-  /** Ports that may have the mark of a drain. */
-  readonly drained = new Set<number>();
   /** All ports that it has ever had. */
   readonly used = new Set<number>();
 
@@ -43,6 +41,11 @@ export class Offer {
   portsOf(source: Source): readonly number[] {
     const first = 2 * sources.indexOf(source);
     return this.ports.slice(first, first + 2);
+  }
+
+  /** The others have a TCP check. */
+  hasTtl(port: number): boolean {
+    return port === this.portsOf('api')[1];
   }
 
   /** Files take precedence over the API, and both over containers. */

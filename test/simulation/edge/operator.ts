@@ -1,12 +1,14 @@
-// The operator who drains instances, with the marks and the confirmations of `service drain`.
+// The operator who drains instances and nodes, with the marks and the confirmations of
+// `service drain` and `node drain`.
 
 import * as m from '../../../common/api/generated/messages.ts';
 import type { Service } from '../../../common/api/generated/service.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { drainProgress } from '../../../registry/catalog/drain-progress.ts';
-import { drainedKey, drainedPrefix, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import { drainedNodesPrefix, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import type { SimHost } from './host.ts';
 import { type Life, Machine } from './machine.ts';
+import type { Subject } from './subject.ts';
 
 const pollMs = 200;
 const pollsMax = 10;
@@ -20,24 +22,48 @@ export class DrainOperator extends Machine {
     return async () => {};
   }
 
-  /** Resolves with whether all readers have confirmed it. */
-  async drain(instance: { readonly service: string; readonly slot: string }): Promise<boolean> {
-    const key = Buffer.from(drainedKey(instance.service, instance.slot));
+  /** Resolves with the revision of the marks if all readers have confirmed them. */
+  async drain(instances: readonly Subject[], node?: SimHost): Promise<number | undefined> {
     const value = Buffer.from(formatDrainedMark(this.process!.wallMs()));
+    const success = marksOf(instances, node).map((key) =>
+      m.RequestOp.create({ requestPut: m.PutRequest.create({ key, value }) }),
+    );
     try {
-      const { header } = await this.#service!.put(m.PutRequest.create({ key, value }), call());
+      const { revision } = (await this.#service!.txn(m.TxnRequest.create({ success }), call())).header!;
       for (let poll = 0; poll < pollsMax; poll++) {
-        const { missing } = await drainProgress(this.#service!, { instances: [instance], ...header! }, call());
-        if (missing.length === 0) return true;
+        const { missing } = await drainProgress(this.#service!, { instances, revision }, call());
+        if (missing.length === 0) return revision;
         await new Promise<void>((resolve) => this.process!.after(pollMs, resolve));
       }
     } catch {
       // The command fails as well while the cluster is unavailable.
     }
-    return false;
+    return undefined;
   }
 
-  async undoAll(): Promise<void> {
-    await this.#service!.deleteRange(m.DeleteRangeRequest.create({ ...prefixRange(drainedPrefix()) }), call());
+  /** Deletes only marks that exist now, so that a late call cannot undo a later drain. */
+  async undo(instances: readonly Subject[], node?: SimHost): Promise<void> {
+    const { keys, revision } = this.site.core.store;
+    const marks = marksOf(instances, node).filter((key) => keys.has(key.toString()));
+    if (marks.length === 0) return;
+    const isOld = {
+      target: m.CompareCompareTarget.MOD,
+      result: m.CompareCompareResult.LESS,
+      modRevision: revision + 1,
+    };
+    const request = m.TxnRequest.create({
+      compare: marks.map((key) => m.Compare.create({ key, ...isOld })),
+      success: marks.map((key) => m.RequestOp.create({ requestDeleteRange: m.DeleteRangeRequest.create({ key }) })),
+    });
+    try {
+      await this.#service!.txn(request, call());
+    } catch {
+      // The marks may stay, and the invariants see that in the store.
+    }
   }
+}
+
+function marksOf(instances: readonly Subject[], node: SimHost | undefined): readonly Buffer[] {
+  const ofNode = node === undefined ? [] : [drainedNodesPrefix() + node.name];
+  return [...ofNode, ...instances.map(({ keys }) => keys.mark)].map((key) => Buffer.from(key));
 }

@@ -1,93 +1,108 @@
-// A reader of the registry, put together as in the DNS responder and the proxy: catalog, feed,
-// saved copy, confirmation of drains, and a candidate for the keeper.
+// A reader of the registry, as in the DNS responder and the proxy, with its clients: some ask now
+// and then, and one for each service waits in a blocking query.
 
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { CatalogFeed } from '../../../registry/catalog/catalog-feed.ts';
-import { ReaderPresence } from '../../../registry/catalog/reader-presence.ts';
-import { type CopyMedium, openRegistryCopy } from '../../../registry/catalog/registry-copy.ts';
-import { createKeeper } from '../../../registry/create-keeper.ts';
-import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import type { Catalog } from '../../../registry/catalog/catalog.ts';
+import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
+import type { CopyMedium } from '../../../registry/follow/registry-copy.ts';
+import { HostRegistry } from '../../../registry/host-registry.ts';
 import { type Life, Machine, type Site } from './machine.ts';
+import { Watcher } from './watcher.ts';
 
 const startMs = 1_500;
 const wholeAfterMsMax = 60_000;
-const staleForMs = 86_400_000;
-
-const gzipAtOnce: Pick<CopyMedium, 'compress' | 'decompress'> = {
-  async compress(texts) {
-    let whole = '';
-    for await (const text of texts) whole += text;
-    return gzipSync(whole);
-  },
-  decompress: async (bytes) => gunzipSync(bytes),
-};
+const nothingKnown = Number.NEGATIVE_INFINITY;
 
 export class SimReader extends Machine {
-  /** That of the latest process. */
-  catalog = new Catalog([rollcallLayout()]);
-  /** That process has had time to read the registry, or its copy. */
+  readonly follow: 'all' | 'used';
+  /** Its latest process has had time to read the registry, or its copy. */
   hasStarted = false;
-  /** Called after every change of the catalog. */
+  /** That process has read the registry as it was at this time, or later. */
+  syncedMs = nothingKnown;
+  /** Called after every change of what it knows. */
   onChange: () => void = () => {};
+  /** The `syncedMs` of the saved copy. */
+  #savedMs = nothingKnown;
+  #registry: HostRegistry | undefined;
+  /** By service. */
+  readonly #watchers = new Map<string, Watcher>();
 
-  #feed: CatalogFeed | undefined;
-  readonly #follow: 'all' | 'used';
-  readonly #site: Site;
-
-  constructor(name: string, site: Site, follow: 'all' | 'used' = 'all') {
+  constructor(name: string, site: Site, follow: 'all' | 'used') {
     super(name, site);
-    this.#follow = follow;
-    this.#site = site;
+    this.follow = follow;
   }
 
-  /** Asks as a client does. If this is true, the reader would answer for the service. */
-  follows(service: string): boolean {
-    return this.#feed?.need({ service }) === true;
+  get catalog(): Catalog {
+    return this.#registry!.home.catalog;
+  }
+
+  /** The first call starts a blocking query, in this datacenter or wherever the policy leads. */
+  clientsOf(service: string): Watcher {
+    const known = this.#watchers.get(service);
+    if (known !== undefined) return known;
+    const { hasFallback, random, timeline } = this.site;
+    const { resolver } = this.#registry!;
+    const query = { service, datacenter: hasFallback || random.below(2) === 0 ? resolver.home.datacenter : undefined };
+    const watcher = new Watcher({ name: this.name, timeline, resolver, query });
+    this.#watchers.set(service, watcher);
+    return watcher;
   }
 
   protected async open(life: Life) {
-    const catalog = new Catalog([rollcallLayout()]);
-    this.catalog = catalog;
+    const { clock } = life;
+    const { random, timeline } = this.site;
     this.hasStarted = false;
-    const parts = { ...life, service: this.connect(life), name: this.name };
-    const keeper = createKeeper(parts, this.probes(life));
-    const presence: ReaderPresence = new ReaderPresence({
-      ...parts,
-      ttlSeconds: 1,
-      revision: () => catalog.revision,
-      follows: () => feed.follower?.drainedRevisions,
+    this.syncedMs = timeline.nowMs;
+    this.#watchers.clear();
+    const values = { ...registryDefaults, follow: this.follow, dataDir: '/data', endpoints: this.endpoints };
+    const registry = new HostRegistry({
+      ...life,
+      name: this.name,
+      probes: this.probes(life),
+      service: this.connect(life),
+      values: { ...values, discoverySrv: '' },
+      access: () => {
+        throw new Error('only the border host reaches the other site');
+      },
+      medium: this.#medium(life),
     });
-    const values = { dataDir: '/data', staleFor: staleForMs, endpoints: this.endpoints, discoverySrv: '' };
-    const copy = await openRegistryCopy({ ...parts, values }, { ...life.disk, ...gzipAtOnce });
-    const feed = new CatalogFeed({
-      ...parts,
-      catalog,
-      copy,
-      follow: this.#follow,
-      keeper,
-      presence,
-      staleForMs,
-      onChange: () => this.onChange(),
-    });
-    this.#feed = feed;
-    feed.start();
-    feed.need('nodes');
+    this.#registry = registry;
+    registry.onChange(() => this.onChange());
+    registry.answer({ ttlSeconds: 1 });
+    registry.campaign();
+    registry.resolver.follow('nodes');
     // Some processes change over to the whole registry while things happen.
-    if (this.#follow === 'used' && this.#site.random.below(4) === 0) {
-      life.clock.after(this.#site.random.below(wholeAfterMsMax), () => void feed.need('everything'));
+    if (this.follow === 'used' && random.below(4) === 0) {
+      clock.after(random.below(wholeAfterMsMax), () => void registry.resolver.follow('everything'));
     }
-    keeper.start();
-    presence.start();
     // In two steps, because a process that was paused finds all its timers due at once.
-    life.clock.after(startMs, () =>
-      life.clock.after(startMs, () => {
+    clock.after(startMs, () =>
+      clock.after(startMs, () => {
         this.hasStarted = true;
       }),
     );
-    return async () => {
-      await Promise.all([copy?.close(), keeper.close(), presence.close()]);
-      feed.close();
+    return () => registry.close();
+  }
+
+  /** Also notes how old the copy is, and that a process uses it. */
+  #medium({ disk }: Life): CopyMedium {
+    let savingMs = nothingKnown;
+    return {
+      ...disk,
+      compress: async (texts) => {
+        savingMs = this.syncedMs;
+        let whole = '';
+        for await (const text of texts) whole += text;
+        return gzipSync(whole, { level: 0 });
+      },
+      replace: async (path, content) => {
+        await disk.replace(path, content);
+        this.#savedMs = savingMs;
+      },
+      decompress: async (bytes) => {
+        this.syncedMs = Math.min(this.syncedMs, this.#savedMs);
+        return gunzipSync(bytes);
+      },
     };
   }
 }

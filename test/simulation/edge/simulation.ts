@@ -2,21 +2,22 @@
 // for a while, then time to heal, then time in which nothing may happen. With two sites, each has
 // all that, and the first has a host whose services fail over to the second.
 
-import { PutRequest } from '../../../common/api/generated/messages.ts';
+import { EventEventType, PutRequest } from '../../../common/api/generated/messages.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { call } from '../caller.ts';
 import { demand, Journal } from '../journal.ts';
 import { SimulationFailure } from '../simulation.ts';
-import { Timeline } from '../timeline.ts';
 import { BorderHost, siteRules } from './border-host.ts';
 import { EdgeCore } from './core.ts';
 import { EdgeFaults } from './faults.ts';
 import { SimHost } from './host.ts';
-import { EdgeInvariants, rules } from './invariants.ts';
+import { EdgeInvariants } from './invariants.ts';
 import type { Site } from './machine.ts';
+import { QuickTimeline } from './quick-timeline.ts';
 import { SimReader } from './reader.ts';
+import { readMs, rules } from './rules.ts';
 import { lookMs } from './trouble.ts';
 import { Workload } from './workload.ts';
 
@@ -26,10 +27,13 @@ const faultsMs = 80_000;
 const healMs = 25_000;
 /** Together with `healMs`, longer than an agent delays a new text of a check. */
 const lateWritesMs = 45_000;
+/** The other seeds end as soon as nothing has been written for `idleMs`, which saves a sixth. */
+const seedsPerLongEnd = 4;
 /** Longer than the period of audits. */
 const idleMs = 20_000;
 /** Several times as many as any run needs. */
 const eventsMax = 200_000;
+const hostCounts = [1, 2, 3, 3];
 /** In both sites, in the first, and in the second. */
 const sharedServices = ['web', 'db', 'only-1', 'only-11'];
 /** Enough for a whole run. */
@@ -75,13 +79,18 @@ class EdgeRun {
   /** The first one. All have the same timeline, journal and random numbers. */
   readonly site: Site;
   readonly #fleets: readonly Fleet[];
+  readonly #seed: number;
   readonly #border: BorderHost | undefined;
+  readonly #onExpiry = new Map<Site, () => void>();
   #failure: Error | undefined;
 
   constructor(seed: number, sites: 1 | 2) {
-    const timeline = new Timeline();
+    this.#seed = seed;
+    const timeline = new QuickTimeline();
     const shared = { timeline, journal: new Journal(() => timeline.nowMs, linesMax), random: seededRandom(seed) };
-    this.#fleets = Array.from({ length: sites }, (_, index) => this.#fleet(shared, 10 * index));
+    this.#fleets = Array.from({ length: sites }, (_, index) =>
+      this.#fleet({ ...shared, hasFallback: index + 1 < sites }, 10 * index),
+    );
     const [own, other] = this.#fleets.map(({ site }) => site);
     this.site = own!;
     this.#border = other && new BorderHost([own!, other], sharedServices, (error) => this.fail(error));
@@ -104,7 +113,7 @@ class EdgeRun {
     for (const machine of fleets.flatMap(machinesOf)) machine.start();
     await this.#runFor(startMs);
     const running = fleets.map((fleet) => {
-      const invariants = new EdgeInvariants(fleet.site, fleet.hosts, fleet.readers);
+      const invariants = new EdgeInvariants(fleet.site, { ...fleet, machines: machinesOf(fleet) });
       this.#watch(invariants, fleet);
       return { ...fleet, invariants, workload: new Workload({ ...fleet, invariants }) };
     });
@@ -113,19 +122,15 @@ class EdgeRun {
       (each) =>
         new EdgeFaults({ ...each, machines: machinesOf(each), only, provoke: (host) => each.workload.change(host) }),
     );
+    for (const [index, { site }] of fleets.entries()) this.#onExpiry.set(site, () => faults[index]!.expired());
     if (border !== undefined) this.#cutBetweenSites(border, timeline.nowMs + faultsMs);
     await this.#runFor(faultsMs);
     for (const { workload } of running) workload.stop();
     for (const each of faults) each.stop();
     await this.#runFor(healMs);
     for (const { workload } of running) await this.#outcomeOf(workload.undoDrains());
-    await this.#runFor(lateWritesMs);
-    const revisions = fleets.map(({ site }) => site.core.revision);
-    await this.#runFor(idleMs);
-    for (const [index, { invariants, site }] of running.entries()) {
-      await this.#checkIdle(site.core, revisions[index]!);
-      await this.#outcomeOf(invariants.checkAgreement());
-    }
+    await this.#checkIdle();
+    for (const { invariants } of running) await this.#outcomeOf(invariants.checkAgreement());
     if (border !== undefined) await this.#checkBorder(border);
     return {
       hash: journal.digest(),
@@ -138,13 +143,16 @@ class EdgeRun {
   }
 
   /** Its machines have the numbers after `base`. */
-  #fleet(shared: Pick<Site, 'timeline' | 'journal' | 'random'>, base: number): Fleet {
+  #fleet(shared: Omit<Site, 'core' | 'isListening'>, base: number): Fleet {
     const { random } = shared;
     const core = new EdgeCore({ ...shared, size: random.below(5) === 0 ? 3 : 1, fail: (error) => this.fail(error) });
     const isListening = (address: string, port: number): boolean =>
       hosts.some((host) => host.address === address && host.isListening(port));
     const site = { ...shared, core, isListening };
-    const hosts: SimHost[] = Array.from({ length: 1 + random.below(3) }, (_, at) => new SimHost(base + at + 1, site));
+    const hosts: SimHost[] = Array.from(
+      { length: hostCounts[random.below(hostCounts.length)]! },
+      (_, at) => new SimHost(base + at + 1, site),
+    );
     const follows = ['all', 'all', 'used'] as const;
     return {
       site,
@@ -173,7 +181,24 @@ class EdgeRun {
     timeline.after(random.below(faultsMs), flip);
   }
 
-  async #checkIdle(core: EdgeCore, revision: number): Promise<void> {
+  async #checkIdle(): Promise<void> {
+    const cores = this.#fleets.map(({ site }) => site.core);
+    const lateUntilMs = this.site.timeline.nowMs + lateWritesMs;
+    await this.#runFor(this.#seed % seedsPerLongEnd === 0 ? lateWritesMs : readMs);
+    for (;;) {
+      const { nowMs } = this.site.timeline;
+      const revisions = cores.map(({ revision }) => revision);
+      const isWritten = (): boolean => cores.some(({ revision }, index) => revision !== revisions[index]);
+      const isLate = nowMs >= lateUntilMs;
+      await this.#runUntil(() => this.site.timeline.nowMs >= nowMs + idleMs || (!isLate && isWritten()));
+      if (!isWritten()) return;
+      if (!isLate) continue;
+      for (const [index, core] of cores.entries()) await this.#checkWrites(core, revisions[index]!);
+      return;
+    }
+  }
+
+  async #checkWrites(core: EdgeCore, revision: number): Promise<void> {
     const written = await this.#outcomeOf(core.writtenAfter(revision));
     // Up to five minutes after the last change, the journal notes once how far it has read.
     const isNote = written.length === 1 && written[0]!.endsWith('"entries":[]}');
@@ -198,22 +223,28 @@ class EdgeRun {
     }
   }
 
-  #watch(invariants: EdgeInvariants, { readers }: Fleet): void {
+  #watch(invariants: EdgeInvariants, { readers, site }: Fleet): void {
     const look = (): void => {
       invariants.look();
-      this.site.timeline.after(lookMs, look);
+      if (site === this.site) this.#border?.checkWatchers();
+      site.timeline.after(lookMs, look);
     };
     look();
-    for (const reader of readers) {
-      reader.onChange = () => {
-        // The reader must not see the error: it might handle it.
-        try {
-          invariants.update();
-          invariants.checkReader(reader);
-        } catch (error) {
-          this.fail(error as Error);
-        }
-      };
+    site.core.store.onRevision = (changes, events) => {
+      const written = events.map(({ type, kv }) => `${type === EventEventType.PUT ? '+' : '-'}${kv!.key}`);
+      site.journal.note(`revision ${site.core.store.revision}: ${written.join(' ').replaceAll('/rollcall/', '')}`);
+      this.#guarded(() => invariants.see(changes));
+      if (changes.some(({ cause }) => cause === 'expired')) this.#onExpiry.get(site)?.();
+    };
+    for (const reader of readers) reader.onChange = () => this.#guarded(() => invariants.checkReader(reader));
+  }
+
+  /** For checks that the product calls. It must not see their errors: it might handle them. */
+  #guarded(check: () => void): void {
+    try {
+      check();
+    } catch (error) {
+      this.fail(error as Error);
     }
   }
 

@@ -1,17 +1,16 @@
 // What operators and services do all the time: they change files, call the API, start and stop
-// containers, crash, recover, and drain.
+// containers, crash, recover, drain instances and nodes, and undo that.
 
 import type { SimHost } from './host.ts';
-import { type EdgeInvariants, instanceIn } from './invariants.ts';
+import type { EdgeInvariants } from './invariants.ts';
 import type { Site } from './machine.ts';
 import { none, type Offer, type Source } from './offer.ts';
 import { DrainOperator } from './operator.ts';
-import type { SimReader } from './reader.ts';
+import type { Subject } from './subject.ts';
 
 export interface WorkloadParts {
   readonly site: Site;
   readonly hosts: readonly SimHost[];
-  readonly readers: readonly SimReader[];
   readonly invariants: EdgeInvariants;
 }
 
@@ -35,8 +34,7 @@ export class Workload {
   }
 
   async undoDrains(): Promise<void> {
-    await this.#operator.undoAll();
-    for (const { offers } of this.#parts.hosts) for (const { drained } of offers) drained.clear();
+    for (const host of this.#parts.hosts) await this.#undo(this.#subjectsOf(host), host);
   }
 
   /** Makes one change. */
@@ -45,7 +43,7 @@ export class Workload {
     // A process that starts, stops or is paused would read its sources at an unknown time.
     if (host.process !== undefined && !host.isServing) return;
     const offer = this.#pick(host.offers);
-    const kind = site.random.below(10);
+    const kind = site.random.below(12);
     if (kind < 7) this.#define(host, offer, kind < 3);
     else if (kind === 7) {
       const isOn = offer.maintenance === 'never' || offer.maintenance === 'no';
@@ -54,7 +52,7 @@ export class Workload {
     } else if (kind === 8) {
       offer.isCrashed = !offer.isCrashed;
       site.journal.note(`CHANGE ${host.name} ${offer.id} ${offer.isCrashed ? 'crashes' : 'recovers'}`);
-    } else void this.#drain(host, offer);
+    } else this.#changeDrain(host, offer);
     invariants.update();
   }
 
@@ -79,18 +77,37 @@ export class Workload {
     else void host.register(offer, port);
   }
 
-  async #drain(host: SimHost, offer: Offer): Promise<void> {
-    const { invariants, readers, site } = this.#parts;
-    const [port = none] = offer.possible(false);
-    const instance = instanceIn(this.#pick(readers).catalog, { host, offer, port });
-    if (instance === undefined) return;
-    site.journal.note(`CHANGE ${host.name} ${offer.id}: drain ${port}`);
-    offer.drained.add(port);
-    const fromMs = site.timeline.nowMs - 1_000;
-    const isConfirmed = await this.#operator.drain(instance);
-    // A drain is over when its instance is deregistered.
-    const isUnchanged = offer.changedMs < fromMs && host.trouble.recentMs === 0;
-    if (isConfirmed && isUnchanged) invariants.drained({ host, offer, port });
+  #changeDrain(host: SimHost, offer: Offer): void {
+    const { core, random } = this.#parts.site;
+    const all = this.#subjectsOf(host);
+    const has = (key: string): boolean => core.store.keys.has(key);
+    const registered = all.filter(({ keys }) => has(keys.instance) || has(keys.held));
+    const own = registered.filter((subject) => subject.offer === offer);
+    if (has(all[0]!.keys.nodeMark)) void this.#undo(all, host);
+    else if (random.below(5) === 0) void this.#drain(registered, host);
+    else if (own.some(({ keys }) => has(keys.mark))) void this.#undo(own);
+    else if (own.length > 0) void this.#drain(own);
+  }
+
+  async #drain(instances: readonly Subject[], node?: SimHost): Promise<void> {
+    const { invariants, site } = this.#parts;
+    site.journal.note(`CHANGE drain ${node?.name ?? instances}`);
+    const revision = await this.#operator.drain(instances, node);
+    if (revision === undefined) return;
+    site.journal.note(`the drain of ${node?.name ?? instances} is confirmed`);
+    invariants.drains.confirmed(revision, instances, node);
+    invariants.look();
+  }
+
+  #undo(instances: readonly Subject[], node?: SimHost): Promise<void> {
+    const { invariants, site } = this.#parts;
+    site.journal.note(`CHANGE undo the drain of ${node?.name ?? instances}`);
+    invariants.drains.undone(instances, node);
+    return this.#operator.undo(instances, node);
+  }
+
+  #subjectsOf(host: SimHost): readonly Subject[] {
+    return this.#parts.invariants.subjects.filter((subject) => subject.host === host);
   }
 
   #pick<T>(choices: readonly T[]): T {

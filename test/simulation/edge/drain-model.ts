@@ -1,0 +1,79 @@
+// Which drains are in force. The drain of an instance lasts until it is undone or the instance is
+// deregistered; that of a node lasts until it is undone, for whatever runs there.
+
+import type { Timeline } from '../timeline.ts';
+import type { SimHost } from './host.ts';
+import { readMs } from './rules.ts';
+import type { StoreView } from './store-view.ts';
+import { Fact, type Subject } from './subject.ts';
+
+export class DrainModel {
+  readonly #store: StoreView;
+  readonly #timeline: Timeline;
+  readonly #nodes = new Map<SimHost, Fact>();
+  /** A mark up to this revision may be deleted. */
+  readonly #ended = new Map<Subject | SimHost, number>();
+  /** A mark before this revision must be deleted. */
+  readonly #deregistered = new Map<Subject, number>();
+  #restoredRevision = 0;
+
+  constructor(store: StoreView, timeline: Timeline) {
+    this.#store = store;
+    this.#timeline = timeline;
+  }
+
+  /** From when on readers must not return it; infinite if they may. */
+  dueMs({ drained, host }: Subject): number {
+    return Math.min(drained.dueMs, this.#nodes.get(host)?.dueMs ?? drained.dueMs);
+  }
+
+  /** Whether an order covers it, confirmed or not. */
+  isOrdered(subject: Subject): boolean {
+    const { keys } = this.#store;
+    const markRevision = keys.get(subject.keys.mark)?.modRevision ?? 0;
+    return markRevision > (this.#deregistered.get(subject) ?? 0) || keys.has(subject.keys.nodeMark);
+  }
+
+  /** The readers have confirmed the marks of this revision. */
+  confirmed(revision: number, subjects: readonly Subject[], node?: SimHost): void {
+    const { nowMs } = this.#timeline;
+    const isInForce = (what: Subject | SimHost) =>
+      revision > Math.max(this.#restoredRevision, this.#ended.get(what) ?? 0);
+    for (const { drained } of subjects.filter(isInForce)) drained.makeDue(nowMs);
+    if (node === undefined || !isInForce(node)) return;
+    if (!this.#nodes.has(node)) this.#nodes.set(node, new Fact());
+    // The command does not wait for a reader that follows none of the node's services.
+    this.#nodes.get(node)!.makeDue(nowMs + readMs);
+  }
+
+  /** The operator is about to delete the marks that exist now. */
+  undone(subjects: readonly Subject[], node?: SimHost): void {
+    for (const subject of subjects) {
+      this.#ended.set(subject, this.#store.revision);
+      subject.drained.excuse();
+    }
+    if (node === undefined) return;
+    this.#ended.set(node, this.#store.revision);
+    this.#nodes.delete(node);
+  }
+
+  deregistered(subject: Subject): void {
+    this.undone([subject]);
+    this.#deregistered.set(subject, this.#store.revision);
+  }
+
+  /** The keeper can no longer learn of the deregistrations that it has not dealt with. */
+  compacted(): void {
+    for (const [subject, revision] of this.#deregistered) {
+      if (revision > this.#store.progress) this.#deregistered.delete(subject);
+    }
+  }
+
+  /** A backup has the marks of its time. */
+  restored(subjects: readonly Subject[]): void {
+    this.undone(subjects);
+    this.#nodes.clear();
+    this.#deregistered.clear();
+    this.#restoredRevision = this.#store.revision;
+  }
+}

@@ -1,0 +1,128 @@
+// Which instances may leave the answers after their leases have expired, by the rules of
+// docs/holds.md. It excuses those; every other one that works must stay, in every reader.
+
+import type { KeyValue } from '../../../common/api/generated/messages.ts';
+import { isServing } from '../../../registry/model/instance.ts';
+import { parseInstance } from '../../../registry/model/key-layout.ts';
+import type { RegistryChange } from '../../../registry/model/registry-change.ts';
+import type { Site } from './machine.ts';
+import { leaseTtlMs } from './rules.ts';
+import type { Subject } from './subject.ts';
+
+/** The leases of agents that go silent together expire up to this far apart. */
+const togetherMs = leaseTtlMs / 3 + 1_000;
+
+interface Expiry {
+  readonly revision: number;
+  readonly atMs: number;
+  /** Clients got the instance until then. */
+  readonly wasServing: boolean;
+  isDecided: boolean;
+  isBack: boolean;
+  /** Instances that have begun to serve since, other than those that return from the same outage. */
+  readonly successors: Set<Subject>;
+}
+
+export class HoldModel {
+  readonly #site: Site;
+  readonly #subjects: readonly Subject[];
+  readonly #expiries = new Map<Subject, Expiry>();
+  readonly #passing = new WeakMap<KeyValue, boolean>();
+  #undecided: Subject[] = [];
+
+  constructor(site: Site, subjects: readonly Subject[]) {
+    this.#site = site;
+    this.#subjects = subjects;
+  }
+
+  isUndecided(subject: Subject): boolean {
+    return this.#undecided.includes(subject);
+  }
+
+  get hasUndecided(): boolean {
+    return this.#undecided.length > 0;
+  }
+
+  /** Whether it is registered, with a passing status. */
+  isPassing(subject: Subject): boolean {
+    return this.#passes(this.#site.core.store.keys.get(subject.keys.instance));
+  }
+
+  see(subject: Subject, { after, before, cause, revision }: RegistryChange): void {
+    const own = this.#expiries.get(subject);
+    if (cause === 'expired') {
+      const wasServing = this.#passes(before) && !this.#isMarked(subject);
+      const state = { isDecided: false, isBack: false, successors: new Set<Subject>() };
+      this.#expiries.set(subject, { revision, atMs: this.#site.timeline.nowMs, wasServing, ...state });
+      this.#undecided.push(subject);
+      return;
+    }
+    if (own !== undefined) own.isBack = true;
+    if (!this.#passes(after) || this.#passes(before) || this.#isMarked(subject)) return;
+    for (const [, expiry] of this.#missing(subject.service)) {
+      const isReturn = own?.wasServing === true && own.atMs >= expiry.atMs - togetherMs;
+      if (!isReturn) expiry.successors.add(subject);
+    }
+  }
+
+  /** After each revision, and each look at the hosts. */
+  update(): void {
+    const { keys, progress } = this.#site.core.store;
+    for (const subject of this.#undecided) {
+      const expiry = this.#expiries.get(subject)!;
+      // The keeper may count at any moment until it has decided.
+      if (!expiry.isBack && !this.#mustBeHeld(subject, expiry)) subject.live.excuse();
+      expiry.isDecided = expiry.isBack || progress >= expiry.revision || keys.has(subject.keys.held);
+    }
+    this.#undecided = this.#undecided.filter((subject) => !this.#expiries.get(subject)!.isDecided);
+    for (const [subject, { isBack, successors }] of this.#expiries) {
+      if (isBack || successors.size === 0) continue;
+      const missing = this.#missing(subject.service).filter(([{ live }]) => Number.isFinite(live.dueMs));
+      const hasMoved = [...successors].some(({ offer }) => offer === subject.offer);
+      const all = new Set(this.#missing(subject.service).flatMap(([, expiry]) => [...expiry.successors]));
+      if (hasMoved || all.size >= missing.length) subject.live.excuse();
+    }
+  }
+
+  /** The keeper can no longer learn of the expiries that it has not dealt with. */
+  compacted(): void {
+    for (const { live } of this.#undecided) live.excuse();
+  }
+
+  restored(): void {
+    this.#expiries.clear();
+    this.#undecided = [];
+  }
+
+  /** It is the last one that clients get, or more than half have gone silent together. */
+  #mustBeHeld({ service }: Subject, { atMs }: Expiry): boolean {
+    const { core, timeline } = this.#site;
+    const present = this.#subjects.filter((it) => it.service === service && this.isPassing(it) && !this.#isMarked(it));
+    const vanished = this.#missing(service).filter(
+      ([{ host, port }, other]) =>
+        other.wasServing && Math.abs(other.atMs - atMs) <= togetherMs && host.isListening(port),
+    );
+    // A new leader gives every lease its whole time again.
+    const areRenewed = core.trouble.calmMs <= timeline.nowMs - atMs;
+    const fading = present.filter(({ host }) => !areRenewed && host.silence.sinceMs + leaseTtlMs <= atMs + togetherMs);
+    return fading.length === present.length || 2 * (vanished.length + fading.length) > vanished.length + present.length;
+  }
+
+  #missing(service: string): readonly [Subject, Expiry][] {
+    return [...this.#expiries].filter(([subject, { isBack }]) => subject.service === service && !isBack);
+  }
+
+  #isMarked({ keys }: Subject): boolean {
+    const { store } = this.#site.core;
+    return store.keys.has(keys.mark) || store.keys.has(keys.nodeMark);
+  }
+
+  #passes(record: KeyValue | undefined): boolean {
+    if (record === undefined) return false;
+    if (!this.#passing.has(record)) {
+      const parsed = parseInstance(record.key, record.value);
+      this.#passing.set(record, 'instance' in parsed && isServing(parsed.instance));
+    }
+    return this.#passing.get(record)!;
+  }
+}

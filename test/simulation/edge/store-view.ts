@@ -1,0 +1,81 @@
+// The registry as the core has it at this instant, for the invariants. It watches every member from
+// inside, so no fault delays it, and it knows each revision before any reader or keeper does.
+
+import * as m from '../../../common/api/generated/messages.ts';
+import type { Service } from '../../../common/api/generated/service.ts';
+import { copyOfEvent } from '../../../common/client/event-copy.ts';
+import { keeperKey, progressKey } from '../../../registry/model/keeper-keys.ts';
+import { registryRange } from '../../../registry/model/key-layout.ts';
+import { progressOf } from '../../../registry/model/progress.ts';
+import { changesOf, type RegistryChange } from '../../../registry/model/registry-change.ts';
+import { callFrom } from '../caller.ts';
+
+const call = callFrom('observer');
+
+export class StoreView {
+  readonly keys = new Map<string, m.KeyValue>();
+  /** The latest revision that has changed the registry. */
+  revision = 0;
+  /** The name of the keeper's process. */
+  keeper: string | undefined;
+  /** The revision up to which the keeper says that it has decided. */
+  progress = 0;
+  /** Called after each such revision, with its events and what they mean for instances and nodes. */
+  onRevision: (changes: readonly RegistryChange[], events: readonly m.Event[]) => void = () => {};
+  #isRead = true;
+
+  /** Follows a member until its process ends. */
+  follow(service: Service): void {
+    if (!this.#isRead) void this.#read(service);
+    const watch = service.watch(call, {
+      writable: true,
+      send: ({ events }) => {
+        this.#take(events);
+        return true;
+      },
+      onDrain: () => {},
+      end: () => {},
+      fail: () => {},
+    });
+    const createRequest = { ...registryRange(), startRevision: this.revision + 1, prevKv: true };
+    watch.message(m.WatchRequest.create({ createRequest: m.WatchCreateRequest.create(createRequest) }));
+  }
+
+  /** The core starts again from a backup. Its keys are read from the first member that opens. */
+  restore(revision: number): void {
+    this.keys.clear();
+    this.revision = revision;
+    this.#isRead = false;
+    this.#readKeeper();
+  }
+
+  async #read(service: Service): Promise<void> {
+    this.#isRead = true;
+    const request = m.RangeRequest.create({ ...registryRange(), serializable: true });
+    for (const kv of (await service.range(request, call)).kvs) {
+      this.keys.set(kv.key.toString(), copyOfEvent(m.Event.create({ kv })).kv!);
+    }
+    this.#readKeeper();
+  }
+
+  #readKeeper(): void {
+    const [keeper, progress] = [this.keys.get(keeperKey()), this.keys.get(progressKey())];
+    this.keeper = keeper && (JSON.parse(keeper.value.toString()) as { name: string }).name;
+    this.progress = progress === undefined ? 0 : progressOf(progress.value);
+  }
+
+  #take(all: readonly m.Event[]): void {
+    for (const { kv } of all) {
+      const revision = kv!.modRevision;
+      if (revision <= this.revision) continue;
+      this.revision = revision;
+      const events = all.filter((event) => event.kv!.modRevision === revision).map(copyOfEvent);
+      for (const { type, kv } of events) {
+        if (type === m.EventEventType.PUT) this.keys.set(kv!.key.toString(), kv!);
+        else this.keys.delete(kv!.key.toString());
+      }
+      this.#readKeeper();
+      this.onRevision(changesOf(events), events);
+    }
+  }
+}

@@ -1,0 +1,80 @@
+// One definition of a service on one host, and what is true of it. A fact becomes due when its
+// deadline has passed. From then on, and for as long as it is true, it binds every reader that has
+// been in contact since, whatever happens to that reader later.
+
+import { drainedKey, drainedNodesPrefix } from '../../../registry/model/drained-instances.ts';
+import { heldKey } from '../../../registry/model/held-record.ts';
+import { instanceSlot } from '../../../registry/model/instance-slot.ts';
+import { instanceKey, nodeKey } from '../../../registry/model/key-layout.ts';
+import type { SimHost } from './host.ts';
+import type { Offer } from './offer.ts';
+
+const never = Number.POSITIVE_INFINITY;
+
+export class Fact {
+  /** Both are infinite while it is not true, and `dueMs` also until its deadline. */
+  sinceMs = never;
+  dueMs = never;
+
+  set(isTrue: boolean, nowMs: number): void {
+    if (isTrue) this.sinceMs = Math.min(this.sinceMs, nowMs);
+    else {
+      this.sinceMs = never;
+      this.dueMs = never;
+    }
+  }
+
+  makeDue(atMs: number): void {
+    this.dueMs = Math.min(this.dueMs, atMs);
+  }
+
+  /** Readers may contradict it until it is due again. Each caller is a limit of the product. */
+  excuse(): void {
+    this.dueMs = never;
+  }
+}
+
+export class Subject {
+  readonly host: SimHost;
+  readonly offer: Offer;
+  readonly service: string;
+  readonly port: number;
+  readonly slot: string;
+  readonly keys: Readonly<Record<'instance' | 'held' | 'mark' | 'node' | 'nodeMark', string>>;
+  /** It is certainly registered, works, and is wanted. */
+  readonly live = new Fact();
+  /** It is certainly not registered. */
+  readonly gone = new Fact();
+  /** It accepts no connections. */
+  readonly dead = new Fact();
+  readonly inMaintenance = new Fact();
+  /** Its own drain was confirmed, and has not ended. */
+  readonly drained = new Fact();
+  /** Nothing in the store lets a reader return it. */
+  readonly unlisted = new Fact();
+  /** When the keeper last had yet to decide about its expiry. */
+  undecidedMs = Number.NEGATIVE_INFINITY;
+  /** When it last waited for a keeper that was missing or disturbed. */
+  stalledMs = Number.NEGATIVE_INFINITY;
+
+  constructor(host: SimHost, offer: Offer, port: number) {
+    const { id, service } = offer;
+    const slot = instanceSlot({ node: host.name, id, address: host.address, port });
+    this.host = host;
+    this.offer = offer;
+    this.service = service;
+    this.port = port;
+    this.slot = slot;
+    this.keys = {
+      instance: instanceKey(service, slot),
+      held: heldKey(service, slot),
+      mark: drainedKey(service, slot),
+      node: nodeKey(host.name),
+      nodeMark: drainedNodesPrefix() + host.name,
+    };
+  }
+
+  toString(): string {
+    return `${this.offer.id} at ${this.host.name}:${this.port}`;
+  }
+}

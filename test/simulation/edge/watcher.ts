@@ -1,0 +1,77 @@
+// The clients of one service at one process. Some ask now and then. One waits in a blocking query:
+// it takes another answer only if it is notified and the index is greater than that of its own.
+
+import type { Query } from '../../../registry/resolve/resolution.ts';
+import type { Resolver } from '../../../registry/resolve/resolver.ts';
+import { demand } from '../journal.ts';
+import type { Timeline } from '../timeline.ts';
+import { type Answer, answerOf, isSame, type Known, textOf } from './answer.ts';
+import { readMs, rules } from './rules.ts';
+
+export interface WatcherParts {
+  /** Of the machine. */
+  readonly name: string;
+  readonly timeline: Timeline;
+  readonly resolver: Resolver;
+  readonly query: Query;
+}
+
+export class Watcher {
+  /** The slots that any client has got. */
+  readonly returned = new Set<string>();
+  readonly #parts: WatcherParts;
+  /** The answer of the blocking query. Undefined after an error: it then asks without an index. */
+  #own: Known | undefined;
+  /** The latest answer that any client got. */
+  #latest: Known | undefined;
+  #pendingSinceMs: number | undefined;
+  /** The blocking query was notified while the answer was pending, and waits for that. */
+  #isWaiting = false;
+
+  constructor(parts: WatcherParts) {
+    this.#parts = parts;
+    parts.resolver.subscribe(parts.query, () => this.#take(answerOf(parts.resolver, parts.query)));
+  }
+
+  /** Also checks that each changed answer has a greater index. */
+  ask(): Answer {
+    const { query, resolver, timeline } = this.#parts;
+    const answer = answerOf(resolver, query);
+    if (answer.kind === 'pending') {
+      this.#pendingSinceMs ??= timeline.nowMs;
+      const isLate = timeline.nowMs - this.#pendingSinceMs > readMs;
+      return isLate ? { kind: 'error', why: 'its client has given up waiting' } : answer;
+    }
+    this.#pendingSinceMs = undefined;
+    if (answer.kind === 'error') return answer;
+    for (const slot of answer.returned) this.returned.add(slot);
+    const latest = this.#latest ?? answer;
+    this.#latest = answer;
+    const isInOrder = answer.index > latest.index || (answer.index === latest.index && isSame(answer, latest));
+    demand(isInOrder, () => this.#broken(`went from ${show(latest)} to ${show(answer)}`));
+    return answer;
+  }
+
+  /** Between two events, when every notification has been delivered. */
+  check(current: Answer): void {
+    if (!('index' in current)) return;
+    if (this.#own === undefined || this.#isWaiting) this.#take(current);
+    const own = this.#own!;
+    demand(isSame(own, current), () => this.#broken(`still has ${show(own)}, not ${show(current)}`));
+  }
+
+  #take(answer: Answer): void {
+    this.#isWaiting = answer.kind === 'pending';
+    if (answer.kind === 'error') this.#own = undefined;
+    else if (answer.kind !== 'pending' && answer.index > (this.#own?.index ?? -1)) this.#own = answer;
+  }
+
+  #broken(what: string): string {
+    const { name, query } = this.#parts;
+    return `${rules.watch}: ${query.service} in ${query.datacenter ?? 'any datacenter'} at ${name} ${what}`;
+  }
+}
+
+function show(answer: Known): string {
+  return `${textOf(answer)} at index ${answer.index}`;
+}
