@@ -225,10 +225,10 @@ export class EdgeInvariants {
 
   #isOwed(reader: SimReader, { live, service, slot, undecidedMs }: Subject, answer: Known): boolean {
     if (live.dueMs > reader.syncedMs) return false;
-    // A process that starts before the keeper's decision cannot know the instance. It must not deny
-    // the service, but it returns the others.
+    // A limit of the product: a process that starts before the keeper's decision cannot know the
+    // instance. If the service has others, it answers from those, even if none of them serves.
     const isUnknown = reader.syncedMs <= undecidedMs + lookMs && !reader.clientsOf(service).returned.has(slot);
-    return !isUnknown || answer.kind === 'absent';
+    return !isUnknown || answer.listed.length === 0;
   }
 
   /** Each reader has what a new one would read. */
