@@ -32,12 +32,12 @@ export function countStates(letters: string): ReadonlyMap<InstanceState, number>
   return counts;
 }
 
-/** `letters`: one for each instance (`letterOf`). */
-export function conditionOf(letters: string): Condition {
+/** `letters`: one for each instance (`letterOf`). `answered` may include some with a warning. */
+export function conditionOf(letters: string, answered = 0): Condition {
   const has = (letter: string): boolean => letters.includes(letter);
   if (letters === '') return 'absent';
   const isBroken = has('c') || has('g') || has('w');
-  if (isBroken && !has('p') && !has('h')) return 'down';
+  if (isBroken && answered === 0 && !has('p') && !has('h')) return 'down';
   if (has('c')) return 'failing';
   if (has('w')) return 'warning';
   if (has('g')) return 'missing';

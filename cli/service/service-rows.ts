@@ -61,7 +61,7 @@ export function judgedServices(
 
 /** A line of the dashboard's overview, in words. */
 export function judgedRow({ name, answered, total, states, problem }: ServiceRow): JudgedService {
-  const condition = conditionOf(states);
+  const condition = conditionOf(states, answered);
   const summary = { service: name, passing: answered, total, condition, note: absenceNote(states) };
   if (problem === undefined) return summary;
   const { id, state, since, text } = problem;

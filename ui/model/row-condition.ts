@@ -9,7 +9,7 @@ const known = new WeakMap<ServiceRow, Condition>();
 export function rowCondition(row: ServiceRow): Condition {
   let condition = known.get(row);
   if (condition === undefined) {
-    condition = conditionOf(row.states);
+    condition = conditionOf(row.states, row.answered);
     const isPartlyAnswered = condition === 'failing' || condition === 'ok';
     if (row.flapsSince !== undefined && isPartlyAnswered) condition = 'flapping';
     known.set(row, condition);
