@@ -110,6 +110,7 @@ export class Catalog implements Versioned {
 
   /** Looks up a node by its name, in any case. */
   node(name: string): RecordedNode | undefined {
+    this.#entries.showsNodes();
     return this.#entries.nodes.named(name);
   }
 
@@ -175,7 +176,7 @@ export class Catalog implements Versioned {
     const rest = silent?.contents(keepers, present) ?? [];
     for (const { key } of rest) present.add(key.toString('latin1'));
     for (const kv of plain.concat(rest)) {
-      this.#put(layout, kv, true);
+      this.#put(layout, kv, revision);
       yield;
     }
     yield* this.#entries.retain(layout, present, revision);
@@ -188,7 +189,7 @@ export class Catalog implements Versioned {
     for (const { key, reading, ...revisions } of entries) {
       if (!key.startsWith(prefix)) continue;
       if (reading.kind === 'instance') this.silent?.restore(key, reading.instance.hold);
-      this.#entries.put({ layout, key, reading: this.#translate(reading), revisions, isReload: true });
+      this.#entries.put({ layout, key, reading: this.#translate(reading), revisions, readAt: revision });
     }
     this.#filled(layout, revision);
   }
@@ -255,14 +256,15 @@ export class Catalog implements Versioned {
         this.drains.change(kv, type === EventEventType.PUT);
         this.#entries.amendAgain(this.drains.targetOf(kv.key), kv.modRevision);
       } else if (type === EventEventType.PUT) {
-        this.#put(layout, kv, false);
+        this.#put(layout, kv);
       } else {
         this.#delete(kv);
       }
     }
   }
 
-  #put(layout: KeyLayout, kv: KeyValue, isReload: boolean): void {
+  /** `readAt`: the revision of the snapshot that has this key. Deletions before it were not seen. */
+  #put(layout: KeyLayout, kv: KeyValue, readAt?: number): void {
     if (this.failed.owns(kv.key)) {
       this.failed.put(kv);
       return;
@@ -272,7 +274,7 @@ export class Catalog implements Versioned {
       ? this.routing.put(kv)
       : (this.#prepared.get(kv) ?? layout.read(kv.key.toString(), kv.value));
     const reading = this.#withHold(key, this.#translate(stored));
-    this.#entries.put({ layout, key, reading, revisions: kv, isReload });
+    this.#entries.put({ layout, key, reading, revisions: kv, ...(readAt !== undefined && { readAt }) });
   }
 
   #withHold(key: string, reading: Reading): Reading {

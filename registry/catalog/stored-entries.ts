@@ -59,10 +59,8 @@ interface Put {
   readonly key: string;
   readonly reading: Reading;
   readonly revisions: Revisions;
-  /** It is part of a snapshot, so it may be what is known already. */
-  readonly isReload?: boolean;
-  /** The revision that causes it, if that is not the one of the key. */
-  readonly revision?: number;
+  /** It is no new write, but was read at this revision. So it may be what is known already. */
+  readonly readAt?: number;
 }
 
 export class StoredEntries {
@@ -76,6 +74,8 @@ export class StoredEntries {
   readonly #entries = new Map<string, StoredEntry>();
   /** Made at the first reverse lookup. */
   #addresses: AddressIndex | undefined;
+  /** The keys of instances by their node in lower case. Made when first needed: DNS and proxy rarely do. */
+  #byNode: Map<string, Set<string>> | undefined;
 
   constructor(options: StoredEntriesOptions) {
     this.#options = options;
@@ -85,6 +85,13 @@ export class StoredEntries {
   registered(key: string): Instance | undefined {
     const entry = this.#entries.get(key);
     return entry?.kind === 'instance' ? entry.registered : undefined;
+  }
+
+  /** Clients see instances with their nodes, so from now on a node that comes or goes changes its services. */
+  showsNodes(): void {
+    if (this.#byNode !== undefined) return;
+    this.#byNode = new Map();
+    for (const [key, entry] of this.#entries) this.#place(key, undefined, entry);
   }
 
   /** Whether the service has an instance, or a key that cannot be read. */
@@ -108,7 +115,8 @@ export class StoredEntries {
     return catalogEntries([...this.#entries], amend);
   }
 
-  put({ layout, key, reading, revisions, isReload = false, revision = revisions.modRevision }: Put): void {
+  put({ layout, key, reading, revisions, readAt }: Put): void {
+    const [isReload, revision] = [readAt !== undefined, readAt ?? revisions.modRevision];
     const before = this.#entries.get(key);
     if (before !== undefined && !isSamePlace(before, reading)) this.delete(key, revision);
     const replaced = this.#entries.get(key);
@@ -126,10 +134,11 @@ export class StoredEntries {
       this.#nodeChanged(next.node, replaced?.kind === 'node' ? replaced.node : undefined);
     } else {
       next = { layout, kind: 'problem' };
-      this.#report(key, reading.problem, revision);
+      this.#report(key, reading.problem, revisions.modRevision);
     }
     this.#count(next, 1);
     if (replaced !== undefined) this.#count(replaced, -1);
+    this.#place(key, replaced, next);
     this.#entries.set(key, next);
   }
 
@@ -138,6 +147,7 @@ export class StoredEntries {
     if (entry === undefined) return;
     this.#entries.delete(key);
     this.#count(entry, -1);
+    this.#place(key, entry, undefined);
     if (entry.kind === 'instance') {
       const { service, member } = entry;
       service.delete(member);
@@ -148,7 +158,7 @@ export class StoredEntries {
     } else if (entry.kind === 'node') {
       this.changes.touchPart('nodes', revision);
       this.changes.touchNode(entry.node.name, revision);
-      this.#options.onNode(entry.node.name, revision);
+      this.#nodeCameOrWent(entry.node.name, revision);
     } else {
       this.unreadable.delete(key);
     }
@@ -169,7 +179,7 @@ export class StoredEntries {
       const entry = this.#entries.get(key);
       if (entry?.kind !== 'instance') continue;
       const reading = { kind: 'instance', instance: entry.registered } as const;
-      this.put({ layout: entry.layout, key, reading, revisions: entry.member, isReload: true, revision });
+      this.put({ layout: entry.layout, key, reading, revisions: entry.member, readAt: revision });
     }
   }
 
@@ -207,21 +217,34 @@ export class StoredEntries {
     if (old !== undefined && formatNode(old) === formatNode(node)) return;
     this.changes.touchPart('nodes', modRevision);
     this.changes.touchNode(name, modRevision);
-    if (old === undefined) this.#options.onNode(name, modRevision);
-    if (old === undefined || placeOf(old) === placeOf(node)) return;
-    // Clients see a node with its instances.
-    for (const key of this.#keysOn(name)) {
-      this.touchService((this.#entries.get(key) as StoredInstance).service.label, modRevision);
-    }
+    if (old === undefined) this.#nodeCameOrWent(name, modRevision);
+    else if (placeOf(old) !== placeOf(node)) this.#touchServicesOn(name, modRevision);
   }
 
-  /** All instances are searched, but nodes are rarely moved or drained. */
+  #nodeCameOrWent(name: string, revision: number): void {
+    this.#options.onNode(name, revision);
+    if (this.#byNode !== undefined) this.#touchServicesOn(name, revision);
+  }
+
+  #touchServicesOn(node: string, revision: number): void {
+    for (const key of this.#keysOn(node))
+      this.touchService((this.#entries.get(key) as StoredInstance).service.label, revision);
+  }
+
   #keysOn(node: string): readonly string[] {
-    const [wanted, keys] = [node.toLowerCase(), [] as string[]];
-    for (const [key, entry] of this.#entries) {
-      if (entry.kind === 'instance' && nodeNameOf(entry.registered).toLowerCase() === wanted) keys.push(key);
-    }
-    return keys;
+    this.showsNodes();
+    return [...(this.#byNode!.get(node.toLowerCase()) ?? [])];
+  }
+
+  #place(key: string, before: StoredEntry | undefined, after: StoredEntry | undefined): void {
+    const byNode = this.#byNode;
+    if (byNode === undefined) return;
+    const [from, to] = [before, after].map((entry) =>
+      entry?.kind === 'instance' ? nodeNameOf(entry.registered).toLowerCase() : undefined,
+    );
+    if (from === to) return;
+    if (from !== undefined && byNode.get(from)?.delete(key) && byNode.get(from)!.size === 0) byNode.delete(from);
+    if (to !== undefined) byNode.set(to, (byNode.get(to) ?? new Set<string>()).add(key));
   }
 
   #serviceFor(name: string): ServiceEntry {

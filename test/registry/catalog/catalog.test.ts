@@ -206,11 +206,11 @@ test('a service has the revision that touched it last, also when an instance or 
     keyValue('/rollcall/services/api/1', '10.0.0.3:80', 5),
   ]);
   const revisions = () => ['web', 'api', 'none'].map((label) => catalog.serviceRevision(label));
-  t.deepEqual(revisions(), [7, 5, 10]);
+  t.deepEqual(revisions(), [10, 10, 10], 'an instance may have been deleted just before the snapshot');
   catalog.apply(layout, [deletion(web('b'), 11)], 11);
-  t.deepEqual(revisions(), [11, 5, 10]);
+  t.deepEqual(revisions(), [11, 10, 10]);
   catalog.apply(layout, [deletion(web('a'), 12)], 12);
-  t.deepEqual(revisions(), [12, 5, 10]);
+  t.deepEqual(revisions(), [12, 10, 10]);
   catalog.apply(layout, [put('/rollcall/services/api/1', 'nonsense', 13)], 13);
   t.deepEqual(revisions(), [12, 13, 10]);
   catalog.apply(layout, [put(web('a'), '10.0.0.1:1', 14)], 14);
@@ -223,7 +223,7 @@ test('the health of its instances does not change the definition of a service', 
     catalog.apply(layout, [put(web('a'), value, revision)], revision);
     return [catalog.serviceRevision('web'), catalog.definitionRevision('web')];
   };
-  t.deepEqual(change('{"address":"10.0.0.1","port":1,"status":"critical"}', 11), [11, 3]);
+  t.deepEqual(change('{"address":"10.0.0.1","port":1,"status":"critical"}', 11), [11, 10]);
   t.deepEqual(change('{"address":"10.0.0.1","port":2}', 12), [12, 12]);
   catalog.apply(layout, [deletion(web('a'), 13)], 13);
   t.is(catalog.definitionRevision('web'), 13);
@@ -241,9 +241,9 @@ test('a node that moves touches the services on it, and one whose checks change 
     return [catalog.serviceRevision('web'), catalog.definitionRevision('web'), catalog.serviceRevision('api')];
   };
   const checks = [{ id: 'disk', status: 'critical', output: '' }];
-  t.deepEqual(change(JSON.stringify({ address: '10.0.0.1', checks }), 11), [3, 3, 3]);
-  t.deepEqual(change('{"address":"10.0.0.2"}', 12), [12, 12, 3]);
-  t.deepEqual(change('{"address":"10.0.0.2","meta":{"a":"b"}}', 13), [13, 13, 3]);
+  t.deepEqual(change(JSON.stringify({ address: '10.0.0.1', checks }), 11), [10, 10, 10]);
+  t.deepEqual(change('{"address":"10.0.0.2"}', 12), [12, 12, 10]);
+  t.deepEqual(change('{"address":"10.0.0.2","meta":{"a":"b"}}', 13), [13, 13, 10]);
 });
 
 test('reading the store again finds deletions that were missed, and the revisions of a wiped store', (t) => {
@@ -267,4 +267,17 @@ test('a batch of changes calls the subscribers of the services that it touches o
   stop();
   catalog.apply(layout, [deletion(web('a')), deletion('/rollcall/services/api/1')], 14);
   t.deepEqual(calls, ['web 3', 'api 1', 'api 0']);
+});
+
+test('once nodes are shown with instances, a node that goes or comes changes its services', (t) => {
+  const node = '/rollcall/nodes/n';
+  const { catalog } = catalogOf([
+    keyValue(node, '10.0.0.1'),
+    keyValue(web('a'), '{"address":"10.0.0.5","node":"n"}', 3),
+  ]);
+  catalog.node('n');
+  catalog.apply(layout, [deletion(node, 11)], 11);
+  t.is(catalog.serviceRevision('web'), 11);
+  catalog.apply(layout, [put(node, '10.0.0.1', 12)], 12);
+  t.is(catalog.serviceRevision('web'), 12);
 });
