@@ -98,6 +98,7 @@ async function serve(setup: Setup): Promise<RunningRole> {
       listeners.push(closers.own(await listenHttp(place, '--http-addr', setup, httpPlaces.length)));
     }
     const opened = openServices(setup, listeners.find(({ address }) => address.path === undefined) ?? listeners[0]!);
+    opened.agent.publisher.onRecords = (records) => setup.registry.setOwn(records);
     closers.add(() =>
       opened.stop({ handsOver: expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate }),
     );
@@ -204,7 +205,6 @@ async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
     node: identity.node,
   };
   const containers = startContainers(engineSocket, values, parts);
-  opened.agent.publisher.onRecords = (records) => registry.setOwn(records);
   registry.include(opened.begin(containers).written);
   closers.own(await containers);
 }

@@ -28,7 +28,7 @@ export interface PublisherOptions {
 export class Publisher {
   /** Called once at the end of a turn in which something has changed. */
   onChange: () => void = () => {};
-  /** Called with the records that have changed, when the registrar gets them. */
+  /** Called with the records that have changed, also before `begin`, which needs the cluster. */
   onRecords: (records: RecordChanges) => void = () => {};
   readonly #options: PublisherOptions;
   readonly #problems = new Map<ProblemSubject, readonly string[]>();
@@ -36,6 +36,8 @@ export class Publisher {
   #phase: 'awaits results' | 'complete' | 'published' = 'awaits results';
   #firstResults: Timer | undefined;
   #isDue = false;
+  /** The keys that `onRecords` got before the registrar. */
+  #earlyKeys: readonly string[] = [];
 
   constructor(options: PublisherOptions) {
     this.#options = options;
@@ -89,7 +91,11 @@ export class Publisher {
   #publish(): void {
     const { clock, details, hostAddress, node, table } = this.#options;
     const isAddressOpen = hostAddress.current === undefined && hostAddress.problem === undefined;
-    if (this.#registrar === undefined || isAddressOpen) return;
+    if (isAddressOpen) return;
+    if (this.#registrar === undefined) {
+      if (table.allChecksHaveRun()) this.#reportAll(table.records());
+      return;
+    }
     if (this.#phase === 'awaits results') {
       // Checks start once the address of the host is known, and so does this wait.
       this.#firstResults ??= clock.after(firstResultsWaitMs, () => {
@@ -109,9 +115,14 @@ export class Publisher {
     } else {
       const all = new Map([...table.records(), ...ofNode]);
       this.#registrar.setDesired(all);
-      this.onRecords(all);
+      this.#reportAll(all);
     }
     this.#phase = 'published';
+  }
+
+  #reportAll(records: RecordChanges): void {
+    this.onRecords(new Map([...this.#earlyKeys.map((key) => [key, undefined] as const), ...records]));
+    this.#earlyKeys = [...records.keys()];
   }
 
   /** Those of files come last, because they can be many and the record takes only the first. */

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
-import { startRollcall } from '../../harness/rollcall.ts';
+import { memoryDirectory, serverArgs, startRollcall } from '../../harness/rollcall.ts';
 import { commands, startCore, startHost } from '../sites/real-sites.ts';
 
 interface Check {
@@ -67,4 +67,24 @@ test('a drained node stays drained until --undo, and a dead one is listed as fai
   t.deepEqual(await members(), ['a 1']);
   t.notRegex((await ok('node list')) + (await ok('service list')), /^(b|web) /m);
   t.is((await host.api('/v1/agent/force-leave/b', {})).status, 404);
+});
+
+test('a host that restarts without its cluster does not return what its own checks find dead', async (t) => {
+  const [client, peer] = (await freePorts(2)) as [number, number];
+  const core = await startRollcall(t, serverArgs(memoryDirectory(t), { client, peer }));
+  const host = await startHost(t, `http://127.0.0.1:${client}`, `--data-dir=${memoryDirectory(t)}`);
+  for (const Port of [1, 2]) {
+    const Check = { TTL: '1h', Status: 'passing' };
+    await host.api('/v1/agent/service/register', { Name: 'web', ID: `web-${Port}`, Port, Check });
+  }
+  await eventually('both instances', async () => (await host.ports())!.length === 3);
+  await core.end('SIGKILL');
+  await host.api('/v1/agent/check/fail/service:web-1', {});
+  await eventually('the failure', async () => (await host.ports()) === '2');
+  await host.running.end('SIGTERM');
+  await startRollcall(t, host.args);
+  await eventually('the saved copy, without the dead instance', async () => (await host.ports()) === '2');
+  await host.api('/v1/agent/check/pass/service:web-1', {});
+  await eventually('the recovery', async () => (await host.ports())!.length === 3);
+  t.is((await host.json('/v1/health/service/web?passing')).length, 2);
 });
