@@ -27,6 +27,9 @@ export class ExitError extends Error {
   }
 }
 
+/** The cluster of another datacenter has failed, so the settings of this command are not the cause. */
+export class RemoteError extends ExitError {}
+
 export function badArgs(message: string): ExitError {
   return new ExitError(exitCodes.badArgs, message);
 }

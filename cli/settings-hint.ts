@@ -4,7 +4,7 @@ import { isApiError } from '../common/api/errors.ts';
 import { noEndpointText } from '../common/client/endpoint-pool.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { StartError } from '../common/runtime/role.ts';
-import { ExitError } from './exit-error.ts';
+import { ExitError, RemoteError } from './exit-error.ts';
 import { type HostSettings, hostSettingsPath } from './host-settings.ts';
 
 const howToName = 'name a core node with --endpoints or ROLLCALL_ENDPOINTS';
@@ -21,7 +21,7 @@ export function withSettingsHint(error: unknown, { host, endpoints, isAnonymous 
   if (!(error instanceof Error)) return error;
   const unreadable = tlsFileHint(error.message, host);
   if (unreadable !== undefined) return new StartError(unreadable, { cause: error });
-  if (!(error instanceof ExitError)) return error;
+  if (!(error instanceof ExitError) || error instanceof RemoteError) return error;
   // Scripts written for etcdctl name their endpoints, and expect its messages.
   const isRefused = endpoints === undefined && isAnonymous && isApiError(error.cause, 'userEmpty');
   // `endpoint health` has etcdctl's message, and the reason only as a cause.

@@ -5,7 +5,7 @@ import { printableLine } from '../../common/printable-text.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { type Known, obstacleText, type Unavailable } from '../../registry/resolve/resolution.ts';
 import { byTag } from '../../registry/resolve/selector.ts';
-import { ExitError, exitCodes } from '../exit-error.ts';
+import { ExitError, exitCodes, RemoteError } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from '../sites/command-resolver.ts';
 import { defineVerb, textFlag } from '../verb.ts';
@@ -25,8 +25,10 @@ export const serviceResolve = defineVerb({
     const service = serviceNameOf(args, 'service resolve');
     const datacenter = values.datacenter.toLowerCase() || undefined;
     const resolution = await resolve(session, { service, datacenter, tag: values.tag });
-    if (resolution.kind === 'unavailable')
-      throw new ExitError(exitCodes.error, whyUnknown(resolution, service, datacenter));
+    if (resolution.kind === 'unavailable') {
+      const Failure = resolution.obstacle.datacenter === undefined ? ExitError : RemoteError;
+      throw new Failure(exitCodes.error, whyUnknown(resolution, service, datacenter));
+    }
     const { tier } = resolution;
     if (resolution.kind === 'absent') {
       const tagged = values.tag === '' ? '' : ` with tag "${values.tag}"`;
