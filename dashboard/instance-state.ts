@@ -1,7 +1,6 @@
 // The state of an instance as people see it: its status, and whether somebody wanted that. Server
 // and page use it.
 
-import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { hasNoResult, isInMaintenance } from '../registry/model/verdict.ts';
 
@@ -27,12 +26,15 @@ export function stateOf({ status, checks, hold }: Pick<Instance, 'status' | 'che
   return isInMaintenance({ status, checks }) ? 'maintenance' : status;
 }
 
+/** A catalog's entry. The page cannot import that type, because the catalog needs Node.js. */
+interface Written {
+  readonly instance: Instance;
+  readonly createRevision: number;
+  readonly modRevision: number;
+}
+
 /** Whether it has never been checked. Later, a process may report a failure without any text. */
-export function isUnchecked({
-  instance,
-  createRevision,
-  modRevision,
-}: Pick<InstanceEntry, 'instance' | 'createRevision' | 'modRevision'>): boolean {
+export function isUnchecked({ instance, createRevision, modRevision }: Written): boolean {
   return createRevision === modRevision && hasNoResult(instance);
 }
 
