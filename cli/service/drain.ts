@@ -10,7 +10,7 @@ import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { usageError } from './arguments.ts';
-import { type Marked, markDrained, markNode } from './drain-marks.ts';
+import { type MarkChange, type Marked, markDrained, markNode } from './drain-marks.ts';
 import { awaitDrain, openText } from './drain-wait.ts';
 import { findInstance } from './find-instance.ts';
 import { readJournalIfPossible } from './journal-read.ts';
@@ -76,20 +76,34 @@ export const nodeDrain = defineVerb({
       throw new ExitError(exitCodes.error, `node "${node}" has no instances`);
     }
     const command = `rollcall node drain${values.undo ? ' --undo' : ''}`;
-    await markNode(session, node, { isDrained: !values.undo, command }).catch((error: Error) => {
-      if (!isDenied(error.cause)) throw error;
-      session.out.complain(
-        `Warning: this user may not write ${drainedNodesPrefix()}, so only the present instances change`,
-      );
-    });
+    const isMarked = await markNodeIfAllowed(session, node, { isDrained: !values.undo, command });
     // Their own marks are what readers confirm, and all that releases before 0.3 know.
     const own = await instancesThere();
     const what = `${own.length} ${own.length === 1 ? 'instance' : 'instances'} on ${node}`;
     if (values.undo) await markDrained(session, await leftMarks(session, node, own), { isDrained: false, command });
     await drain(session, own, { ...values, what, command: 'rollcall node drain' });
+    if (!isMarked && !values.undo) {
+      session.out.complain(`Warning: ${mayNotMark}, so only the present instances are drained`);
+    }
     return 0;
   },
 });
+
+const mayNotMark = `this user may not write ${drainedNodesPrefix()}`;
+
+/** The user of a host may only drain its instances. It fails to take back what another user has ordered. */
+async function markNodeIfAllowed(session: Session, node: string, change: MarkChange): Promise<boolean> {
+  try {
+    await markNode(session, node, change);
+    return true;
+  } catch (error) {
+    if (!isDenied((error as Error).cause)) throw error;
+    if (change.isDrained) return false;
+    const { rows } = await readRows(session, drainedNodesPrefix());
+    if (!rows.some(({ key }) => key.toString() === drainedNodesPrefix() + node)) return false;
+    throw new ExitError(exitCodes.error, `${node} stays drained: ${mayNotMark}; run the command as root`);
+  }
+}
 
 /** A node without instances may be drained in advance, or while it is switched off. */
 async function isKnownNode(session: Session, node: string): Promise<boolean> {

@@ -89,3 +89,32 @@ withEtcd('a drain waits for the requests that a proxy has at the instance, and n
   t.is(exitCode, 0);
   t.regex(stdout, /^drained web\/a: .*\nstill open: 1 connection at web\/a through proxy on \S+\n$/);
 });
+
+withEtcd(
+  'a user that may only drain instances says so, and does not claim to have ended the drain of a node',
+  async (t) => {
+    const etcd = await Etcd.start(t);
+    const value = JSON.stringify({ address: '10.0.0.1', port: 1, node: 'host-a' });
+    for (const line of [
+      `put /rollcall/services/web/web-1 ${value}`,
+      'user add root:r',
+      'user grant-role root root',
+      'user add host:h',
+      'role add host',
+      'role grant-permission host read --prefix /rollcall/',
+      'role grant-permission host readwrite --prefix /rollcall/registry/drained/',
+      'user grant-role host host',
+      'auth enable',
+    ]) {
+      await etcdctl(etcd.endpoint, ...line.split(' '));
+    }
+    const as = (user: string, command: string): Promise<VerbResult> =>
+      runToEnd(['--endpoints', etcd.endpoint, '--user', user, ...command.split(' ')]);
+    t.regex((await as('host:h', 'node drain host-a')).stderr, /so only the present instances are drained\n$/);
+    t.like(await as('host:h', 'node drain host-a --undo'), { exitCode: 0, stderr: '' });
+    t.is((await as('root:r', 'node drain host-a')).exitCode, 0);
+    const refused = await as('host:h', 'node drain host-a --undo');
+    t.like(refused, { exitCode: 1, stdout: '' });
+    t.regex(refused.stderr, /^Error: host-a stays drained: this user may not write /);
+  },
+);
