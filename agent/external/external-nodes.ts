@@ -87,7 +87,9 @@ export class ExternalNodes {
     const node = catalog.failed.node(name);
     if (node === undefined) return false;
     const { revision } = catalog;
-    await forgetNode(service, node.name, () => outgoingCall({ timeoutMs: callTimeoutMs })).catch(refuse);
+    await forgetNode(service, node.name, () => outgoingCall({ timeoutMs: callTimeoutMs })).catch((error) =>
+      refuseWith(error, `only keepers may forget a failed node; as root, run: rollcall node forget ${node.name}`),
+    );
     await registry.reached(revision + 1, shownWithinMs);
     return true;
   }
@@ -162,10 +164,13 @@ export function readBody<T>(
 }
 
 function refuse(error: unknown): never {
+  const advice = 'needs permission to write the keys of that node: rollcall auth setup --external-nodes';
+  return refuseWith(error, `the user of this agent ${advice}`);
+}
+
+function refuseWith(error: unknown, adviceIfDenied: string): never {
   const message = messageOf(error);
   const isDenied = /permission denied/.test(message);
-  const advice = isDenied
-    ? '; the user of this agent needs permission to write the keys of that node: rollcall auth setup --external-nodes'
-    : '';
+  const advice = isDenied ? `; ${adviceIfDenied}` : '';
   throw new Refusal(isDenied ? 403 : 500, `the cluster did not accept the change: ${message}${advice}`);
 }
