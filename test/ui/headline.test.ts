@@ -161,5 +161,9 @@ test('instances that somebody keeps out on purpose are no problem', (t) => {
     '1 draining',
     '2 kept out',
   ]);
-  t.deepEqual(['pd', 'dm', 'pdc', 'dc'].map(conditionOf), ['ok', 'paused', 'failing', 'down']);
+  t.deepEqual(
+    ['pd', 'dm', 'pdc', 'dc'].map((letters) => conditionOf(letters)),
+    ['ok', 'paused', 'failing', 'down'],
+  );
+  t.deepEqual([conditionOf('w', 0), conditionOf('w', 1)], ['down', 'warning'], 'a policy may admit a warning');
 });

@@ -196,7 +196,7 @@ test('repetitions are a tenth of the requests, and one a second', (t) => {
 
 test('tags select instances, and an absence has its reason', (t) => {
   const registry = new Registry();
-  t.is(registry.balancer.absence({ service: 'web' }), 'loading');
+  t.like(registry.balancer.absence({ service: 'web' }), { cause: 'unread' });
   registry.set({ 'web/a': { tags: ['V1.2'] }, 'web/b': {}, 'db/a': { status: 'critical' } });
   const tagged = { service: 'Web', tag: 'v1.2' };
   t.deepEqual(
