@@ -19,7 +19,7 @@ interface Expiry {
   readonly wasServing: boolean;
   isDecided: boolean;
   isBack: boolean;
-  /** Instances that have begun to serve since, other than those that return from the same outage. */
+  /** Instances that have begun to pass since, other than those that return from the same outage. */
   readonly successors: Set<Subject>;
 }
 
@@ -58,7 +58,7 @@ export class HoldModel {
       return;
     }
     if (own !== undefined) own.isBack = true;
-    if (!this.#passes(after) || this.#passes(before) || this.#isMarked(subject)) return;
+    if (!this.#passes(after) || this.#passes(before)) return;
     for (const [, expiry] of this.#missing(subject.service)) {
       const isReturn = own?.wasServing === true && own.atMs >= expiry.atMs - togetherMs;
       if (!isReturn) expiry.successors.add(subject);
@@ -78,9 +78,11 @@ export class HoldModel {
     for (const [subject, { isBack, successors }] of this.#expiries) {
       if (isBack || successors.size === 0) continue;
       const missing = this.#missing(subject.service).filter(([{ live }]) => Number.isFinite(live.dueMs));
-      const hasMoved = [...successors].some(({ offer }) => offer === subject.offer);
-      const all = new Set(this.#missing(subject.service).flatMap(([, expiry]) => [...expiry.successors]));
-      if (hasMoved || all.size >= missing.length) subject.live.excuse();
+      // One that began to pass under a drain takes its place when the drain ends.
+      const serving = (some: ReadonlySet<Subject>): Subject[] => [...some].filter((it) => !this.#isMarked(it));
+      const hasMoved = serving(successors).some(({ offer }) => offer === subject.offer);
+      const all = new Set(this.#missing(subject.service).flatMap(([, expiry]) => serving(expiry.successors)));
+      if (hasMoved || (all.size > 0 && all.size >= missing.length)) subject.live.excuse();
     }
   }
 

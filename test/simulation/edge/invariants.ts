@@ -202,7 +202,9 @@ export class EdgeInvariants {
     const { nowMs } = this.#site.timeline;
     const broken = () => `${rules.answers}: ${reader.name} says of ${service}: ${why}`;
     // A reader that has read the registry before the keeper decided waits for that decision.
-    const doubtMs = nowMs - Math.min(this.#doubt.calmMs, this.#keeperTrouble.calmMs);
+    // A keeper also resigns while the core has no leader, although its key stays.
+    const resignedMs = /the keeper/.test(why) ? this.#site.core.trouble.calmMs : Number.POSITIVE_INFINITY;
+    const doubtMs = nowMs - Math.min(this.#doubt.calmMs, this.#keeperTrouble.calmMs, resignedMs);
     if (doubtMs + readMs >= Math.max(reader.startedMs, reader.syncedMs)) return;
     demand(!this.#isSettled(reader), broken);
     // Without the cluster, there is the saved copy. That of a part may lack the service.
