@@ -68,7 +68,7 @@ export interface Absence {
 /** After a longer absence, the old status is no longer used. */
 const believedMs = 600_000;
 /** After a longer absence, the lease may have expired, and a dead process left the answers. */
-const trustedMs = 10_000;
+export const trustedMs = 10_000;
 /** An agent that keeps crashing must not keep a dead process passing forever. */
 const excusedMax = 5;
 
@@ -80,7 +80,8 @@ const excusedMax = 5;
  * The TTL continues while the agent is down, but reports made during that time are lost. So a
  * process that reported regularly gets time for its next report, and one whose deadline passed
  * during the absence gets a whole TTL. After an absence longer than the TTL, nothing shows that the
- * process still runs, so the check is critical until it reports.
+ * process still runs, so the check is critical until it reports. A reboot counts as a long absence:
+ * the process that reported has ended, and the wall clock may say anything.
  */
 export function afterAbsence(
   memory: CheckMemory,
@@ -99,8 +100,10 @@ export function afterAbsence(
     ...(rebooted || criticalMs === 0 ? {} : { criticalMs }),
   };
   if (ttlMs === undefined && recent && !isCritical && ms > trustedMs) return { ...rest, isInDoubt: true };
-  if (ttlMs === undefined || silence === undefined) return recent || isCritical ? rest : undefined;
-  const leftMs = Math.min(ttlMs, silence.leftMs) - ms;
+  if (ttlMs === undefined) return recent || isCritical ? rest : undefined;
+  // Without a deadline, nothing says how old the last report is.
+  if (silence === undefined) return isCritical ? rest : undefined;
+  const leftMs = Math.min(ttlMs, silence.leftMs) - (rebooted ? Math.max(ms, believedMs) : ms);
   const isExcusable = recent && ms <= ttlMs && silence.excused < excusedMax;
   const excused = isExcusable ? Math.min(ttlMs, timeForNextReport(silence.paceMs, leftMs)) : 0;
   const hasRunOut = leftMs <= 0 && excused === 0 && !isCritical;

@@ -4,7 +4,7 @@
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
-import { type CheckMemory, noReport, timeForNextReport } from './check-memory.ts';
+import { type CheckMemory, noReport, timeForNextReport, trustedMs } from './check-memory.ts';
 import type { CheckState } from './check-runner.ts';
 import { probeOutput, probeResult } from './probe.ts';
 
@@ -16,7 +16,8 @@ const rememberedPart = 0.1;
 
 /**
  * If the deadline is noticed this late, the agent was paused, and could not receive reports. So the
- * process gets time for its next one.
+ * process gets time for its next one, unless the pause was longer than the TTL and the lease may have
+ * expired: a dead process must not return to the answers.
  */
 const pausedMsMin = 1000;
 
@@ -85,7 +86,8 @@ export class TtlCheck {
     this.#deadlineMs = clock.monotonicMs() + leftMs;
     return clock.after(leftMs, () => {
       const lateMs = clock.monotonicMs() - this.#deadlineMs;
-      if (lateMs >= pausedMsMin) {
+      const wasLong = lateMs > ttlMs && ttlMs + lateMs > trustedMs;
+      if (lateMs >= pausedMsMin && !wasLong) {
         this.#expiry = this.#arm(Math.min(ttlMs, timeForNextReport(this.#paceMs, 0)));
         return;
       }

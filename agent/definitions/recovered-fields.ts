@@ -73,6 +73,16 @@ export function isRecovered(fields: DefinitionFields): boolean {
   return fields[mark] === true;
 }
 
+/**
+ * The same for a later agent. The statuses were those of the recovery, so checks that start from
+ * scratch must not begin with them.
+ */
+export function withoutRecoveredStatus(fields: DefinitionFields): DefinitionFields {
+  if (!isRecovered(fields) || !Array.isArray(fields.checks)) return fields;
+  const unproven = (check: unknown): unknown => (isMapping(check) ? { ...check, status: 'critical' } : check);
+  return { ...fields, checks: fields.checks.map(unproven) };
+}
+
 /** The same without the check that this file has added, for a client that registers it again. */
 export function withoutRecoveredCheck(fields: DefinitionFields): DefinitionFields {
   if (!isRecovered(fields) || !Array.isArray(fields.checks)) return fields;

@@ -18,8 +18,9 @@ const nothing = { api: undefined, apiChecks: undefined, catalogTags: undefined, 
 
 export function followStore({ log, node, onProblems, store, table }: StoredSourceOptions): void {
   let logged: readonly string[] = [];
+  const inherited = new Map(store.all());
   store.onChange = () => {
-    const { parts, problems } = restore(store.all(), { node });
+    const { parts, problems } = restore(store.all(), { node }, inherited);
     const all = [...store.problems, ...problems];
     for (const problem of all)
       if (!logged.includes(problem)) log.error('cannot use a stored registration', { problem });

@@ -7,7 +7,7 @@ import type { Instance } from '../../registry/model/instance.ts';
 import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readNodeCheck } from '../definitions/read-node-check.ts';
 import { readService } from '../definitions/read-service.ts';
-import { type Evidence, recoveredFields } from '../definitions/recovered-fields.ts';
+import { type Evidence, recoveredFields, withoutRecoveredStatus } from '../definitions/recovered-fields.ts';
 import type { DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
 import { entryKey, registrationsFile } from '../store/registration-store.ts';
 import { readCatalogTags } from './catalog-tags.ts';
@@ -21,8 +21,12 @@ export interface Restored {
   readonly problems: readonly string[];
 }
 
-/** `entries`: JSON texts by `entryKey`. */
-export function restore(entries: Iterable<readonly [string, string]>, defaults: DefinitionDefaults): Restored {
+/** `entries`: JSON texts by `entryKey`. `inherited`: those that were there when this agent started. */
+export function restore(
+  entries: Iterable<readonly [string, string]>,
+  defaults: DefinitionDefaults,
+  inherited?: ReadonlyMap<string, string>,
+): Restored {
   const parts = new Map<string, StoredPart>();
   const add = (id: string, part: StoredPart): void => void parts.set(id, { ...parts.get(id), ...part });
   const problems: string[] = [];
@@ -31,7 +35,8 @@ export function restore(entries: Iterable<readonly [string, string]>, defaults: 
     const [kind, id] = [key.slice(0, space), key.slice(space + 1)];
     const reader = new FieldReader(`${registrationsFile}: ${kind} ${id}`, { wasAccepted: true });
     try {
-      const fields = JSON.parse(text) as DefinitionFields;
+      const stored = JSON.parse(text) as DefinitionFields;
+      const fields = kind === 'service' && inherited?.get(key) === text ? withoutRecoveredStatus(stored) : stored;
       if (kind === 'service') {
         const definition = readService(fields, [], reader, { ...defaults, lenientNames: true });
         if (definition !== undefined) add(definition.id, { api: { fields, definition } });

@@ -83,6 +83,8 @@ export async function openCheckStates(options: CheckStatesOptions): Promise<Chec
 class StatesFile implements CheckStates {
   readonly #options: CheckStatesOptions;
   readonly #past: Map<string, CheckMemory>;
+  /** The reports that are newer than what the file has. */
+  readonly #reported = new Map<string, CheckMemory>();
   readonly #pastServices: Map<string, RememberedService>;
   readonly #absence: Absence;
   #collect: (() => RememberedStates) | undefined;
@@ -97,7 +99,7 @@ class StatesFile implements CheckStates {
     this.#past = new Map((last?.checks ?? []).map(({ service, check, memory }) => [checkName(service, check), memory]));
     for (const [name, memory] of options.reported ?? []) {
       const { changes = 0 } = this.#past.get(name) ?? { changes: -1 };
-      if ((memory.changes ?? 0) > changes) this.#past.set(name, memory);
+      if ((memory.changes ?? 0) > changes) this.#reported.set(name, memory);
     }
     this.#absence = absenceSince(last, options);
     const services = isRecent(this.#absence) ? (last?.services ?? []) : [];
@@ -105,9 +107,12 @@ class StatesFile implements CheckStates {
   }
 
   recall(serviceId: string, { id, target }: CheckDefinition): CheckMemory | undefined {
-    const memory = this.#past.get(checkName(serviceId, id));
-    if (memory === undefined) return undefined;
-    return afterAbsence(memory, target.kind === 'ttl' ? target.ttlMs : undefined, this.#absence);
+    const name = checkName(serviceId, id);
+    const ttlMs = target.kind === 'ttl' ? target.ttlMs : undefined;
+    const report = ttlMs === undefined ? undefined : this.#reported.get(name);
+    if (report !== undefined) return afterAbsence(report, ttlMs, this.#absenceSinceReport(report));
+    const memory = this.#past.get(name);
+    return memory && afterAbsence(memory, ttlMs, this.#absence);
   }
 
   recallService(serviceId: string): RememberedService | undefined {
@@ -116,6 +121,7 @@ class StatesFile implements CheckStates {
 
   begin(collect: () => RememberedStates): void {
     this.#past.clear();
+    this.#reported.clear();
     this.#pastServices.clear();
     this.#collect = collect;
     this.#period = this.#options.clock.every(savePeriodMs, () => this.changed());
@@ -134,6 +140,12 @@ class StatesFile implements CheckStates {
     this.#period?.cancel();
     await this.#saving;
     if (collect !== undefined) await this.#write(collect());
+  }
+
+  /** Only the file knows of later reports and of an expiry. Without it, a report counts from its own time. */
+  #absenceSinceReport({ since = 0 }: CheckMemory): Absence {
+    const { ms, rebooted } = this.#absence;
+    return { ms: Math.max(ms, Math.abs(this.#options.clock.wallMs() - since)), rebooted };
   }
 
   #saveAfter(delayMs: number): void {
@@ -172,13 +184,19 @@ function readStates(text: string | undefined, log: Logger): SavedStates | undefi
   if (text === undefined) return undefined;
   try {
     const states = JSON.parse(text) as SavedStates;
-    const usable = ({ memory }: RememberedCheck): boolean => checkStatuses.includes(memory.status);
+    if (![states.wallMs, states.uptimeMs].every(Number.isFinite)) throw new Error('it does not say when it was saved');
     const services = (states.services ?? []).filter(({ since }) => Number.isSafeInteger(since));
-    return { ...states, checks: states.checks.filter(usable), services };
+    return { ...states, checks: states.checks.filter(({ memory }) => isUsable(memory)), services };
   } catch (error) {
     log.warn('cannot read the saved check states; checks start from scratch', { error: String(error) });
     return undefined;
   }
+}
+
+/** A damaged name of a field leaves the file valid JSON. */
+function isUsable({ silence, status }: CheckMemory): boolean {
+  const numbers = silence === undefined ? [] : [silence.leftMs, silence.paceMs, silence.excused];
+  return checkStatuses.includes(status) && numbers.every(Number.isFinite);
 }
 
 /** The statuses of TTL checks among the entries of registrations.log, by `checkName`. */
@@ -188,7 +206,7 @@ export function reportsIn(entries: ReadonlyMap<string, string>): ReadonlyMap<str
   for (const [key, text] of entries) {
     if (!key.startsWith(prefix)) continue;
     const memory = JSON.parse(text) as CheckMemory;
-    if (checkStatuses.includes(memory.status)) reports.set(key.slice(prefix.length), memory);
+    if (isUsable(memory)) reports.set(key.slice(prefix.length), memory);
   }
   return reports;
 }

@@ -29,7 +29,12 @@ test('a critical check stays critical however long the agent was away', (t) => {
 
 test('the TTL runs on while the agent is away', (t) => {
   t.is(leftAfter(reported(80_000), 20_000), 60_000);
-  t.is(leftAfter(reported(80_000), 20_000, true), 60_000, 'also while the host starts again');
+});
+
+test('after a reboot, only a TTL of more than ten minutes can go on, whatever the wall clock says', (t) => {
+  const rebooted = { ms: 0, rebooted: true };
+  t.is(afterAbsence(reported(80_000), ttlMs, rebooted)?.status, 'critical');
+  t.like(afterAbsence(reported(3_600_000), 3_600_000, rebooted), { status: 'passing', silence: { leftMs: 3_000_000 } });
 });
 
 test('a process that reports regularly has time for its next report', (t) => {

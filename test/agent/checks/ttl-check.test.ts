@@ -90,9 +90,17 @@ test('a process that reports regularly has time for its next report after the ag
     check.report('passing', '');
     await clock.runFor(3_000);
   }
-  clock.pause(60_000);
+  clock.pause(15_000);
   await clock.runFor(6_999);
   t.is(check.state.status, 'passing');
   await clock.runFor(1);
+  t.is(check.state.status, 'critical');
+});
+
+test('a pause that is longer than the TTL and may have cost the lease does not bring a dead process back', async (t) => {
+  const { clock, check } = started();
+  check.report('passing', '');
+  clock.pause(21_000);
+  await clock.runFor(0);
   t.is(check.state.status, 'critical');
 });

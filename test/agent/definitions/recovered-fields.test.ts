@@ -1,5 +1,7 @@
 import test from 'ava';
 import { recoveredFields } from '../../../agent/definitions/recovered-fields.ts';
+import { restore } from '../../../agent/state/restore.ts';
+import { entryKey } from '../../../agent/store/registration-store.ts';
 import type { Instance } from '../../../registry/model/instance.ts';
 import { parseInstanceValue } from '../../../registry/model/instance-value.ts';
 
@@ -16,4 +18,12 @@ function statusAfter(heldMs: number | undefined): unknown {
 
 test('a recovered TTL check waits for a report if its agent was silent for longer than the TTL', (t) => {
   t.deepEqual([undefined, 5_000, 11_000].map(statusAfter), ['passing', 'passing', 'critical']);
+});
+
+test('only the agent that has recovered a service begins with the status that it had then', (t) => {
+  const fields = { recovered: true, service: 'web', port: 80, checks: [{ tcp: ':80', status: 'passing' }] };
+  const entries = new Map([[entryKey('service', 'web'), JSON.stringify({ ...fields, id: 'web' })]]);
+  const initialStatus = (inherited: ReadonlyMap<string, string>) =>
+    restore(entries, { node: 'a' }, inherited).parts.get('web')?.api?.definition.checks[0]?.schedule.initialStatus;
+  t.deepEqual([new Map(), entries].map(initialStatus), ['passing', 'critical']);
 });

@@ -2,9 +2,9 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import type { RememberedCheck } from '../../../agent/checks/check-memory.ts';
+import type { CheckMemory, RememberedCheck } from '../../../agent/checks/check-memory.ts';
 import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
-import { openCheckStates } from '../../../agent/store/check-states.ts';
+import { checkName, openCheckStates } from '../../../agent/store/check-states.ts';
 import { DataFiles } from '../../../agent/store/data-files.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realDisk } from '../../../common/runtime/real-disk.ts';
@@ -27,8 +27,9 @@ async function host(t: ExecutionContext) {
   const clock = new SimulatedClock();
   let [uptimeMs, wallMs] = [5_000, 1_700_000_000_000];
   const files = new DataFiles({ disk: realDisk, directory: dataDir, clock, log: silentLogger });
-  const open = (id = 'home') =>
+  const open = (id = 'home', reports = new Map<string, CheckMemory>()) =>
     openCheckStates({
+      reported: reports,
       files,
       home: { id, uptimeMs: () => uptimeMs },
       clock: Object.assign(Object.create(clock) as SimulatedClock, { ...bound(clock), wallMs: () => wallMs }),
@@ -110,4 +111,28 @@ test('a broken file, and one that cannot be written, are as good as none', async
   await rm(dataDir, { recursive: true });
   await states.close();
   await t.throwsAsync(stat(dataDir), { code: 'ENOENT' });
+});
+
+test('damage that leaves the file valid JSON is noticed', async (t) => {
+  const { dataDir, open } = await host(t);
+  const first = await open();
+  first.begin(() => ({ checks: [reported('passing')], services: [jobs] }));
+  await first.close();
+  const path = join(dataDir, 'checks.json');
+  const saved = await readFile(path, 'utf8');
+  for (const name of ['silence', 'leftMs', 'uptimeMs']) {
+    await writeFile(path, saved.replace(name, 'damaged'));
+    t.is((await open()).recall('jobs-1', ttl!), undefined, name);
+  }
+});
+
+test('without the file, a saved report counts from its own time, and only for a TTL check', async (t) => {
+  const { open, passes } = await host(t);
+  const report = { ...reported('passing').memory, since: 1_700_000_000_000 };
+  const reports = new Map([ttl!, tcp!].map(({ id }) => [checkName('jobs-1', id), report]));
+  passes(5_000);
+  t.is((await open('home', reports)).recall('jobs-1', ttl!)?.status, 'passing');
+  t.is((await open('home', reports)).recall('jobs-1', tcp!), undefined);
+  passes(90_000);
+  t.is((await open('home', reports)).recall('jobs-1', ttl!)?.status, 'critical');
 });
