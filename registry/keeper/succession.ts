@@ -80,7 +80,7 @@ export class Succession {
       service,
       place: placeOf(instance),
       role: this.#roleOf(instance),
-      ownRole: instance.status === 'passing' ? instance.tags : this.#roleOf(instance),
+      ownRole: this.#ownRoleOf(instance),
       revision,
       isBack: false,
     });
@@ -160,7 +160,7 @@ export class Succession {
   /** An instance that was registered during the holds, but unseen, may be back from the same outage. */
   #roleBefore({ before, unseenRevision }: InstanceChange, { holds }: HeldService): Role {
     if (before === undefined) return undefined;
-    const role = this.#roleOf(before);
+    const role = this.#ownRoleOf(before);
     if (role !== undefined || unseenRevision === undefined) return role;
     for (const key of holds.keys()) {
       if ((this.#departures.get(key)?.revision ?? 0) < unseenRevision) return before.tags;
@@ -170,6 +170,11 @@ export class Succession {
 
   #roleOf(instance: Instance): Role {
     return this.#isServing(instance) ? instance.tags : undefined;
+  }
+
+  /** The end of a drain makes nothing a successor that was passing all along. */
+  #ownRoleOf(instance: Instance): Role {
+    return instance.status === 'passing' ? instance.tags : this.#roleOf(instance);
   }
 
   #succeeded({ holds, arrivals }: HeldService): string[] {

@@ -2,6 +2,7 @@
 
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
+import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { SilentWorld } from './silent-world.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -152,4 +153,16 @@ test('a hold ends when the instance fails its check as often as that allows, and
 test('an instance can opt out of holds, by its field or by its meta', async (t) => {
   const world = await silentFleet(t, { dropExpired: true }, { meta: { drop_expired: 'true' } }, {});
   t.deepEqual(world.web(), [3]);
+});
+
+test('the end of a drain makes no successor of an instance that was passing all along', async (t) => {
+  const world = await fleet(t, {}, {});
+  const mark = drainedKey('web', 'host-2~web~1');
+  world.etcd.put(mark, formatDrainedMark(1));
+  world.silence(1);
+  t.deepEqual(await web(world, 20_000), [1]);
+  world.write(2);
+  await world.clock.runFor(100);
+  world.etcd.delete(mark);
+  t.deepEqual(await web(world), [1, 2]);
 });
