@@ -135,6 +135,10 @@ export class HostRegistry {
     if (this.#own.set(records)) this.#tell();
   }
 
+  get isKeeper(): boolean {
+    return this.#keeper.isKeeper;
+  }
+
   /** Becomes a candidate for the keeper. */
   campaign(): void {
     this.#keeper.start();

@@ -179,7 +179,13 @@ export class Catalog implements Versioned {
       this.#put(layout, kv, revision);
       yield;
     }
-    yield* this.#entries.retain(layout, present, revision);
+    // After a wipe or a restore, the keeper knows nothing of what is missing.
+    const survives = revision < (this.#loaded.get(layout) ?? 0) ? undefined : silent?.survivors(keepers, revision);
+    yield* this.#entries.retain(
+      layout,
+      revision,
+      (key, member) => present.has(key) || (member !== undefined && survives?.(key, member) === true),
+    );
     this.#filled(layout, revision);
   }
 
@@ -196,7 +202,7 @@ export class Catalog implements Versioned {
 
   /** Forgets a layout of another system, whose entries are too old. */
   unload(layout: KeyLayout): void {
-    for (const _ of this.#entries.retain(layout, new Set(), this.revision));
+    for (const _ of this.#entries.retain(layout, this.revision, () => false));
     this.#loaded.delete(layout);
     this.changes.loaded(this.revision, false);
   }

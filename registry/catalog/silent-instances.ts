@@ -6,37 +6,35 @@
 //
 // Worked example: revision 9 deletes the record of lease 1f and web-1 -> web-1 stays. Revision 10
 // writes `registry/held/web/…` -> web-1 is held. Without it, `registry/progress` = 9 deletes web-1.
+// If a snapshot lacks web-1, it stays in the same way, unless that shows a decision or a goodbye.
 
 import { Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import { failedNodesPrefix } from '../model/failed-records.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
-import type { Hold } from '../model/instance.ts';
-import { isCatchingUp, keeperKey, progressKey, registryPrefix } from '../model/keeper-keys.ts';
+import type { Hold, Instance } from '../model/instance.ts';
+import { isCatchingUp, keeperKey, leasesPrefix, progressKey, registryPrefix } from '../model/keeper-keys.ts';
 import { hasPrefix, servicesPrefix } from '../model/key-layout.ts';
 import { progressOf } from '../model/progress.ts';
 import { expiries } from '../model/registry-change.ts';
 import { namesPrefix } from '../model/service-names.ts';
+import { decisionMaxMs, type KeeperState, spentAfter, type Wait } from './keeper-patience.ts';
 import { UndecidedNames } from './undecided-names.ts';
 
-/**
- * How long readers wait for a decision about instances whose leases expired, if no keeper is in sight.
- * A decision takes milliseconds, or some seconds if the keeper has died at the same time.
- */
-export const decisionMaxMs = 10_000;
-/** A keeper that exists or is being elected is held up by a busy cluster. It gets as long as a hold lasts. */
-const keeperPatience = 60;
 /** While a name is in doubt, clients get errors, so that ends after a minute. */
 const namesPatience = 6;
 
-/** How much of `decisionMaxMs` this time of waiting uses up. */
-export function patienceSpentMs(waitedMs: number, expectsKeeper: boolean): number {
-  return expectsKeeper ? waitedMs / keeperPatience : waitedMs;
+/** An instance whose lease has expired, or may have. */
+interface Expiry extends Wait {
+  /** That of the deletion, or of the snapshot that lacked the instance. */
+  readonly revision: number;
+  spent: number;
 }
 
-/** An instance whose lease has expired. */
-interface Expiry {
-  readonly revision: number;
-  /** `#waitedMs` at that time. */
-  readonly sinceMs: number;
+/** What the catalog has of an instance that a snapshot lacks. */
+export interface Missing {
+  readonly instance: Instance;
+  readonly modRevision: number;
 }
 
 /** Keys as the catalog has them: bytes in latin1. */
@@ -50,8 +48,7 @@ export class SilentInstances {
   readonly #registry: Buffer;
   readonly #undecided = new Map<Key, Expiry>();
   readonly #holds = new Map<Key, Hold>();
-  /** A clock that runs only while the reader waits for the keeper. */
-  #waitedMs = 0;
+  #isKeeperCurrent = false;
 
   /** `prefix`: that of the registry, `/rollcall/`. */
   constructor(prefix: string) {
@@ -89,7 +86,7 @@ export class SilentInstances {
       const key = kv.key.toString('latin1');
       const isSilent =
         type === EventEventType.DELETE && expired.has(kv.modRevision) && key.startsWith(servicesPrefix(this.#prefix));
-      if (isSilent) this.#undecided.set(key, { revision: kv.modRevision, sinceMs: this.#waitedMs });
+      if (isSilent) this.#undecided.set(key, { revision: kv.modRevision, isUnseen: false, spent: 0 });
       else this.#undecided.delete(key);
       // The agent has registered it again, or somebody has deregistered it: an earlier hold is
       // void.
@@ -103,15 +100,17 @@ export class SilentInstances {
    * what the catalog shall see instead of `own`.
    */
   contents(own: readonly KeyValue[], present: ReadonlySet<Key>): readonly KeyValue[] {
-    this.#undecided.clear();
+    for (const key of this.#undecided.keys()) if (present.has(key)) this.#undecided.delete(key);
     this.#holds.clear();
     this.hasKeeper = false;
+    this.#isKeeperCurrent = false;
     this.names.clear();
     return own.flatMap((kv) => {
       const events = this.#ownChange(true, kv);
       if (events === undefined) return kv;
       return events.flatMap((event) => {
         const key = event.kv!.key.toString('latin1');
+        if (event.type === EventEventType.DELETE) return [];
         if (!present.has(key)) return event.kv!;
         // It is registered again.
         this.#holds.delete(key);
@@ -121,14 +120,48 @@ export class SilentInstances {
   }
 
   /**
+   * Call this after `contents`. Returns the function that says whether an instance stays although
+   * the snapshot at `revision` lacks it, because the keeper may be about to hold it.
+   */
+  survivors(own: readonly KeyValue[], revision: number): (key: Key, missing: Missing) => boolean {
+    const [leases, failed, progress] = [leasesPrefix, failedNodesPrefix, progressKey].map((of) => of(this.#prefix));
+    /** By node: since when it has had one of its present leases, or 0 if it is listed as failed. */
+    const accounted = new Map<string, number>();
+    let decided = 0;
+    for (const { createRevision, key, value } of own) {
+      const name = key.toString();
+      if (name === progress) decided = progressOf(value);
+      else if (name.startsWith(failed!)) accounted.set(name.slice(failed!.length), 0);
+      else if (name.startsWith(leases!)) {
+        const node = name.slice(leases!.length, name.lastIndexOf('~'));
+        accounted.set(node, Math.min(createRevision, accounted.get(node) ?? createRevision));
+      }
+    }
+    return (key, { instance, modRevision }) => {
+      const seen = this.#undecided.get(key);
+      // A reader of a part does not follow the progress.
+      if (seen !== undefined && decided === 0) this.#undecided.set(key, { ...seen, isUnseen: true });
+      if (seen !== undefined) return true;
+      const { hold, node, service, status } = instance;
+      const wasReturned = hold === undefined && (status === 'passing' || status === 'warning');
+      const isExplained = node === '' || decided >= revision || (accounted.get(node) ?? revision) < modRevision;
+      // The keeper removes a name only after its decision.
+      if (!wasReturned || isExplained || !this.names.isBeingListed(labelOfService(service))) return false;
+      this.#undecided.set(key, { revision, isUnseen: true, spent: 0 });
+      return true;
+    };
+  }
+
+  /**
    * Returns the deletions of the instances about which nobody has decided in time. `isCandidate`:
    * this process tries to become the keeper.
    */
   waited(ms: number, isCandidate: boolean): readonly Event[] {
-    this.#waitedMs += patienceSpentMs(ms, this.hasKeeper || isCandidate);
-    const overdueMs = this.#waitedMs - decisionMaxMs;
-    this.names.waited(this.hasKeeper || isCandidate ? ms / namesPatience : ms, decisionMaxMs);
-    return this.#deletions(({ sinceMs }) => sinceMs <= overdueMs);
+    const isExpected = this.hasKeeper || isCandidate;
+    const keeper: KeeperState = this.#isKeeperCurrent ? 'current' : isExpected ? 'expected' : 'none';
+    this.names.waited(isExpected ? ms / namesPatience : ms, decisionMaxMs);
+    for (const expiry of this.#undecided.values()) expiry.spent = spentAfter(expiry, ms, keeper);
+    return this.#deletions(({ spent }) => spent >= 1);
   }
 
   /** Whether the key is one of those that the keeper and operators write. */
@@ -141,7 +174,8 @@ export class SilentInstances {
     const name = kv.key.toString();
     if (name === keeperKey(this.#prefix)) {
       this.hasKeeper = isPut;
-      this.names.keeperIs(isPut && !isCatchingUp(kv.value));
+      this.#isKeeperCurrent = isPut && !isCatchingUp(kv.value);
+      this.names.keeperIs(this.#isKeeperCurrent);
     } else if (name === progressKey(this.#prefix)) {
       const decided = isPut ? progressOf(kv.value) : 0;
       return this.#deletions(({ revision }) => revision <= decided, kv.modRevision);

@@ -164,10 +164,15 @@ export class StoredEntries {
     }
   }
 
-  /** Deletes the keys of the layout that a snapshot lacks, with a step for each key. */
-  *retain(layout: KeyLayout, present: ReadonlySet<string>, revision: number): Generator<void> {
+  /** Deletes the keys of the layout that do not stay, with a step for each key. */
+  *retain(
+    layout: KeyLayout,
+    revision: number,
+    stays: (key: string, member?: InstanceEntry) => boolean,
+  ): Generator<void> {
     for (const [key, entry] of this.#entries) {
-      if (entry.layout === layout && !present.has(key)) this.delete(key, revision);
+      const member = entry.kind === 'instance' ? entry.member : undefined;
+      if (entry.layout === layout && !stays(key, member)) this.delete(key, revision);
       yield;
     }
   }

@@ -31,6 +31,11 @@ export class UndecidedNames {
     return this.#awaitingKeeper.has(everyLabel) || this.#awaitingKeeper.has(label) || this.#empty.has(label);
   }
 
+  /** Whether the current snapshot, or batch of changes, lists this label. */
+  isBeingListed(label: string): boolean {
+    return this.#listed.has(label);
+  }
+
   /** `name` is the end of a key of the directory. */
   listed(name: string): void {
     this.#listed.add(name === '' ? everyLabel : labelOfService(name));

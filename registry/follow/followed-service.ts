@@ -17,7 +17,8 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { decisionMaxMs, deletion, patienceSpentMs } from '../catalog/silent-instances.ts';
+import { type KeeperState, spentAfter, type Wait } from '../catalog/keeper-patience.ts';
+import { deletion } from '../catalog/silent-instances.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { progressKey } from '../model/keeper-keys.ts';
@@ -38,7 +39,7 @@ export interface FollowedServiceOptions {
   readonly prefix: string;
   readonly holdsExpired: boolean;
   readonly service: Service;
-  readonly expectsKeeper: () => boolean;
+  readonly keeperState: () => KeeperState;
   readonly open: OpenMirror;
   /** From `isLoaded` on. The first call has all contents, and may have no events. */
   readonly onChange: (events: readonly m.Event[], isFirst: boolean) => void;
@@ -50,14 +51,16 @@ export interface FollowedServiceOptions {
 type Slot = string;
 
 /** An instance with a lease was deleted, and may be held. */
-interface Deletion {
+interface Deletion extends Wait {
+  /** That of the deletion, or of the snapshot that lacked the instance. */
   readonly revision: number;
   /** The key of its lease's record; undefined once it is known that the lease has expired. */
   record: Buffer | undefined;
   /** The history is compacted, so only the record as it is now can be read. */
-  hasNoHistory?: boolean;
-  /** When it was last found undecided, and how much of the patience for the keeper has been spent. */
-  waiting?: { readonly atMs: number; readonly spentMs: number };
+  hasNoHistory: boolean;
+  /** When it was last found undecided. */
+  askedAtMs?: number;
+  spent: number;
 }
 
 /** Each event makes a new one, so an answer counts only for the doubt that it was asked for. */
@@ -98,7 +101,7 @@ export class FollowedService {
         instances!,
         this.#shown,
         (slot, kv) => this.#put(slot, kv),
-        (slot, revision) => this.#deleted(slot, revision),
+        (slot, revision, isUnseen) => this.#deleted(slot, revision, isUnseen),
       ),
       this.#follow(marks!, this.#marks, (slot, kv) => this.#marked(slot, kv), doubt),
       ...(holdsExpired ? [this.#follow(held!, this.#shown, doubt, doubt)] : []),
@@ -134,21 +137,23 @@ export class FollowedService {
     prefix: Buffer,
     known: ReadonlyMap<Slot, m.KeyValue>,
     onPut: (slot: Slot, kv: m.KeyValue) => void,
-    onDelete: (slot: Slot, revision: number) => void,
+    onDelete: (slot: Slot, revision: number, isUnseen: boolean) => void,
   ): Mirror {
     const slotOf = ({ key }: m.KeyValue): Slot => key.toString('latin1', prefix.length);
     return this.#options.open({
       prefix,
-      onSnapshot: (kvs) => {
+      onSnapshot: (kvs, revision) => {
         const present = new Set(kvs.map(slotOf));
-        for (const [slot, { key }] of known) if (!present.has(slot) && startsWith(key, prefix)) this.#doubt(slot);
+        for (const [slot, { key }] of known) {
+          if (!present.has(slot) && startsWith(key, prefix)) onDelete(slot, revision, true);
+        }
         for (const kv of kvs) onPut(slotOf(kv), kv);
         this.#go();
       },
       onChange: (events) => {
         for (const { type, kv } of events) {
           if (type === m.EventEventType.PUT) onPut(slotOf(kv!), kv!);
-          else onDelete(slotOf(kv!), kv!.modRevision);
+          else onDelete(slotOf(kv!), kv!.modRevision, false);
         }
         this.#go();
       },
@@ -166,17 +171,18 @@ export class FollowedService {
     if (this.#doubts.has(slot)) this.#doubt(slot);
   }
 
-  #deleted(slot: Slot, revision: number): void {
+  #deleted(slot: Slot, revision: number, isUnseen: boolean): void {
     const { holdsExpired, prefix } = this.#options;
     const kv = this.#shown.get(slot);
-    if (kv === undefined || kv.modRevision > revision || !startsWith(kv.key, this.#prefixes.instances)) {
+    const isKnown = this.#doubts.get(slot)?.deletion !== undefined;
+    if (kv === undefined || isKnown || kv.modRevision > revision || !startsWith(kv.key, this.#prefixes.instances)) {
       this.#doubt(slot);
       return;
     }
     const parsed = holdsExpired && kv.lease !== 0n ? parseInstance(kv.key, kv.value, prefix) : undefined;
     if (parsed !== undefined && 'instance' in parsed) {
       const record = Buffer.from(leaseRecordKey(parsed.instance.node, kv.lease, prefix));
-      this.#doubt(slot, { deletion: { revision, record } });
+      this.#doubt(slot, { deletion: { revision, record, isUnseen, hasNoHistory: isUnseen, spent: 0 } });
       return;
     }
     this.#set(slot, undefined, this.#marks.get(slot), revision);
@@ -286,11 +292,10 @@ export class FollowedService {
       !(store.decided >= deletion.revision)
     ) {
       const atMs = this.#options.clock.monotonicMs();
-      const { waiting = { atMs, spentMs: 0 } } = deletion;
-      const spentMs = waiting.spentMs + patienceSpentMs(atMs - waiting.atMs, this.#options.expectsKeeper());
+      deletion.spent = spentAfter(deletion, atMs - (deletion.askedAtMs ?? atMs), this.#options.keeperState());
+      deletion.askedAtMs = atMs;
       deletion.record = undefined;
-      deletion.waiting = { atMs, spentMs };
-      if (spentMs < decisionMaxMs) return;
+      if (deletion.spent < 1) return;
     }
     this.#doubts.delete(slot);
     this.#due.delete(slot);

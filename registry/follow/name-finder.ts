@@ -8,7 +8,7 @@ import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { decisionMaxMs } from '../catalog/silent-instances.ts';
+import { decisionMaxMs } from '../catalog/keeper-patience.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { failedPrefix } from '../model/failed-records.ts';
 import { heldPrefix } from '../model/held-record.ts';

@@ -7,12 +7,13 @@ import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
 import { silentLogger } from '../../common/log.ts';
+import type { KeeperState } from '../catalog/keeper-patience.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import type { ServiceTopic, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { drainedNodesPrefix } from '../model/drained-instances.ts';
 import { failedNodesPrefix, failedPrefix } from '../model/failed-records.ts';
-import { keeperKey } from '../model/keeper-keys.ts';
+import { isCatchingUp, keeperKey } from '../model/keeper-keys.ts';
 import { formatKey } from '../model/key-format.ts';
 import { nodesPrefix } from '../model/key-layout.ts';
 import { routingPrefix } from '../model/routing-keys.ts';
@@ -125,8 +126,14 @@ export class PartialMirror implements Mirror {
     for (const mirror of this.#mirrors) mirror.close();
   }
 
-  get #hasKeeper(): boolean {
-    return (this.#copies.get('')?.get(keeperKey(this.#options.prefix))?.kvs.size ?? 0) > 0;
+  get #keeperRecord(): KeyValue | undefined {
+    return this.#copies.get('')?.get(keeperKey(this.#options.prefix))?.kvs.values().next().value;
+  }
+
+  #keeperState(): KeeperState {
+    const record = this.#keeperRecord;
+    if (record !== undefined && !isCatchingUp(record.value)) return 'current';
+    return record !== undefined || this.#options.isCandidate?.() === true ? 'expected' : 'none';
   }
 
   #followService(label: string, name: string): void {
@@ -135,7 +142,7 @@ export class PartialMirror implements Mirror {
     const followed = new FollowedService({
       ...this.#options,
       name,
-      expectsKeeper: () => this.#hasKeeper || this.#options.isCandidate?.() === true,
+      keeperState: () => this.#keeperState(),
       open: (options) => this.#open(options),
       onChange: (events, isFirst) => {
         this.#pass(isFirst ? [...events, ...this.#listings(label).map(put)] : events);
@@ -182,7 +189,7 @@ export class PartialMirror implements Mirror {
         if (type === EventEventType.PUT) kvs.set(kv!.key.toString('latin1'), kv!);
         else kvs.delete(kv!.key.toString('latin1'));
       }
-      this.names.keeperIs(this.#hasKeeper);
+      this.names.keeperIs(this.#keeperRecord !== undefined);
       this.#pass(events);
     };
     const onSnapshot = (now: readonly KeyValue[], revision: number): void => {

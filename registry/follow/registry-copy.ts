@@ -113,7 +113,9 @@ export async function openRegistryCopy(
     isWritable = false;
     log.warn(`cannot save copies of the registry: ${messageOf(error)}`, consequence);
   }
-  const home = await medium.home(dataDir).catch(() => undefined);
+  const home = await medium.home(dataDir).catch((error: unknown) => {
+    if (isWritable) log.warn(`cannot save copies of the registry: ${messageOf(error)}`, consequence);
+  });
   return home === undefined ? undefined : new RegistryCopy({ ...options, medium }, home, isWritable);
 }
 
@@ -224,7 +226,10 @@ export class RegistryCopy {
     this.#registry = undefined;
     this.#timer?.cancel();
     await this.#saving;
-    await this.#options.medium.remove(this.#path).catch(() => {});
+    const { log, medium } = this.#options;
+    await medium.remove(this.#path).catch((error: unknown) => {
+      log.warn(`cannot remove the saved copy of a datacenter: ${messageOf(error)}`, { path: this.#path });
+    });
   }
 
   #problemOf({ format, ...saved }: CopyHeader, prefix: string, ageMs: number): string | undefined {
