@@ -3,7 +3,7 @@
 
 import type { KeyValue } from '../../../common/api/generated/messages.ts';
 import { isServing } from '../../../registry/model/instance.ts';
-import { parseInstance } from '../../../registry/model/key-layout.ts';
+import { nodeKey, parseInstance } from '../../../registry/model/key-layout.ts';
 import type { RegistryChange } from '../../../registry/model/registry-change.ts';
 import type { Site } from './machine.ts';
 import { leaseTtlMs } from './rules.ts';
@@ -101,8 +101,12 @@ export class HoldModel {
     const { core, timeline } = this.#site;
     const present = this.#subjects.filter((it) => it.service === service && this.isPassing(it) && !this.#isMarked(it));
     const vanished = this.#missing(service).filter(
-      ([{ host, port }, other]) =>
-        other.wasServing && Math.abs(other.atMs - atMs) <= togetherMs && host.isListening(port),
+      ([{ gone, host, port }, other]) =>
+        other.wasServing &&
+        Math.abs(other.atMs - atMs) <= togetherMs &&
+        host.isListening(port) &&
+        // An agent that is back has said that it no longer has this one.
+        !(Number.isFinite(gone.sinceMs) && core.store.keys.has(nodeKey(host.name))),
     );
     // A new leader gives every lease its whole time again.
     const areRenewed = core.trouble.calmMs <= timeline.nowMs - atMs;

@@ -12,6 +12,7 @@ import { openDataDirectory } from '../../../agent/store/data-directory.ts';
 import { chosenAddress } from '../../../common/host/host-address.ts';
 import { MetricsRegistry } from '../../../common/operations/metrics.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
+import type { Keeper } from '../../../registry/keeper/keeper.ts';
 import { type Life, Machine, type Signal, type Site } from './machine.ts';
 import { none, Offer } from './offer.ts';
 import { checkTtlMs, leaseTtlMs, reportMs } from './rules.ts';
@@ -36,6 +37,7 @@ export class SimHost extends Machine {
   hasLeft = false;
   acknowledged = 0;
   #opened: OpenedAgent | undefined;
+  #keeper: Keeper | undefined;
   /** Until then, the agent may not have read its registrations. */
   #blindUntilMs = 0;
   readonly #containers = new Map<Offer, ContainerService>();
@@ -50,6 +52,10 @@ export class SimHost extends Machine {
 
   get agent(): Agent | undefined {
     return this.isServing ? this.#opened?.agent : undefined;
+  }
+
+  override get isKeeper(): boolean {
+    return this.#keeper?.isKeeper === true;
   }
 
   get isInContact(): boolean {
@@ -95,6 +101,7 @@ export class SimHost extends Machine {
           : probeResult('critical', 'refused'),
     });
     this.#opened = opened;
+    this.#keeper = keeper;
     this.#giveFiles(opened);
     opened.agent.setContainers([...this.#containers.values()]);
     opened.begin(Promise.resolve());

@@ -37,7 +37,7 @@ export class EdgeInvariants {
   readonly #machines: readonly Machine[];
   /** The subjects that have ever been defined, by service. */
   readonly #used = new Map<string, Subject[]>();
-  /** There is no keeper, or its machine is disturbed. */
+  /** There is no keeper, its machine is disturbed, or only its key is left. */
   readonly #keeperTrouble: Trouble;
   /** There is a keeper. */
   readonly #term: Trouble;
@@ -158,7 +158,7 @@ export class EdgeInvariants {
 
   #checkKeeper(): void {
     const { keeper } = this;
-    if (keeper?.isWhole !== true) this.#keeperTrouble.note();
+    if (keeper?.isWhole !== true || !keeper.isKeeper) this.#keeperTrouble.note();
     if (this.#site.core.store.keeper !== undefined) this.#term.note();
     const candidate = this.#readers.find((reader) => this.#isSettled(reader));
     demand(
@@ -202,9 +202,7 @@ export class EdgeInvariants {
     const { nowMs } = this.#site.timeline;
     const broken = () => `${rules.answers}: ${reader.name} says of ${service}: ${why}`;
     // A reader that has read the registry before the keeper decided waits for that decision.
-    // A keeper also resigns while the core has no leader, although its key stays.
-    const resignedMs = /the keeper/.test(why) ? this.#site.core.trouble.calmMs : Number.POSITIVE_INFINITY;
-    const doubtMs = nowMs - Math.min(this.#doubt.calmMs, this.#keeperTrouble.calmMs, resignedMs);
+    const doubtMs = nowMs - Math.min(this.#doubt.calmMs, this.#keeperTrouble.calmMs);
     if (doubtMs + readMs >= Math.max(reader.startedMs, reader.syncedMs)) return;
     demand(!this.#isSettled(reader), broken);
     // Without the cluster, there is the saved copy. That of a part may lack the service.

@@ -65,6 +65,11 @@ export abstract class Machine {
   /** Starts the role. Resolves with the function that stops it. */
   protected abstract open(life: Life): Promise<(signal: Signal) => Promise<unknown>>;
 
+  /** Whether its latest process takes itself for the keeper. */
+  get isKeeper(): boolean {
+    return false;
+  }
+
   get isServing(): boolean {
     return this.#stop !== undefined && this.process?.isPaused === false;
   }

@@ -36,6 +36,10 @@ export class SimReader extends Machine {
     return this.#registry!.home.catalog;
   }
 
+  override get isKeeper(): boolean {
+    return this.#registry?.isKeeper === true;
+  }
+
   /** The first call starts a blocking query, in this datacenter or wherever the policy leads. */
   clientsOf(service: string): Watcher {
     const known = this.#watchers.get(service);

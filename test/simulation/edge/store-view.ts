@@ -27,18 +27,23 @@ export class StoreView {
   /** Follows a member until its process ends. */
   follow(service: Service): void {
     if (!this.#isRead) void this.#read(service);
+    const from = (startRevision: number): void => {
+      const createRequest = m.WatchCreateRequest.create({ ...registryRange(), startRevision, prevKv: true });
+      watch.message(m.WatchRequest.create({ createRequest }));
+    };
     const watch = service.watch(call, {
       writable: true,
-      send: ({ events }) => {
+      send: ({ compactRevision, events }) => {
         this.#take(events);
+        // What is compacted has been applied, so the view has seen it.
+        if (compactRevision > 0) queueMicrotask(() => from(compactRevision));
         return true;
       },
       onDrain: () => {},
       end: () => {},
       fail: () => {},
     });
-    const createRequest = { ...registryRange(), startRevision: this.revision + 1, prevKv: true };
-    watch.message(m.WatchRequest.create({ createRequest: m.WatchCreateRequest.create(createRequest) }));
+    from(this.revision + 1);
   }
 
   /** The core starts again from a backup. Its keys are read from the first member that opens. */
