@@ -14,6 +14,7 @@ import type { DefinitionFields } from './service-definition.ts';
 
 /** Marks such a definition. Other versions of the agent ignore it. */
 const mark = 'recovered';
+const ofApi = 'registration';
 /** A process that is gone must not stay in the registry because of a damaged disk. */
 const deregisterAfter = '1h';
 
@@ -70,7 +71,17 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPort
 }
 
 export function isRecovered(fields: DefinitionFields): boolean {
+  return fields[mark] === true || fields[mark] === ofApi;
+}
+
+/** Whether the record that it was made from may have been that of a file or a container. */
+export function isGuess(fields: DefinitionFields): boolean {
   return fields[mark] === true;
+}
+
+/** The same for an id that is known to have been registered through the API. */
+export function asRegistered(fields: DefinitionFields): DefinitionFields {
+  return { ...fields, [mark]: ofApi };
 }
 
 /**

@@ -7,7 +7,13 @@ import type { Instance } from '../../registry/model/instance.ts';
 import { FieldReader, formatProblem } from '../definitions/field-reader.ts';
 import { readNodeCheck } from '../definitions/read-node-check.ts';
 import { readService } from '../definitions/read-service.ts';
-import { type Evidence, recoveredFields, withoutRecoveredStatus } from '../definitions/recovered-fields.ts';
+import {
+  asRegistered,
+  type Evidence,
+  isGuess,
+  recoveredFields,
+  withoutRecoveredStatus,
+} from '../definitions/recovered-fields.ts';
 import type { DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
 import { entryKey, registrationsFile } from '../store/registration-store.ts';
 import { readCatalogTags } from './catalog-tags.ts';
@@ -83,7 +89,8 @@ export function recoveredEntries(instance: Instance, row: Row, losses: Losses): 
 
 /** The registry has no checks, so the older ones stay if the service listens at the same place. */
 function withChecksOf(older: DefinitionFields, newer: DefinitionFields): DefinitionFields {
-  if (older.port !== newer.port || (older.address ?? '') !== (newer.address ?? '')) return newer;
+  if (older.port !== newer.port || (older.address ?? '') !== (newer.address ?? ''))
+    return isGuess(older) ? newer : asRegistered(newer);
   const { recovered: _, ...fields } = newer;
   return { ...fields, checks: older.checks };
 }

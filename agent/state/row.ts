@@ -5,7 +5,7 @@
 // the file's runs. When the file is deleted, the container's runs in its place.
 
 import type { SourcedCheck, SourcedService } from '../definitions/definition-files.ts';
-import { isRecovered } from '../definitions/recovered-fields.ts';
+import { isGuess } from '../definitions/recovered-fields.ts';
 import type { CheckDefinition, DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
 import type { ContainerService } from '../docker/containers.ts';
 import type { CatalogTags } from './catalog-tags.ts';
@@ -44,12 +44,12 @@ export interface Row extends StoredPart {
 /**
  * Files take precedence over the API, because they are what an operator looks at. Both take
  * precedence over containers, because an image must not replace a service of the host. What was
- * recovered is only a guess, and comes last.
+ * recovered may be only a guess, and then comes last.
  */
 export function chosenService({ abandoned, api, container, file }: Row): SourcedService | undefined {
   const registered = api && { source: apiSource, definition: api.definition };
   const chosen =
-    file ?? (api !== undefined && isRecovered(api.fields) ? (container ?? registered) : (registered ?? container));
+    file ?? (api !== undefined && isGuess(api.fields) ? (container ?? registered) : (registered ?? container));
   return chosen?.definition === abandoned ? undefined : chosen;
 }
 

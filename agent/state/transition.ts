@@ -7,7 +7,7 @@ import { holderText } from '../../registry/model/holder-text.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { Refusal, unknownCheck, unknownService } from '../api/refusal.ts';
 import type { SourcedCheck, SourcedService } from '../definitions/definition-files.ts';
-import { isRecovered } from '../definitions/recovered-fields.ts';
+import { isGuess } from '../definitions/recovered-fields.ts';
 import { type CheckDefinition, definitionLimits, type ServiceDefinition } from '../definitions/service-definition.ts';
 import { healthCheckId, healthReport } from '../docker/container-checks.ts';
 import type { ContainerService } from '../docker/containers.ts';
@@ -143,7 +143,7 @@ function redefined(before: Row, changed: Row, removal: ChangeNote | undefined): 
   let row = changed;
   const saves: Effect[] = [];
   const isDefined = (row.file ?? row.container) !== undefined;
-  if (isDefined && row.api !== undefined && isRecovered(row.api.fields)) {
+  if (isDefined && row.api !== undefined && isGuess(row.api.fields)) {
     row = { ...row, api: undefined };
     saves.push(save('service', row.id, undefined));
   }

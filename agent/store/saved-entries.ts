@@ -39,6 +39,8 @@ interface Change {
   isRefused: boolean;
 }
 
+const declinedMax = 10_000;
+
 export class SavedEntries implements RegistrationStore {
   onChange: () => void = () => {};
   onUnsaved: () => Promise<void> = async () => {};
@@ -48,6 +50,8 @@ export class SavedEntries implements RegistrationStore {
   /** The version of the file that was read. */
   #readVersion = '';
   readonly #changes = new Map<string, Change>();
+  /** Clients have removed these while the file lacked them, so the registry must not bring them back. */
+  readonly #declined = new Set<string>();
   #refusedCount = 0;
   /** Until `recall`: the keys that have changed since the start. */
   #early: Set<string> | undefined = new Set();
@@ -109,13 +113,14 @@ export class SavedEntries implements RegistrationStore {
   async set(key: string, value: unknown): Promise<boolean> {
     if (value !== undefined) return this.#change(key, JSON.stringify(value), 'changed');
     const isKnown = this.#map === undefined || this.#map.entries.has(key) || this.#changes.has(key);
+    if (!isKnown && this.#declined.size < declinedMax) this.#declined.add(key);
     return !isKnown || this.#change(key, undefined, 'removed');
   }
 
   recover(key: string, text: string): boolean {
     const isOutdated = this.#outdated.has(key);
     const isKnown = this.#map?.entries.has(key) || this.#map?.hasRemoved(key) || this.#changes.has(key);
-    if (isKnown && !isOutdated) return false;
+    if ((isKnown && !isOutdated) || this.#declined.has(key)) return false;
     void this.#change(key, text, this.#map === undefined && !isOutdated ? 'recovered' : 'changed');
     // The registry must go on saying that the file lacks it, until the write has ended.
     if (isOutdated) this.#refuse(key);

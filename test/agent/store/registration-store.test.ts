@@ -248,3 +248,9 @@ test('the leases of a journal of format 1 belong to the node that it names', asy
   t.deepEqual(await lastOf('host-a'), { clusterId: 7n, leaseIds: [10n], formerIds: [] });
   t.is(await lastOf('host-b'), undefined);
 });
+
+test('what a client has removed while the file lacked it is not recovered from the registry', async (t) => {
+  const store = await opened(t, await directory(t));
+  t.true(await store.set('maintenance web', undefined));
+  t.deepEqual([store.recover('maintenance web', '{}'), store.recover('maintenance db', '{}')], [false, true]);
+});
