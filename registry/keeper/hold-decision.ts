@@ -20,6 +20,8 @@ export interface HoldQuestion {
   readonly lost: readonly Loss[];
   /** The losses before these within one lease time, by service. */
   readonly earlier: ReadonlyMap<string, readonly Loss[]>;
+  /** The services of the instances that the last keeper has held, if that may have been as recently. */
+  readonly inherited: readonly string[];
   readonly rules: ServingRules;
 }
 
@@ -31,9 +33,11 @@ interface Present {
 
 /** The losses that the rule holds, earlier ones included. Never rejects. */
 export async function lossesToHold(question: HoldQuestion, context: TermContext): Promise<ReadonlySet<Loss>> {
-  const { earlier, lost, rules } = question;
+  const { earlier, inherited, lost, rules } = question;
   const evidence = new Evidence(context, evidenceMs);
   const leases = new LeaseWatch(context.service, evidence, longestTtl(lost));
+  const heldBefore = new Map<string, number>();
+  for (const name of inherited) heldBefore.set(name, (heldBefore.get(name) ?? 0) + 1);
   const decide = async (name: string, losses: readonly Loss[]): Promise<readonly Loss[]> => {
     // `Evidence` logs the cause.
     const registered = await readPresent(name, evidence, context).catch(() => undefined);
@@ -45,7 +49,7 @@ export async function lossesToHold(question: HoldQuestion, context: TermContext)
     if (!losses.some(isReturned)) return [];
     const vanished = gone.filter(isReturned);
     const present = registered.filter(isReturned);
-    const counts = { vanished: vanished.length, present: present.length };
+    const counts = { vanished: vanished.length + (heldBefore.get(name) ?? 0), present: present.length };
     if (isHeld({ ...counts, fading: 0 })) return vanished;
     const fading = await leases.fadingAmong(present.map(({ lease }) => lease));
     return isHeld({ ...counts, fading }) ? vanished : [];

@@ -10,7 +10,7 @@ import { parseInstance } from '../model/key-layout.ts';
 import { expiries, type RegistryChange } from '../model/registry-change.ts';
 import { claimedAmong } from './claimed-addresses.ts';
 import type { Term } from './election.ts';
-import { lossesToHold } from './hold-decision.ts';
+import { longestTtl, lossesToHold } from './hold-decision.ts';
 import { Holds } from './holds.ts';
 import type { TaskOptions, TermContext } from './keeper-calls.ts';
 import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
@@ -60,9 +60,11 @@ class Holding {
   readonly #losses = new RecentLosses();
   /** The revision of the first change after which none is missing; 0 before the first batch. */
   #firstSeen = 0;
+  readonly #beganMs: number;
 
   constructor(context: TermContext & Probes) {
     this.#context = context;
+    this.#beganMs = context.clock.monotonicMs();
     this.#rules = new ServingRules(context);
     this.#agents = new ReturnedAgents(context);
     this.#holds = new Holds({ ...context, succession: this.#succession, onEnded: (key) => this.#losses.forget(key) });
@@ -164,7 +166,10 @@ class Holding {
   async #decide(lost: readonly Loss[], batch: ChangeBatch): Promise<void> {
     const earlier = this.#losses.byService(this.#context.clock.monotonicMs());
     for (const loss of lost) this.#losses.add(loss);
-    const wanted = await lossesToHold({ lost, earlier, rules: this.#rules }, this.#context);
+    const isNew = this.#context.clock.monotonicMs() < this.#beganMs + longestTtl(lost) * 1000;
+    const keys = isNew ? this.#holds.keysWhere(({ expiredRevision }) => expiredRevision < this.#firstSeen) : [];
+    const inherited = keys.map((key) => this.#holds.get(key)!.instance.service);
+    const wanted = await lossesToHold({ lost, earlier, inherited, rules: this.#rules }, this.#context);
     await this.#hold(
       lost.filter((loss) => wanted.has(loss)),
       batch,

@@ -166,3 +166,15 @@ test('the end of a drain makes no successor of an instance that was passing all 
   world.etcd.delete(mark);
   t.deepEqual(await web(world), [1, 2]);
 });
+
+test('a new keeper counts what the last one has just held among the instances that went silent', async (t) => {
+  const world = await fleet(t, {}, {}, {});
+  world.silence(1, 2, 3);
+  while (world.heldKeys.length === 0) await world.clock.runFor(100);
+  const held = world.heldKeys.map((key) => Number(/host-(\d)/.exec(key)![1]));
+  const [next, last] = [1, 2, 3].filter((host) => !held.includes(host));
+  world.agent(last!);
+  world.etcd.leases.get(BigInt(next!))!.expiresMs += 7_000;
+  await changeKeeper(world);
+  t.deepEqual(await web(world, 6_000), [1, 2, 3]);
+});
