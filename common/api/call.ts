@@ -12,6 +12,8 @@ export interface Call {
   readonly peer: string;
   /** The common name in the caller's verified client certificate; undefined without one. */
   readonly certificateName?: string | undefined;
+  /** How many unary calls its connection has in progress; undefined if that is not known. */
+  readonly concurrentCalls?: number | undefined;
   /** The caller knows that carrying out this write twice does no harm, so a client may repeat it. */
   readonly isRepeatable?: boolean | undefined;
   /** True once the caller has disconnected or canceled, or its deadline has passed. */

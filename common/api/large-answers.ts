@@ -1,9 +1,9 @@
-// Admits large responses, first come, first served, according to the bytes that they hold while
+// Admits large responses, in turns among their callers, according to the bytes that they hold while
 // they are read and encoded. Otherwise a thousand requests for all keys, of 35 bytes each, would
 // progress together, and all their results would be in memory at the same time. Responses that fit
 // into one turn are not counted here, so none of them waits for a large one.
 
-import { Fifo } from '../runtime/fifo.ts';
+import { FairQueue } from '../runtime/fair-queue.ts';
 import type { MaybePromise } from './call.ts';
 
 /**
@@ -17,7 +17,7 @@ export const largeAnswerBytesMin: number = 4 * 1024 * 1024;
 export class LargeAnswers {
   readonly #bytesMax: number;
   readonly #bytesMin: number;
-  readonly #entering = new Fifo<LargeAnswer>();
+  readonly #entering = new FairQueue<LargeAnswer>();
   /** Oldest first; some of them may be waiting for room to grow. */
   readonly #admitted = new Set<LargeAnswer>();
   #bytes = 0;
@@ -40,7 +40,7 @@ export class LargeAnswers {
         this.#admit(answer);
         return undefined;
       }
-      this.#entering.push(answer);
+      this.#entering.push(answer.owner, answer);
       return answer.wait();
     }
     this.#count(answer);
@@ -89,10 +89,13 @@ export class LargeAnswer {
   heldBytes = 0;
   countedBytes = 0;
   isOver = false;
+  /** See caller-path.ts. */
+  readonly owner: readonly string[];
   readonly #answers: LargeAnswers;
   #resume: (() => void) | undefined;
 
-  constructor(answers: LargeAnswers) {
+  constructor(answers: LargeAnswers, owner: readonly string[] = []) {
+    this.owner = owner;
     this.#answers = answers;
   }
 

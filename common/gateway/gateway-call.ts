@@ -5,6 +5,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { Call, MaybePromise } from '../api/call.ts';
+import { callerPath } from '../api/caller-path.ts';
 import { LargeAnswer, type LargeAnswers } from '../api/large-answers.ts';
 import { ApiError, Status } from '../api/status.ts';
 import { proxyPathName } from '../client/proxy-path.ts';
@@ -78,7 +79,7 @@ export class GatewayCall implements Call {
 
   holdBytes(bytes: number): MaybePromise<void> {
     if (this.#largeAnswers === undefined) return undefined;
-    this.#largeAnswer ??= new LargeAnswer(this.#largeAnswers);
+    this.#largeAnswer ??= new LargeAnswer(this.#largeAnswers, callerPath(this));
     return this.#largeAnswer.take(bytes);
   }
 

@@ -14,12 +14,21 @@ export class Fifo<T> {
     return this.#items.length - this.#taken;
   }
 
+  get first(): T | undefined {
+    return this.#items[this.#taken];
+  }
+
   push(item: T): void {
     this.#items.push(item);
   }
 
   pushAll(items: readonly T[]): void {
     for (const item of items) this.#items.push(item);
+  }
+
+  /** Takes the newest item. */
+  pop(): T | undefined {
+    return this.length === 0 ? undefined : this.#items.pop();
   }
 
   shift(): T | undefined {

@@ -1,10 +1,10 @@
 // Shares the event loop between the jobs of many clients. Each turn runs a few milliseconds of
-// jobs; the others wait, first come, first served, while sockets are read and timers run. Otherwise
+// jobs; the others wait, and their owners take turns, while sockets are read and timers run. Otherwise
 // a thousand requests that arrive in one packet would all be served before those of any other
 // client.
 
 import type { Clock } from './clock.ts';
-import { Fifo } from './fifo.ts';
+import { FairQueue } from './fair-queue.ts';
 
 /**
  * Time for jobs per turn. A single job may exceed it, so jobs should be split into slices of a
@@ -17,7 +17,7 @@ const jobsMax = 64;
 export class SharedTurns {
   readonly #clock: Clock;
   readonly #jobsMin: number;
-  readonly #waiting = new Fifo<() => void>();
+  readonly #waiting = new FairQueue<() => void>();
   /** Number of callbacks at the end of this turn; each runs one job. */
   #scheduled = 0;
   /** When the first job of this turn began; undefined if there has been none. */
@@ -48,15 +48,15 @@ export class SharedTurns {
     return this.#waiting.length === 0 && this.#hasTime();
   }
 
-  /** Runs the job in a later turn. */
-  runLater(job: () => void): void {
-    this.#waiting.push(job);
+  /** Runs the job in a later turn. `owner` and `cost` are those of fair-queue.ts. */
+  runLater(job: () => void, owner: readonly string[] = [], cost?: number): void {
+    this.#waiting.push(owner, job, cost);
     if (this.#scheduled === 0) this.#schedule();
   }
 
   /** For a job in slices: resolves when the next slice may begin. */
-  next(): Promise<void> {
-    return new Promise((resolve) => this.runLater(resolve));
+  next(owner?: readonly string[], cost?: number): Promise<void> {
+    return new Promise((resolve) => this.runLater(resolve, owner, cost));
   }
 
   /**

@@ -71,7 +71,7 @@ export interface ClientPort {
   close(options?: { readonly farewell: boolean }): Promise<void>;
 }
 
-export const connectionsMaxDefault = 10_000;
+const connectionsMaxDefault = 10_000;
 /**
  * A connection must reveal its protocol within this time. Browsers open some connections in
  * advance.

@@ -54,7 +54,7 @@ export interface ApplierParts {
   /** Called when a client has authenticated, on this or another member. */
   readonly acceptToken: AcceptToken;
   /** Only for lease deadlines, which are not part of the replicated state. */
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly onEvents: (events: readonly StoreEvent[]) => void;
   /** Called when a compaction was applied: its rows may be deleted. */
   readonly onCompaction: () => void;

@@ -7,7 +7,7 @@
 
 import { hash, randomBytes } from 'node:crypto';
 import { ApiError, Status } from '../../common/api/status.ts';
-import { FairQueue, type Waiter } from './fair-queue.ts';
+import { PasswordQueue, type Waiter } from './password-queue.ts';
 
 /** The slow part; both reject if it cannot be done. */
 export interface Hasher {
@@ -47,7 +47,7 @@ export class Passwords {
   readonly #secret = randomBytes(32).toString('latin1');
   readonly #right = new Set<string>();
   readonly #wrong = new Set<string>();
-  readonly #queue = new FairQueue(waitingMax);
+  readonly #queue = new PasswordQueue(waitingMax);
   /** Compared if there is no other hash to compare with. */
   #decoy: Promise<string> | undefined;
 

@@ -21,7 +21,8 @@ const expiryRetryMs = 3_000;
 
 export interface LeaseExpiryOptions {
   readonly lessor: Lessor;
-  readonly clock: Clock;
+  /** That of lease-clock.ts. */
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly log: Logger;
   readonly term: () => number;
   readonly propose: (command: Command) => Promise<object>;
@@ -54,6 +55,11 @@ export class LeaseExpiry {
     const ttl = lessor.renew(id, clock.monotonicMs());
     const lease = lessor.lookup(id);
     return ttl !== null && lease !== undefined && lease.checkpointToUndo !== 0 ? this.#renewCheckpointed(lease) : ttl;
+  }
+
+  /** A keepalive has arrived. The lease must not expire while its answer waits for a majority. */
+  heard(id: bigint): void {
+    this.#options.lessor.extend(id, this.#options.clock.monotonicMs());
   }
 
   async #renewCheckpointed(lease: Lease): Promise<number | null> {

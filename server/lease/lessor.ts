@@ -212,13 +212,20 @@ export class Lessor {
    * `checkpointToUndo`, a new leader will honor the renewal only once that is undone.
    */
   renew(id: bigint, nowMs: number): number | null {
-    const lease = this.#leases.get(id);
-    if (lease === undefined || lease.deadlineMs <= nowMs) return null;
+    const lease = this.extend(id, nowMs);
+    if (lease === undefined) return null;
     this.counts.renewed++;
-    // The queue is corrected later, when the old deadline comes up.
-    lease.deadlineMs = nowMs + lease.ttlSeconds * 1000;
     lease.checkpointMs = nowMs + this.#checkpointEveryMs;
     return lease.ttlSeconds;
+  }
+
+  /** Moves the deadline, unless it has passed. That promises nothing, so it needs no confirmation. */
+  extend(id: bigint, nowMs: number): Lease | undefined {
+    const lease = this.#leases.get(id);
+    if (lease === undefined || lease.deadlineMs <= nowMs) return undefined;
+    // The queue is corrected later, when the old deadline comes up.
+    lease.deadlineMs = nowMs + lease.ttlSeconds * 1000;
+    return lease;
   }
 
   /** The remaining time in whole seconds, rounded down as in etcd; never negative. */

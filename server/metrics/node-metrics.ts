@@ -135,7 +135,33 @@ function observeWatches({ counter, untyped }: Readers, { watches }: CoreNode): v
   );
 }
 
-function observeClients({ registry }: Readers, { clients }: CoreNode): void {
+function observeClients({ counter, gauge, registry }: Readers, { admission, clients, shares }: CoreNode): void {
+  gauge('rollcall_writes_waiting', 'Writes of clients that wait for their turn.', () => admission.waiting);
+  counter(
+    'rollcall_writes_delayed_total',
+    'Writes of clients that had to wait for their turn.',
+    () => admission.delayed,
+  );
+  const ofBusiest = (name: string, help: string, figure: 'share' | 'costPerSecond'): void =>
+    registry.readsSeries({
+      name,
+      help,
+      labels: ['client', 'peer'],
+      read: () => {
+        const busiest = shares.busiest();
+        return busiest === undefined ? [] : [[[busiest.client, busiest.peer], busiest[figure]]];
+      },
+    });
+  ofBusiest(
+    'rollcall_busiest_client_share',
+    'The share of the work of the last 15 to 30 s that the busiest client caused.',
+    'share',
+  );
+  ofBusiest(
+    'rollcall_busiest_client_cost_per_second',
+    'The work that the busiest client causes; writing one small key costs 1.',
+    'costPerSecond',
+  );
   registry.readsSeries({
     name: 'rollcall_client_refusals_total',
     help: 'Requests, streams, watches and leases that were refused because their client had too many.',
@@ -151,8 +177,13 @@ function observeClients({ registry }: Readers, { clients }: CoreNode): void {
   });
 }
 
-function observeLeases({ counter, gauge }: Readers, { lessor }: CoreNode): void {
+function observeLeases({ counter, gauge }: Readers, { leaseClock, lessor }: CoreNode): void {
   const { counts } = lessor;
+  counter(
+    'rollcall_lease_clock_stopped_seconds_total',
+    'Time that did not count for leases, because this member could not have renewed them.',
+    () => leaseClock.stoppedMs / 1000,
+  );
   gauge('rollcall_leases', 'Leases.', () => lessor.size);
   counter('etcd_debugging_lease_granted_total', 'Leases granted.', () => counts.granted);
   counter('etcd_debugging_lease_revoked_total', 'Leases revoked, by calls and by expiry.', () => counts.revoked);

@@ -4,6 +4,7 @@
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { AdmissionLimits } from '../../common/serve/admission.ts';
 import type { AuditOptions } from '../audit/audited-service.ts';
 import type { Passwords } from '../auth/passwords.ts';
 import type { SigningKeys } from '../auth/signed-tokens.ts';
@@ -74,6 +75,8 @@ export interface NodeSettings {
   /** How long a simple token lives after its last use. */
   readonly authTokenTtlMs: number;
   readonly clientLimits: ClientLimits;
+  /** Smaller ones for tests. */
+  readonly admission?: Partial<AdmissionLimits> | undefined;
 }
 
 export interface CoreNodeOptions extends NodeSettings {

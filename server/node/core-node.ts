@@ -5,6 +5,7 @@
 import { apiError } from '../../common/api/errors.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { RoleOver } from '../../common/runtime/role.ts';
+import type { Admission } from '../../common/serve/admission.ts';
 import type { AcceptToken } from '../apply/auth-apply.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
 import { SignedTokens } from '../auth/signed-tokens.ts';
@@ -14,6 +15,7 @@ import type { Membership } from '../cluster/membership.ts';
 import type { Quota } from '../cluster/quota.ts';
 import type { StoreSizes } from '../cluster/store-sizes.ts';
 import { statusAnswer } from '../dashboard/member-status.ts';
+import type { LeaseClock } from '../lease/lease-clock.ts';
 import type { Lessor } from '../lease/lessor.ts';
 import { Compactor } from '../mvcc/compactor.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
@@ -23,6 +25,7 @@ import type { SnapshotSink } from '../peer/snapshot-stream.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Clients } from '../service/client-limits.ts';
+import type { ClientShares } from '../service/client-shares.ts';
 import type { KeyValueStore } from '../storage/key-value-store.ts';
 import type { Identity } from '../storage/log-identity.ts';
 import { WatchHub } from '../watch/watch-hub.ts';
@@ -60,6 +63,9 @@ export interface CoreNode {
   readonly quota: Quota;
   readonly sizes: StoreSizes;
   readonly clients: Clients;
+  readonly admission: Admission;
+  readonly shares: ClientShares;
+  readonly leaseClock: LeaseClock;
   /** Resolves with the reason when the node cannot continue. */
   readonly failed: Promise<Error>;
   /**
@@ -217,6 +223,9 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
     quota: calls.quota,
     sizes: calls.sizes,
     clients: calls.clients,
+    admission: calls.admission,
+    shares: calls.shares,
+    leaseClock: duties.leaseClock,
     failed: failure.first,
     joined: publisher.joined,
     get peerUrls() {

@@ -7,6 +7,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { emptyCommand } from '../apply/empty-command.ts';
 import type { Command } from '../apply/generated/commands.ts';
 import { CorruptionCheck, hashQuestionName } from '../cluster/corruption-check.ts';
+import { LeaseClock } from '../lease/lease-clock.ts';
 import { LeaseExpiry } from '../lease/lease-expiry.ts';
 import { AutoCompactor } from '../mvcc/auto-compactor.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -27,6 +28,7 @@ export interface LeaderDutiesOptions {
 export class LeaderDuties {
   /** Answers questions about leases. */
   readonly leases: LeaseExpiry;
+  readonly leaseClock: LeaseClock;
   readonly #options: LeaderDutiesOptions;
   readonly #autoCompactor: AutoCompactor;
   readonly #corruptionCheck: CorruptionCheck;
@@ -37,7 +39,8 @@ export class LeaderDuties {
     const { store, lessor, membership } = state;
     const isLeading = (): boolean => replica().isLeading;
     const propose = (command: Partial<Command>): Promise<object> => replica().propose({ ...emptyCommand, ...command });
-    this.leases = new LeaseExpiry({ lessor, clock, log, term: () => raft.currentTerm, propose });
+    this.leaseClock = new LeaseClock(clock);
+    this.leases = new LeaseExpiry({ lessor, clock: this.leaseClock, log, term: () => raft.currentTerm, propose });
     this.#autoCompactor = new AutoCompactor({
       policy: settings.autoCompaction,
       clock,
@@ -65,8 +68,8 @@ export class LeaderDuties {
 
   /** This member has become the leader and has applied the first entry of its term. */
   begin(): void {
-    const { state, clock, log, raft } = this.#options;
-    state.lessor.promote(clock.monotonicMs());
+    const { state, log, raft } = this.#options;
+    state.lessor.promote(this.leaseClock.monotonicMs());
     this.#corruptionCheck.start();
     log.info('became leader', { term: raft.currentTerm });
   }
@@ -81,7 +84,9 @@ export class LeaderDuties {
 
   /** Ends expired leases. Call this a few times a second; it does nothing on a follower. */
   work(): void {
-    if (this.#options.replica().isLeading) this.leases.work();
+    const { isLeading, readWaitMs } = this.#options.replica();
+    this.leaseClock.look(isLeading ? readWaitMs : 0);
+    if (isLeading) this.leases.work();
   }
 
   stop(): void {

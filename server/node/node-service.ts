@@ -2,8 +2,10 @@
 // that writes are checked against. Which calls a learner answers is decided in local-service.ts.
 
 import type { Call, MaybePromise } from '../../common/api/call.ts';
+import { callerPath } from '../../common/api/caller-path.ts';
 import { AlarmType } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
+import { Admission, admissionDefaults } from '../../common/serve/admission.ts';
 import { emptyCommand } from '../apply/empty-command.ts';
 import type { Command } from '../apply/generated/commands.ts';
 import { leaseCost } from '../apply/request-cost.ts';
@@ -17,9 +19,11 @@ import { StoreSizes } from '../cluster/store-sizes.ts';
 import type { Compactor } from '../mvcc/compactor.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Replica } from '../replica/replica.ts';
+import { admittedService } from '../service/admitted-service.ts';
 import { authCalls } from '../service/auth-service.ts';
 import { Callers } from '../service/callers.ts';
 import { Clients } from '../service/client-limits.ts';
+import { ClientShares } from '../service/client-shares.ts';
 import { ClusterService } from '../service/cluster-service.ts';
 import { Headers } from '../service/headers.ts';
 import { KvService } from '../service/kv-service.ts';
@@ -27,6 +31,7 @@ import { LeaseService } from '../service/lease-service.ts';
 import { localService } from '../service/local-service.ts';
 import { MaintenanceService } from '../service/maintenance-service.ts';
 import { ReadTurns } from '../service/read-turns.ts';
+import { RenewalRounds } from '../service/renewal-rounds.ts';
 import { LeaderRequirement } from '../service/require-leader.ts';
 import { SnapshotService } from '../service/snapshot-service.ts';
 import { WatchCalls } from '../service/watch-calls.ts';
@@ -51,6 +56,8 @@ export interface NodeService {
   readonly quota: Quota;
   readonly sizes: StoreSizes;
   readonly clients: Clients;
+  readonly admission: Admission;
+  readonly shares: ClientShares;
   /** Resolves when no snapshot for a client reads the store any more. */
   stop(): Promise<void>;
 }
@@ -88,10 +95,25 @@ export function nodeService(parts: NodeServiceParts): NodeService {
   });
   // etcd: one and a half election timeouts, in whole seconds.
   const ttlSecondsMin = Math.ceil((1.5 * electionMs) / 1000);
-  const turns = new ReadTurns(clock);
+  const pathOf = (call: Call): readonly string[] => callerPath(call, clients.nameOf(call));
+  const admission = new Admission({ limits: { ...admissionDefaults, ...options.admission }, pathOf });
+  const shares = new ClientShares(clock, (call) => clients.nameOf(call));
+  const turns = new ReadTurns(clock, { pathOf, charge: (call, cost) => shares.charge(call, cost) });
+  const rounds = new RenewalRounds(clock, () => lessor.size);
   const service = localService({
     kv: new KvService({ callers, store, lessor, replica, compactor, alarms, quota, headers, turns, txnOpsMax }),
-    lease: new LeaseService({ callers, lessor, replica, headers, quota, random, ttlSecondsMin, turns, clients }),
+    lease: new LeaseService({
+      callers,
+      lessor,
+      replica,
+      headers,
+      quota,
+      random,
+      ttlSecondsMin,
+      turns,
+      clients,
+      rounds,
+    }),
     cluster: new ClusterService({ raft, replica, membership, clusterToken, clock, guard, headers }),
     maintenance: new MaintenanceService({
       raft,
@@ -129,10 +151,13 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     isLearner: () => membership.learners.includes(identity.memberId),
   });
   const { audit } = options;
-  const served = clients.over(leaderRequirement.over(service));
+  const admitted = admittedService(service, { admission, shares, store, lessor, clock, log });
+  const served = clients.over(leaderRequirement.over(admitted));
   return {
     service: audit === undefined ? served : auditedService(served, { ...audit, userOf }),
     clients,
+    admission,
+    shares,
     quota,
     sizes,
     stop: () => {

@@ -85,7 +85,7 @@ export function openReplica(parts: OpenReplicaOptions): OpenedReplica {
     rows: state.rows,
     applier: new Applier({
       ...state,
-      clock,
+      clock: duties.leaseClock,
       acceptToken,
       onEvents: (events) => watches.publish(events),
       onCompaction: scrub,

@@ -2,7 +2,6 @@
 // etcd's "Member" flags, from 3.3 to 3.6.
 
 import { defineOptions } from '../../common/config/option.ts';
-import { connectionsMaxDefault } from '../../common/serve/client-port.ts';
 
 const section = 'Member';
 const millis = { kind: 'duration', bare: 'ms', section } as const;
@@ -83,7 +82,8 @@ export const memberOptions = defineOptions({
   },
   'max-client-connections': {
     kind: 'integer',
-    default: connectionsMaxDefault,
+    // Two of three members must have room for two connections of each of 10,000 hosts.
+    default: 30_000,
     min: 2,
     section,
     help: 'limit of connections to each client port, within three quarters of the limit of open files; one address may have half',

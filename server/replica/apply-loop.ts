@@ -2,14 +2,19 @@
 // for the store. Applies nothing while a snapshot is being installed, and skips entries that the
 // snapshot already contains.
 
+import type { Clock } from '../../common/runtime/clock.ts';
 import { Fifo } from '../../common/runtime/fifo.ts';
 import type { Applier, CommandResult, PreparedBatch } from '../apply/applier.ts';
 import type { Entry } from '../raft/types.ts';
 import type { RowStore } from '../storage/row-store.ts';
 
+/** After this much applying, the loop lets heartbeats and keepalives through. */
+const runMsMax = 20;
+
 export interface ApplyLoopOptions {
   readonly applier: Applier;
   readonly rows: RowStore;
+  readonly clock: Clock;
   readonly appliedIndex: () => number;
   /** Whether a caller on this member waits for the answers to the entry's commands. */
   readonly isAnswered: (entry: Entry) => boolean;
@@ -55,11 +60,12 @@ export class ApplyLoop {
 
   #next(): void {
     if (this.#running || this.#held || this.#stopped) return;
-    const { applier, rows } = this.#options;
+    const { applier, clock, rows } = this.#options;
+    const untilMs = this.#queue.length > 1 ? clock.monotonicMs() + runMsMax : undefined;
     this.#running = true;
     while (this.#queue.length > 0) {
-      if (rows.congested) {
-        this.#resumeAfter(rows.drained());
+      if (rows.congested || (untilMs !== undefined && clock.monotonicMs() > untilMs)) {
+        this.#resumeAfter(rows.congested ? rows.drained() : new Promise((resolve) => clock.atTurnEnd(resolve)));
         return;
       }
       const entry = this.#queue.shift()!;

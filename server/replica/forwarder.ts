@@ -1,5 +1,5 @@
 // Requests between members. Proposals, lease renewals and TTL queries go to the leader; named
-// queries can go to any member. A request is sent once. Whether a lost request took effect is
+// queries can go to any member. A proposal is sent once. Whether a lost one took effect is
 // unknown, so it is never sent again: the caller gets a timeout (jetcd's blind retries cost it
 // acknowledged writes, jepsen.io 2024).
 
@@ -57,6 +57,8 @@ interface Waiting {
   readonly deadlineMs: number;
   /** Number of commands or queries in the request. */
   readonly weight: number;
+  /** A renewal may be sent again, so it does not wait for a leader that has been replaced. */
+  readonly isRenewal: boolean;
   /** Returns whether this message completes the answer. */
   readonly take: (message: DriverMessage) => boolean;
   readonly done: () => void;
@@ -165,10 +167,11 @@ export class Forwarder {
       const id = this.#nextId;
       this.#nextId = BigInt.asUintN(64, id + 1n);
       const deadlineMs = this.#options.clock.monotonicMs() + this.#options.requestTimeoutMs;
-      const waiting = { to, deadlineMs, weight, take, done, fail };
+      const message = request(id);
+      const waiting = { to, deadlineMs, weight, isRenewal: message.kind === 'keepAlive', take, done, fail };
       this.#waiting.set(id, waiting);
       this.#weight += weight;
-      if (this.#options.peers.sendDriver(to, request(id))) return;
+      if (this.#options.peers.sendDriver(to, message)) return;
       // It was never sent, so the caller may ask again, possibly another leader.
       this.#forget(id, waiting);
       fail(apiError('notLeader'));
@@ -188,6 +191,15 @@ export class Forwarder {
       if (waiting.deadlineMs > nowMs) continue;
       this.#forget(id, waiting);
       waiting.fail(apiError(waiting.to === leader ? 'timeout' : 'timeoutDueToLeaderFail'));
+    }
+  }
+
+  /** Call this when the known leader has changed. */
+  leaderIs(leader: bigint): void {
+    for (const [id, waiting] of this.#waiting.entries()) {
+      if (!waiting.isRenewal || waiting.to === leader) continue;
+      this.#forget(id, waiting);
+      waiting.fail(apiError('notLeader'));
     }
   }
 

@@ -27,18 +27,19 @@ export class KnownLeader {
     this.sinceMs = options.clock.monotonicMs();
   }
 
-  /** Call this after anything that may have changed the leader. */
-  note(): void {
+  /** Call this after anything that may have changed the leader. Returns whether it has. */
+  note(): boolean {
     const { raft, clock, logger } = this.#options;
     const { leader } = raft;
-    if (leader === this.#leader) return;
+    if (leader === this.#leader) return false;
     this.#leader = leader;
     this.sinceMs = clock.monotonicMs();
-    if (leader === 0n) return;
+    if (leader === 0n) return true;
     this.changes++;
     this.#isMissed = false;
     // This member logs its own leadership when it begins, with its first commit.
     if (leader !== raft.id) logger.info('new leader', { leader: leader.toString(16), term: raft.currentTerm });
+    return true;
   }
 
   /** Call this periodically. */

@@ -7,10 +7,14 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Forwarder, LeaderWork } from './forwarder.ts';
 
+export interface LeaderLeases extends Pick<LeaderWork, 'renew' | 'remaining'> {
+  heard(lease: bigint): void;
+}
+
 export interface LeaderQuestionsOptions {
   readonly raft: Raft;
   readonly clock: Clock;
-  readonly leases: Pick<LeaderWork, 'renew' | 'remaining'>;
+  readonly leases: LeaderLeases;
   readonly forwarder: Pick<Forwarder, 'renew' | 'remaining'>;
   readonly requestTimeoutMs: number;
   /** How long to wait before asking the next leader. */
@@ -32,19 +36,21 @@ export class LeaderQuestions {
 
   /** See `Replica.renewLease`. */
   renew(lease: bigint): Promise<number | null> {
-    const { leases, forwarder } = this.#options;
     return this.#ask(
-      () => leases.renew(lease),
-      (leader) => forwarder.renew(leader, lease),
+      () => this.renewFor(lease),
+      (leader) => this.#options.forwarder.renew(leader, lease),
     );
   }
 
   /** See `Replica.remainingTtl`. */
   remaining(lease: bigint): Promise<number | null> {
-    const { leases, forwarder } = this.#options;
     return this.#ask(
-      () => leases.remaining(lease),
-      (leader) => forwarder.remaining(leader, lease),
+      () => this.remainingFor(lease),
+      async (leader) => {
+        // The caller goes on to look at the keys of the lease here.
+        await this.#options.linearize();
+        return this.#options.forwarder.remaining(leader, lease);
+      },
     );
   }
 
@@ -56,9 +62,9 @@ export class LeaderQuestions {
     const { raft, clock, requestTimeoutMs, retryMs, isStopped } = this.#options;
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
     for (;;) {
-      await this.#whenLeaderKnown();
+      if (raft.leader === 0n || isStopped()) await this.#whenLeaderKnown();
       try {
-        return await (raft.role === 'leader' ? this.#inOffice(own) : other(raft.leader));
+        return await (raft.role === 'leader' ? own() : other(raft.leader));
       } catch (error) {
         if (!isApiError(error, 'notLeader') || isStopped() || clock.monotonicMs() >= deadlineMs) throw error;
       }
@@ -78,6 +84,7 @@ export class LeaderQuestions {
   // ---- answering other members
 
   renewFor(lease: bigint): Promise<number | null> {
+    if (this.#options.isLeading()) this.#options.leases.heard(lease);
     return this.#confirmed(() => this.#options.leases.renew(lease));
   }
 

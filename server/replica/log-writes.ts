@@ -1,14 +1,12 @@
 // Makes durable what the core asks for, in order, and then sends the messages that had to wait
 // because they promise something.
 
-import type { Clock } from '../../common/runtime/clock.ts';
 import type { Message } from '../raft/message.ts';
 import type { Position, Ready } from '../raft/types.ts';
 import type { ReplicaOptions } from './replica-options.ts';
 
 export interface LogWritesOptions {
   readonly log: ReplicaOptions['log'];
-  readonly clock: Clock;
   readonly send: (message: Message) => void;
   /**
    * Called when the part of `ready` for the log, which ends at `end`, is durable and its messages
@@ -19,7 +17,6 @@ export interface LogWritesOptions {
 }
 
 interface Write {
-  readonly startedMs: number;
   messages: readonly Message[];
 }
 
@@ -27,16 +24,20 @@ export class LogWrites {
   readonly #options: LogWritesOptions;
   /** Writes in progress, oldest first. */
   readonly #underWay: Write[] = [];
+  #silentTicks = 0;
   #stopped = false;
 
   constructor(options: LogWritesOptions) {
     this.#options = options;
   }
 
-  /** How long the oldest write has been in progress; 0 if there is none. */
-  get lastingMs(): number {
-    const oldest = this.#underWay[0];
-    return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.startedMs;
+  /**
+   * Returns for how many ticks in a row the disk has completed nothing. A busy event loop has fewer
+   * ticks, and reads the disk's answers between them, so it cannot be taken for a slow disk.
+   */
+  tick(): number {
+    if (this.#underWay.length > 0) this.#silentTicks++;
+    return this.#silentTicks;
   }
 
   add(ready: Ready): void {
@@ -47,8 +48,8 @@ export class LogWrites {
       this.#sendAfterWrites(messagesAfterPersist);
       return;
     }
-    const { log, clock, send, onDurable, onFailure } = this.#options;
-    const write: Write = { startedMs: clock.monotonicMs(), messages: messagesAfterPersist };
+    const { log, send, onDurable, onFailure } = this.#options;
+    const write: Write = { messages: messagesAfterPersist };
     this.#underWay.push(write);
     const append = {
       entries,
@@ -59,6 +60,7 @@ export class LogWrites {
       if (error !== null) return onFailure(error);
       if (this.#stopped) return;
       this.#underWay.shift();
+      this.#silentTicks = 0;
       for (const message of write.messages) send(message);
       onDurable(ready, end);
     });

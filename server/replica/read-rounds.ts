@@ -82,6 +82,11 @@ export class ReadRounds {
     return this.#readers;
   }
 
+  /** The deadline of the read that has waited longest; Infinity if none waits. */
+  get firstDeadlineMs(): number {
+    return Math.min(...[...this.#asked.values(), ...this.#unasked].map(({ deadlineMs }) => deadlineMs));
+  }
+
   get hasUnasked(): boolean {
     return this.#unasked.length > 0;
   }

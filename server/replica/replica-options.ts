@@ -8,7 +8,8 @@ import type { Raft } from '../raft/raft.ts';
 import type { Position } from '../raft/types.ts';
 import type { RowStore } from '../storage/row-store.ts';
 import type { WriteAheadLog } from '../storage/wal/write-ahead-log.ts';
-import type { Answerer, LeaderWork } from './forwarder.ts';
+import type { Answerer } from './forwarder.ts';
+import type { LeaderLeases } from './leader-questions.ts';
 import type { Peers } from './peers.ts';
 import type { ProposalLimits } from './proposal-queue.ts';
 
@@ -52,7 +53,7 @@ export interface ReplicaOptions {
   /** The current members; read again after each applied membership entry. */
   readonly members: () => { readonly voters: readonly bigint[]; readonly learners: readonly bigint[] };
   /** What a leader does for other members besides proposing. */
-  readonly leases: Pick<LeaderWork, 'renew' | 'remaining'>;
+  readonly leases: LeaderLeases;
   /** The queries from other members that this one answers, by name. */
   readonly answers: ReadonlyMap<string, Answerer>;
   /** Called after each applied entry: watchers may get their events. */

@@ -61,6 +61,7 @@ export class Replica {
     this.#applyLoop = new ApplyLoop({
       applier,
       rows,
+      clock,
       appliedIndex: () => raft.log.appliedIndex,
       isAnswered: (entry) => this.#proposer.isAwaited(entry),
       onLong: () => this.#sendCommitBeforeLongEntry(),
@@ -70,7 +71,6 @@ export class Replica {
     });
     this.#logWrites = new LogWrites({
       log,
-      clock,
       send: (message) => this.#send(message),
       onDurable: (ready, end) => this.#persisted(ready, end),
       onFailure,
@@ -137,6 +137,12 @@ export class Replica {
 
   get isLeading(): boolean {
     return this.leading;
+  }
+
+  /** For how long the oldest linearizable read or renewal has waited; 0 if none does. */
+  get readWaitMs(): number {
+    const { clock, requestTimeoutMs } = this.options;
+    return Math.max(0, clock.monotonicMs() + requestTimeoutMs - this.#reads.firstDeadlineMs);
   }
 
   // ---- calls
@@ -274,8 +280,8 @@ export class Replica {
 
   /** Another member may be able to write and could lead instead (etcd-io/etcd#13527, #15247). */
   #stepDownIfDiskStalls(): void {
+    const forMs = this.#logWrites.tick() * this.options.tickMs;
     if (this.#raft.role !== 'leader' || this.options.members().voters.length === 1) return;
-    const forMs = this.#logWrites.lastingMs;
     if (forMs <= this.options.electionMs) return;
     this.options.logger.warn('the log has not been written for longer than an election timeout: stepping down', {
       forMs: Math.round(forMs),
@@ -339,7 +345,7 @@ export class Replica {
   /** Carries out what the core asks for until it asks for nothing more. */
   #runReady(): void {
     while (this.#raft.hasReady && !this.#stopped) this.#handle(this.#raft.ready());
-    this.knownLeader.note();
+    if (this.knownLeader.note()) this.#forwarder.leaderIs(this.#raft.leader);
     if (this.#stopped) return;
     const leads = this.#raft.role === 'leader';
     if (!leads && this.leading) {

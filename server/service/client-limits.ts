@@ -6,9 +6,9 @@
 // caller has no valid credentials), it is the address that the call comes from.
 
 import type { Call } from '../../common/api/call.ts';
+import { addressOf } from '../../common/api/caller-path.ts';
 import { apiError } from '../../common/api/errors.ts';
 import type { MethodName, Service } from '../../common/api/generated/service.ts';
-import { peerNetwork } from '../../common/listener/peer-network.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
@@ -36,6 +36,12 @@ export const clientLimitDefaults: ClientLimits = {
 const waitingCalls: ReadonlySet<MethodName> = new Set(['lock', 'campaign']);
 /** Clients that use nothing are removed at this number, and then whenever it has doubled. */
 const sweepAtMin = 1_024;
+/**
+ * A host shares its address, and perhaps its user, with the programs on it. So a connection with few
+ * calls may exceed the limit of requests by a share, whatever another connection does.
+ */
+const fewCalls = 64;
+const reserveShare = 0.2;
 const lineRate: Rate = { burst: 2, perSecond: 0.1 };
 
 type Usage = Record<Resource, number>;
@@ -77,7 +83,7 @@ export class Clients {
   }
 
   #name(user: string | undefined, call: Call): ClientName {
-    return user === undefined ? `address ${networkOf(call.peer)}` : `user ${user}`;
+    return user === undefined ? addressOf(call.peer) : `user ${user}`;
   }
 
   /** Counts one more, unless the client has reached its limit. Each needs its `release`. */
@@ -141,7 +147,8 @@ export class Clients {
   /** Counts a call. Its usage is not removed as long as it is counted. */
   #admit(call: Call, resource: Resource): Usage {
     const usage = this.#usageOf(call);
-    if (usage[resource] >= this.#options.limits[resource]) {
+    const max = this.#options.limits[resource];
+    if (usage[resource] >= max && !(resource === 'requests' && fitsReserve(call, usage.requests - max, max))) {
       this.#refused(this.nameOf(call), resource);
       throw apiError('tooManyRequests');
     }
@@ -176,12 +183,10 @@ export class Clients {
   }
 }
 
-function nothing(): Usage {
-  return { requests: 0, streams: 0, watches: 0, leases: 0 };
+function fitsReserve({ concurrentCalls = Number.POSITIVE_INFINITY }: Call, excess: number, max: number): boolean {
+  return concurrentCalls <= Math.min(fewCalls, max * reserveShare) && excess < Math.floor(max * reserveShare);
 }
 
-/** `10.0.0.7` of `10.0.0.7:41234`. All clients of Unix sockets are one. */
-export function networkOf(peer: string): string {
-  const host = peer.slice(0, Math.max(0, peer.lastIndexOf(':')));
-  return host.startsWith('[') ? peerNetwork(host.slice(1, -1))! : host;
+function nothing(): Usage {
+  return { requests: 0, streams: 0, watches: 0, leases: 0 };
 }

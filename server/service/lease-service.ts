@@ -26,6 +26,7 @@ import type { Callers } from './callers.ts';
 import type { Clients } from './client-limits.ts';
 import type { Headers } from './headers.ts';
 import type { ReadTurns } from './read-turns.ts';
+import type { RenewalRounds } from './renewal-rounds.ts';
 
 export interface LeaseParts {
   readonly callers: Callers;
@@ -38,6 +39,7 @@ export interface LeaseParts {
   readonly ttlSecondsMin: number;
   readonly turns: ReadTurns;
   readonly clients: Clients;
+  readonly rounds: RenewalRounds;
 }
 
 /** Approximate size of a lease or of a key's name in a response. */
@@ -85,6 +87,7 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
      * still pending.
      */
     let last: Promise<void> | undefined;
+    const roundOf = this.#parts.rounds.forStream();
     call.onCancel(() => {
       open = false;
     });
@@ -105,7 +108,7 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
         if (!open) return;
         // All renewals start immediately, so that they share rounds. Only the responses wait for
         // one another.
-        const renewing = this.#renew(id, call);
+        const renewing = roundOf()?.then(() => this.#renew(id, call)) ?? this.#renew(id, call);
         // A failure is reported when its turn comes; until then it must not count as unhandled.
         renewing.catch(() => undefined);
         later(async () => {

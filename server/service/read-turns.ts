@@ -6,6 +6,7 @@
 import type { Call, MaybePromise } from '../../common/api/call.ts';
 import { apiError } from '../../common/api/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { smallCost } from '../../common/runtime/fair-queue.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import { sliceLimits } from '../mvcc/kv-slice.ts';
 
@@ -15,10 +16,20 @@ export interface SlicedWork {
   next(bytes: number): Promise<void>;
 }
 
+/** A slice is about a millisecond of work. */
+const sliceCost = 100;
+
+export interface ReadCallers {
+  readonly pathOf: (call: Call) => readonly string[];
+  readonly charge: (call: Call, cost: number) => void;
+}
+
 export class ReadTurns {
   readonly #turns: SharedTurns;
+  readonly #callers: ReadCallers;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, callers: ReadCallers) {
+    this.#callers = callers;
     this.#turns = new SharedTurns(clock);
   }
 
@@ -26,7 +37,8 @@ export class ReadTurns {
   begin<T>(call: Call, read: (work: SlicedWork) => MaybePromise<T>): MaybePromise<T> {
     const work: SlicedWork = { next: (bytes) => this.next(call, bytes) };
     if (this.#turns.hasRoom()) return read(work);
-    return this.#turns.next().then(() => {
+    // Most reads have only one slice.
+    return this.#turns.next(this.#callers.pathOf(call), smallCost).then(() => {
       checkWanted(call);
       return read(work);
     });
@@ -41,7 +53,8 @@ export class ReadTurns {
   async next(call: Call, bytes = 0): Promise<void> {
     if (bytes > 0) await call.holdBytes?.(bytes);
     checkWanted(call);
-    await this.#turns.next();
+    this.#callers.charge(call, sliceCost);
+    await this.#turns.next(this.#callers.pathOf(call), sliceCost);
     checkWanted(call);
   }
 }

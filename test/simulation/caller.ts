@@ -66,18 +66,24 @@ export class Caller {
     return () => ends.delete(broken);
   }
 
-  ask<T>(server: SimServer, work: (service: Service) => MaybePromise<T>, onEnd: (end: CallEnd<T>) => void): void {
+  ask<T>(
+    server: SimServer,
+    work: (service: Service) => MaybePromise<T>,
+    onEnd: (end: CallEnd<T>) => void,
+    waitMs?: number,
+  ): void {
     const { timeline } = this;
     let over = false;
     let forget: () => void = () => {};
     const end = (how: CallEnd<T>): void => {
       if (over) return;
       over = true;
-      patience.cancel();
+      patience?.cancel();
       forget();
       onEnd(how);
     };
-    const patience = timeline.after(patienceMs[this.random.below(patienceMs.length)]!, () => end({ kind: 'unknown' }));
+    const limitMs = waitMs ?? patienceMs[this.random.below(patienceMs.length)]!;
+    const patience = Number.isFinite(limitMs) ? timeline.after(limitMs, () => end({ kind: 'unknown' })) : undefined;
     const reply = (how: CallEnd<T>): void => {
       timeline.after(this.delayMs(), () => end(how));
     };

@@ -8,19 +8,19 @@ import type { SimulatedLogDisk } from '../server/storage/wal/simulated-log-disk.
 import type { SimProcess } from './process.ts';
 import type { Timeline } from './timeline.ts';
 
-/** A device that executes one operation at a time; `latencyMs` returns the duration of each. */
+/** A device that executes one operation at a time; `latencyMs` returns the duration of each, given its bytes. */
 export class Device {
   private readonly timeline: Timeline;
-  private readonly latencyMs: () => number;
+  private readonly latencyMs: (bytes: number) => number;
   private freeMs = 0;
 
-  constructor(timeline: Timeline, latencyMs: () => number) {
+  constructor(timeline: Timeline, latencyMs: (bytes: number) => number) {
     this.timeline = timeline;
     this.latencyMs = latencyMs;
   }
 
-  do(task: () => void): void {
-    this.freeMs = Math.max(this.freeMs, this.timeline.nowMs) + this.latencyMs();
+  do(task: () => void, bytes = 0): void {
+    this.freeMs = Math.max(this.freeMs, this.timeline.nowMs) + this.latencyMs(bytes);
     this.timeline.at(this.freeMs, task);
   }
 
@@ -55,12 +55,13 @@ export class DelayedLogDisk implements LogDisk {
   }
 
   submit(operations: readonly LogDiskOperation[], done: LogDiskCallback): void {
+    const bytes = operations.reduce((sum, each) => sum + (each.kind === 'write' ? each.data.length : 0), 0);
     this.disk.submit(operations, (error) => this.process.run(() => done(error)));
     this.device.do(() => {
       if (!this.process.isAlive) return;
       this.disk.step();
       if (this.disk.hasCrashed) this.onCrash();
-    });
+    }, bytes);
   }
 
   close(): Promise<void> {

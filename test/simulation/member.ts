@@ -27,6 +27,9 @@ export const clusterToken = 'simulation';
 const diskMsMax = 3;
 const slowDiskMsMax = 2_500;
 const slowStoreMsMax = 1_500;
+/** With greedy clients, a member is thirty times slower than a real one, and has a smaller window. */
+const busyMsPerByte = 0.02;
+const busyAdmission = { window: 128 };
 const removalNoticeMs = 300;
 
 /** Shared by all members. */
@@ -82,7 +85,12 @@ export class SimMember implements Station {
     this.random = seededRandom(seed);
     this.firstMembers = firstMembers;
     const { random } = this;
-    this.logDevice = new Device(around.timeline, () => random.next() * (this.isDiskSlow ? slowDiskMsMax : diskMsMax));
+    this.logDevice = new Device(
+      around.timeline,
+      (bytes) =>
+        random.next() * (this.isDiskSlow ? slowDiskMsMax : diskMsMax) +
+        (around.world.greedyClients > 0 ? bytes * busyMsPerByte : 0),
+    );
     this.storeDevice = new Device(around.timeline, () => random.next() * (this.isStoreSlow ? slowStoreMsMax : 1));
     const slowly = storeSchedule(this.storeDevice, () => this.process!);
     const atOnce = (task: () => void): void => {
@@ -181,6 +189,7 @@ export class SimMember implements Station {
       heartbeatMs,
       electionMs,
       txnOpsMax: 128,
+      admission: world.greedyClients > 0 ? busyAdmission : undefined,
       requestBytesMax: 1_572_864,
       progressNotifyMs: world.progressNotifyMs,
       leaseCheckpointMs: world.leaseCheckpointMs,

@@ -2,6 +2,8 @@
 // number of seeds. Mutations that the core's own random schedules (test/server/raft) detect better
 // are tested there.
 
+import { FairQueue } from '../../common/runtime/fair-queue.ts';
+import { Admission } from '../../common/serve/admission.ts';
 import { Applier } from '../../server/apply/applier.ts';
 import type { Command } from '../../server/apply/generated/commands.ts';
 import type { AuthStore } from '../../server/auth/auth-store.ts';
@@ -24,7 +26,7 @@ import { appliedIndexKey, appliedTermKey } from '../../server/storage/row-store.
 import { WriteAheadLog } from '../../server/storage/wal/write-ahead-log.ts';
 import { WatchHub } from '../../server/watch/watch-hub.ts';
 import { countUnstable, hasten, type Inside, type Method, type Mutation } from '../harness/mutation.ts';
-import { noFaults, securedWorld, type WorldOverrides } from './options.ts';
+import { greedyWorld, noFaults, securedWorld, type WorldOverrides } from './options.ts';
 
 export interface SimulatedMutation extends Mutation {
   /** A world in which it has an effect. */
@@ -79,6 +81,26 @@ const snapshots: WorldOverrides = {
 const usersMatter: WorldOverrides = { ...securedWorld, members: 3, thinkMs: 5, faults: noFaults };
 
 export const mutations: readonly SimulatedMutation[] = [
+  {
+    title: 'writes are admitted whatever they cost',
+    target: Admission,
+    member: 'run',
+    mutate:
+      () =>
+      (...args: never[]) =>
+        (args[2] as unknown as () => unknown)(),
+    world: greedyWorld(2),
+  },
+  {
+    title: 'waiting writes are served in the order of their arrival',
+    target: FairQueue,
+    member: 'push',
+    mutate: (original) =>
+      function (this: Inside, ...args: never[]) {
+        return original.apply(this, [[], ...args.slice(1)] as never[]);
+      },
+    world: greedyWorld(2),
+  },
   {
     title: 'writes are acknowledged before the log is synced',
     target: WriteAheadLog,

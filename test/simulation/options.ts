@@ -71,6 +71,8 @@ export interface WorldOptions {
   readonly proxied: boolean;
   /** Whether there are users, whose permissions change all the time. */
   readonly secured: boolean;
+  /** How many clients keep hundreds of transactions in flight. */
+  readonly greedyClients: number;
   /** How often clients make each kind of call, relative to the others. */
   readonly calls: Readonly<Record<CallKind, number>>;
   readonly network: NetworkOptions;
@@ -148,6 +150,7 @@ export function worldOf(seed: number, overrides: WorldOverrides = {}): WorldOpti
     watchers: random.below(4),
     proxied: false,
     secured: false,
+    greedyClients: 0,
     progressNotifyMs: pick(random, [700, 600_000]),
     strictReconfigCheck: maybe(),
     leaseCheckpointMs: pick(random, [300, 1_500, 300_000]),
@@ -194,3 +197,9 @@ export const proxiedWorld: WorldOverrides = {
 
 /** A world with users: some clients share one, and some have none. */
 export const securedWorld: WorldOverrides = { secured: true, clients: 6, watchers: 5 };
+
+/** A world with greedy clients. Every second one has no other trouble, so the others must make progress. */
+export function greedyWorld(seed: number): WorldOverrides {
+  const calm = { faults: noFaults, network: { delayMsMax: 10, lossRate: 0, straggleRate: 0 } };
+  return { greedyClients: 1 + (seed % 3), quotaBytes: undefined, ...(seed % 2 === 0 && calm) };
+}

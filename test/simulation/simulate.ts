@@ -1,4 +1,4 @@
-// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--edge] [--sites]:
+// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--edge] [--sites]:
 // runs seeds N, N+1, …, with a proxy in front of the cluster, with users, with agents and readers,
 // or with two sites of those.
 // Prints what happened in them and, for the first failure, the reason, the last events and the
@@ -6,17 +6,18 @@
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
 import { type EdgeOutcome, simulateEdge } from './edge/simulation.ts';
-import { proxiedWorld, securedWorld } from './options.ts';
+import { greedyWorld, proxiedWorld, securedWorld } from './options.ts';
 import { defaultSteps, type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
 const values = developerOptions(
-  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--edge] [--sites] [--keep-going]',
+  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--edge] [--sites] [--keep-going]',
   {
     seed: { type: 'string', default: '1' },
     steps: { type: 'string', default: String(defaultSteps) },
     count: { type: 'string', default: '1' },
     proxied: { type: 'boolean', default: false },
     secured: { type: 'boolean', default: false },
+    greedy: { type: 'boolean', default: false },
     edge: { type: 'boolean', default: false },
     sites: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
@@ -29,7 +30,7 @@ const world = { ...(values.proxied ? proxiedWorld : {}), ...(values.secured ? se
 const isEdge = values.edge || values.sites;
 const flags = isEdge
   ? ` --${values.sites ? 'sites' : 'edge'}`
-  : ` --steps ${steps}${values.proxied ? ' --proxied' : ''}${values.secured ? ' --secured' : ''}`;
+  : ` --steps ${steps}${values.proxied ? ' --proxied' : ''}${values.secured ? ' --secured' : ''}${values.greedy ? ' --greedy' : ''}`;
 const coreTotals = {
   /** Number of runs with an election, and with a crash. */
   withElection: 0,
@@ -45,6 +46,7 @@ const coreTotals = {
   cachedReads: 0,
   userChanges: 0,
   lateRefusals: 0,
+  modestAnswers: 0,
 };
 const totals = {
   runs: 0,
@@ -80,7 +82,7 @@ for (let next = seed; next < seed + count; next++) {
   try {
     const outcome = await (isEdge
       ? simulateEdge(next, undefined, values.sites ? 2 : 1)
-      : simulate({ seed: next, steps, world }));
+      : simulate({ seed: next, steps, world: { ...world, ...(values.greedy && greedyWorld(next)) } }));
     add(outcome);
     if (count === 1) console.log(JSON.stringify(outcome, null, 2));
   } catch (error) {

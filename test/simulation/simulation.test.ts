@@ -3,12 +3,13 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { isQuick } from '../harness/tools.ts';
-import { proxiedWorld, securedWorld, type WorldOverrides } from './options.ts';
+import { greedyWorld, proxiedWorld, securedWorld, type WorldOverrides } from './options.ts';
 import { type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
 const seeds = isQuick ? 12 : 200;
 const proxiedSeeds = isQuick ? 12 : 80;
 const securedSeeds = isQuick ? 6 : 16;
+const greedySeeds = isQuick ? 4 : 16;
 const steps = 2_500;
 /** For one run, which takes less than a second on an idle machine. */
 const runTimeoutMs = 120_000;
@@ -21,17 +22,22 @@ test.serial('the same seed gives the same events, and another seed different one
 });
 
 /** Returns no outcomes after a failure. */
-async function play(t: ExecutionContext, count: number, world?: WorldOverrides): Promise<RunOutcome[]> {
+async function play(
+  t: ExecutionContext,
+  count: number,
+  worldOf: (seed: number) => WorldOverrides = () => ({}),
+): Promise<RunOutcome[]> {
   const outcomes: RunOutcome[] = [];
   for (let seed = 1; seed <= count; seed++) {
     // Without this, ava gives up on a busy machine: it hears nothing until all seeds are done.
     t.timeout(runTimeoutMs);
+    const world = worldOf(seed);
     try {
-      outcomes.push(await simulate({ seed, steps, ...(world && { world }) }));
+      outcomes.push(await simulate({ seed, steps, world }));
     } catch (error) {
       if (!(error instanceof SimulationFailure)) throw error;
       t.log(error.last.join('\n'));
-      const options = `--seed ${seed} --steps ${steps}${world?.proxied ? ' --proxied' : ''}${world?.secured ? ' --secured' : ''}`;
+      const options = `--seed ${seed} --steps ${steps}${world.proxied ? ' --proxied' : ''}${world.secured ? ' --secured' : ''}${world.greedyClients ? ' --greedy' : ''}`;
       t.fail(`${error.message}\nreplay: npm run simulate -- ${options}`);
       return [];
     }
@@ -64,7 +70,7 @@ test.serial('clusters keep their promises under faults, and recover', async (t) 
 test.serial(
   'clients of a proxy get the same guarantees while its upstreams fail, and never go back in time',
   async (t) => {
-    const outcomes = await play(t, proxiedSeeds, proxiedWorld);
+    const outcomes = await play(t, proxiedSeeds, () => proxiedWorld);
     t.true(total(outcomes, ({ cachedReads }) => cachedReads) > proxiedSeeds);
     t.true(total(outcomes, ({ crashes }) => crashes) > proxiedSeeds);
     t.true(total(outcomes, ({ watchEvents }) => watchEvents) > 20 * proxiedSeeds);
@@ -72,8 +78,13 @@ test.serial(
 );
 
 test.serial('nothing is written or read without permission while users, roles and authentication change', async (t) => {
-  const outcomes = await play(t, securedSeeds, securedWorld);
+  const outcomes = await play(t, securedSeeds, () => securedWorld);
   t.true(total(outcomes, ({ acknowledged }) => acknowledged) > 10 * securedSeeds);
   t.true(total(outcomes, ({ userChanges }) => userChanges) > 5 * securedSeeds);
   t.true(total(outcomes, ({ watchEvents }) => watchEvents) > 10 * securedSeeds);
+});
+
+test.serial('greedy clients break no promise, cause no election, and leave others their turn', async (t) => {
+  const outcomes = await play(t, greedySeeds, greedyWorld);
+  t.true(total(outcomes, ({ modestAnswers }) => modestAnswers) > 2 * greedySeeds);
 });

@@ -9,12 +9,13 @@ import { SimClient } from './client.ts';
 import { SimCluster } from './cluster.ts';
 import { Credentials } from './credentials.ts';
 import { Faults } from './faults.ts';
+import { GreedyClients } from './greedy-clients.ts';
 import { Healing } from './healing.ts';
 import { History } from './history.ts';
 import { Journal } from './journal.ts';
 import { LeaseBook } from './lease-book.ts';
 import { Operator } from './operator.ts';
-import { type WorldOptions, type WorldOverrides, worldOf } from './options.ts';
+import { noFaults, type WorldOptions, type WorldOverrides, worldOf } from './options.ts';
 import { SimProxy } from './proxy.ts';
 import { Timeline } from './timeline.ts';
 import { WatchClient } from './watch-client.ts';
@@ -52,6 +53,8 @@ export interface RunOutcome {
   readonly userChanges: number;
   /** Number of writes that were refused for lack of permission only when they were applied. */
   readonly lateRefusals: number;
+  /** Number of answers that a modest client got beside greedy ones. */
+  readonly modestAnswers: number;
 }
 
 export class SimulationFailure extends Error {
@@ -92,6 +95,7 @@ class Run {
   private readonly administrator: Administrator | undefined;
   private readonly clients: readonly SimClient[];
   private readonly watchers: readonly WatchClient[];
+  private readonly greedy: GreedyClients | undefined;
 
   constructor(options: RunOptions) {
     this.options = options;
@@ -170,6 +174,9 @@ class Run {
           credentials: credentialsOf(`w${i}`, i),
         }),
     );
+    const isCalm = JSON.stringify(world.faults) === JSON.stringify({ ...world.faults, ...noFaults });
+    const greedy = { count: world.greedyClients, isCalm, servers: serversOf(0).servers, cluster, caller, timeline };
+    this.greedy = greedy.count > 0 ? new GreedyClients({ ...greedy, random: draw() }) : undefined;
   }
 
   async play(): Promise<RunOutcome> {
@@ -177,6 +184,7 @@ class Run {
     const steps = this.options.steps ?? defaultSteps;
     while (timeline.happened < steps) await this.step();
     for (const client of this.clients) client.stop();
+    this.greedy?.stop();
     this.operator.stop();
     this.faults.stop();
     const step = () => this.step();
@@ -209,6 +217,7 @@ class Run {
       cachedReads: this.proxy?.metrics.cachedReads.value ?? 0,
       userChanges: cluster.truth.users.changes,
       lateRefusals: cluster.truth.refusals,
+      modestAnswers: this.greedy?.modestAnswers ?? 0,
     };
   }
 

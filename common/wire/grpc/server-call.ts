@@ -2,6 +2,7 @@
 // and ending the call with a status. unary-call.ts and streaming-call.ts handle the messages.
 
 import type { Call, MaybePromise } from '../../api/call.ts';
+import { callerPath } from '../../api/caller-path.ts';
 import { LargeAnswer, type LargeAnswers } from '../../api/large-answers.ts';
 import { ApiError, Status } from '../../api/status.ts';
 import { AssertionError } from '../../runtime/assert.ts';
@@ -12,6 +13,7 @@ import type { ByteBudget } from '../byte-budget.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
 import type { AbortCause, Http2Stream } from '../http2/stream.ts';
 import { type Codec, WireError } from '../protobuf/codec.ts';
+import type { Intake } from './intake.ts';
 import type { MessageLimits } from './message-reader.ts';
 import { readMetadata } from './metadata.ts';
 import type { MethodStats } from './method-stats.ts';
@@ -32,6 +34,7 @@ export interface CallContext {
   readonly certificateName: string | undefined;
   readonly messageBytesMax: number;
   readonly budget: ByteBudget;
+  readonly intake: Intake;
   /**
    * Shared by all connections: limits for large responses, and the turns in which they are encoded.
    */
@@ -88,6 +91,10 @@ export abstract class ServerCall implements Call {
     return this.context.peer;
   }
 
+  get concurrentCalls(): number {
+    return this.context.intake.calls;
+  }
+
   get certificateName(): string | undefined {
     return this.context.certificateName;
   }
@@ -103,7 +110,7 @@ export abstract class ServerCall implements Call {
 
   holdBytes(bytes: number): MaybePromise<void> {
     if (this.finished) return undefined;
-    this.#largeAnswer ??= new LargeAnswer(this.context.largeAnswers);
+    this.#largeAnswer ??= new LargeAnswer(this.context.largeAnswers, callerPath(this));
     return this.#largeAnswer.take(bytes);
   }
 
@@ -140,7 +147,7 @@ export abstract class ServerCall implements Call {
   protected armDeadline(): void {
     const { timeoutMs } = this.info;
     if (timeoutMs === undefined || timeoutMs > timerMsMax || this.finished) return;
-    this.#deadline = this.context.clock.after(timeoutMs, () => {
+    this.#deadline ??= this.context.clock.after(timeoutMs, () => {
       this.stream.discardQueued();
       this.endWith(Status.DEADLINE_EXCEEDED, 'context deadline exceeded');
       this.cancel();

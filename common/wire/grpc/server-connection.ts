@@ -17,6 +17,7 @@ import type { Http2Limits } from '../http2/limits.ts';
 import { type Http2Stream, type StreamReceiver, silentReceiver } from '../http2/stream.ts';
 import { Http2Transport, type TransportTimes } from '../http2/transport.ts';
 import type { LongShape } from '../protobuf/long-messages.ts';
+import { Intake, type IntakeBudgets } from './intake.ts';
 import { acceptedEncodings } from './message-reader.ts';
 import { malformedBinary } from './metadata.ts';
 import type { MethodStats } from './method-stats.ts';
@@ -61,6 +62,9 @@ export interface ServerConnectionParts {
   /** Budgets of all connections together: for incomplete requests, and for unsent responses. */
   readonly gathered: ByteBudget;
   readonly unsent: ByteBudget;
+  readonly intake: IntakeBudgets;
+  /** The turns in which large chunks of input are processed. */
+  readonly inputTurns: SharedTurns;
   readonly refusal: ((head: RequestHead) => ApiError | undefined) | undefined;
   readonly largeAnswers: LargeAnswers;
   /** The turns in which long responses are encoded. */
@@ -101,6 +105,7 @@ export class GrpcServerConnection implements ConnectionEvents, Occupant {
       certificateName: certificateName(socket),
       messageBytesMax: parts.messageBytesMax,
       budget: new ByteBudget(parts.gatherBytesMax, parts.gathered),
+      intake: new Intake(parts.intake, (isPaused) => this.#transport.setPaused(isPaused)),
       largeAnswers: parts.largeAnswers,
       turns: parts.turns,
       handlerFailed: parts.handlerFailed,
@@ -108,7 +113,7 @@ export class GrpcServerConnection implements ConnectionEvents, Occupant {
     const nowMs = () => parts.clock.monotonicMs();
     const { http2: limits, unsent } = parts;
     this.connection = new Http2Connection({ role: 'server', limits, events: this, nowMs, unsent });
-    this.#transport = new Http2Transport(this.connection, socket, parts.clock, parts.times);
+    this.#transport = new Http2Transport(this.connection, socket, parts.clock, parts.times, parts.inputTurns);
   }
 
   start(alreadyRead?: Buffer): void {

@@ -15,6 +15,7 @@ import { type Http2Limits, serverLimits } from '../http2/limits.ts';
 import type { TransportTimes } from '../http2/transport.ts';
 import { longShapeOf } from '../protobuf/long-messages.ts';
 import { unreadSweepMs } from '../unread-output.ts';
+import { intakeBudgets } from './intake.ts';
 import { type MethodStats, unpublishedStats } from './method-stats.ts';
 import {
   GrpcServerConnection,
@@ -151,6 +152,8 @@ class Server implements GrpcServer {
       gatherBytesMax: options.gatherBytesMax ?? gatherBytesMaxDefault,
       gathered: new ByteBudget(options.gatherBytesTotalMax ?? totalBytesMaxDefault),
       unsent: new ByteBudget(options.unsentBytesTotalMax ?? totalBytesMaxDefault),
+      intake: intakeBudgets(),
+      inputTurns: new SharedTurns(options.clock),
       refusal: options.refusal,
       largeAnswers: options.largeAnswers ?? new LargeAnswers(),
       turns: new SharedTurns(options.clock),

@@ -3,11 +3,13 @@
 // frame is processed, without a promise or a timer.
 
 import type { MaybePromise } from '../../api/call.ts';
+import { callerPath } from '../../api/caller-path.ts';
 import type { Method } from '../../api/method.ts';
 import { Status } from '../../api/status.ts';
 import { readUint32, writeUint32 } from '../http2/frame.ts';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.ts';
 import { inParts, isLong, type LongShape, measureParts, type Part, writeParts } from '../protobuf/long-messages.ts';
+import { smallRequestBytes } from './intake.ts';
 import { MessageReader, type MessageSink, prefixBytes } from './message-reader.ts';
 import { sendMessage } from './message-writer.ts';
 import type { UnaryHandler } from './server.ts';
@@ -22,12 +24,17 @@ export class UnaryCall extends ServerCall implements StreamReceiver, MessageSink
   #reader: MessageReader | undefined = undefined;
   #request: unknown = undefined;
   #requests = 0;
+  /** A large request, until the intake lets it be decoded. */
+  #undecoded: Buffer | undefined = undefined;
+  /** What the intake has counted as in progress. */
+  #startedBytes = 0;
 
   constructor(stream: Http2Stream, info: RequestInfo, context: CallContext, route: UnaryRoute) {
     super(stream, info, context, route.stats);
     this.#method = route.method;
     this.#handler = route.handler;
     this.#longShape = route.longShape;
+    context.intake.calls++;
   }
 
   data(source: Buffer, start: number, end: number, endStream: boolean): void {
@@ -64,12 +71,17 @@ export class UnaryCall extends ServerCall implements StreamReceiver, MessageSink
       this.endWith(Status.INTERNAL, 'cardinality violation: received multiple request messages for a unary call');
       return false;
     }
+    if (end - start > smallRequestBytes) this.#undecoded = source.subarray(start, end);
+    else this.#decode(source, start, end);
+    return !this.finished;
+  }
+
+  #decode(source: Buffer, start: number, end: number): void {
     try {
       this.#request = this.#method.request.read(source, start, end);
     } catch (error) {
       this.endWithMalformed(error);
     }
-    return !this.finished;
   }
 
   /** Request trailers mean nothing to gRPC; they end the request like an empty frame. */
@@ -82,6 +94,9 @@ export class UnaryCall extends ServerCall implements StreamReceiver, MessageSink
   protected override finish(status: Status): void {
     super.finish(status);
     this.#reader?.discard();
+    this.#undecoded = undefined;
+    this.context.intake.calls--;
+    if (this.#startedBytes > 0) this.context.intake.end(this.#startedBytes);
   }
 
   #handle(): void {
@@ -90,6 +105,30 @@ export class UnaryCall extends ServerCall implements StreamReceiver, MessageSink
       this.endWith(Status.INTERNAL, 'cardinality violation: received no whole request message for a unary call');
       return;
     }
+    if (this.#undecoded === undefined) {
+      this.#call();
+      return;
+    }
+    const [{ intake }, bytes] = [this.context, this.#undecoded.length];
+    if (intake.tryStart(bytes)) {
+      this.#startLarge();
+      return;
+    }
+    this.armDeadline();
+    // A view would keep the whole chunk that it arrived in.
+    if (this.#reader === undefined) this.#undecoded = Buffer.from(this.#undecoded);
+    intake.wait({ bytes, isOver: () => this.finished || this.stream.closed, start: () => this.#startLarge() });
+  }
+
+  #startLarge(): void {
+    const bytes = this.#undecoded!;
+    this.#undecoded = undefined;
+    this.#startedBytes = bytes.length;
+    this.#decode(bytes, 0, bytes.length);
+    if (!this.finished) this.#call();
+  }
+
+  #call(): void {
     let response: MaybePromise<unknown>;
     try {
       response = this.#handler(this.#request, this);
@@ -151,7 +190,7 @@ export class UnaryCall extends ServerCall implements StreamReceiver, MessageSink
     while (!this.finished) {
       const step = steps.next();
       if (step.done === true) return step.value;
-      await this.context.turns.next();
+      await this.context.turns.next(callerPath(this));
     }
     return undefined;
   }

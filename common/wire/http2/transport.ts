@@ -4,6 +4,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { SharedTurns } from '../../runtime/shared-turns.ts';
 import { UnreadOutput, unreadSweeps } from '../unread-output.ts';
 import type { Http2Connection } from './connection.ts';
 import { ErrorCode } from './error-code.ts';
@@ -29,6 +30,8 @@ export const closedByPeer = 'connection closed by peer';
 
 /** How long a closing connection waits for the peer to read the last bytes and close its side. */
 const lingerMs = 1000;
+/** A larger chunk may have hundreds of requests, so it takes turns with those of other sockets. */
+const smallChunkBytes = 16 * 1024;
 
 export class Http2Transport {
   readonly #connection: Http2Connection;
@@ -41,13 +44,18 @@ export class Http2Transport {
   #receivedAtMs: number;
   #pinged = false;
   #flushScheduled = false;
+  /** The socket is not read while a chunk waits for its turn, or while the receiver has too much. */
+  #awaitsTurn = false;
+  #isPaused = false;
+  readonly #turns: SharedTurns | undefined;
   readonly #output: UnreadOutput;
   readonly #flushTask = (): void => {
     this.#flushScheduled = false;
     this.flush();
   };
 
-  constructor(connection: Http2Connection, socket: Duplex, clock: Clock, times: TransportTimes) {
+  constructor(connection: Http2Connection, socket: Duplex, clock: Clock, times: TransportTimes, turns?: SharedTurns) {
+    this.#turns = turns;
     this.#connection = connection;
     this.#socket = socket;
     this.#clock = clock;
@@ -73,7 +81,7 @@ export class Http2Transport {
     this.#connection.start();
     if (alreadyRead !== undefined && alreadyRead.length > 0) this.#read(alreadyRead);
     else this.flush();
-    socket.on('data', (chunk: Buffer) => this.#read(chunk));
+    socket.on('data', (chunk: Buffer) => this.#readInTurn(chunk));
     if (socket.destroyed) this.#lost(closedByPeer);
   }
 
@@ -82,6 +90,13 @@ export class Http2Transport {
     this.#handshake?.cancel();
     this.#handshake = undefined;
     if (this.#times.keepAliveMs > 0 && !this.#connection.closed) this.#watchSilence(this.#times.keepAliveMs);
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    if (isPaused) this.#socket.pause();
+    else if (!this.#awaitsTurn) this.#socket.resume();
   }
 
   /** Flushes at the end of this turn. */
@@ -111,6 +126,20 @@ export class Http2Transport {
     this.#writePending();
     this.#socket.end();
     this.#linger ??= this.#clock.after(lingerMs, () => this.#socket.destroy());
+  }
+
+  #readInTurn(chunk: Buffer): void {
+    if (this.#turns === undefined || chunk.length <= smallChunkBytes || this.#turns.hasRoom()) {
+      this.#read(chunk);
+      return;
+    }
+    this.#awaitsTurn = true;
+    this.#socket.pause();
+    this.#turns.runLater(() => {
+      this.#awaitsTurn = false;
+      this.#read(chunk);
+      if (!this.#isPaused) this.#socket.resume();
+    });
   }
 
   #read(chunk: Buffer): void {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { FairQueue, type Waiter } from '../../../server/auth/fair-queue.ts';
+import { PasswordQueue, type Waiter } from '../../../server/auth/password-queue.ts';
 import { type Hasher, Passwords } from '../../../server/auth/passwords.ts';
 import { testPasswords } from '../../harness/test-passwords.ts';
 
@@ -110,7 +110,7 @@ test('clients of one proxy take turns, and a guesser behind it is refused before
 });
 
 test('when the queue is full, the client with the most waiting jobs makes room', async (t) => {
-  const queue = new FairQueue({ jobsMax: 8, jobsOfClientMax: 6 });
+  const queue = new PasswordQueue({ jobsMax: 8, jobsOfClientMax: 6 });
   let finish = (): void => {};
   const first = queue.run(waiter('first', 'anna'), () => new Promise<void>((resolve) => (finish = resolve)));
   const results: string[] = [];
@@ -142,7 +142,7 @@ test('when the queue is full, the client with the most waiting jobs makes room',
 });
 
 test('the jobs of callers that have gone are left out', async (t) => {
-  const queue = new FairQueue({ jobsMax: 8, jobsOfClientMax: 8 });
+  const queue = new PasswordQueue({ jobsMax: 8, jobsOfClientMax: 8 });
   let isGone = false;
   const done: number[] = [];
   const gone = {

@@ -223,7 +223,11 @@ test('a keepalive stream ends with an error when the member cannot answer, and a
   const open = (): TestStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> => {
     const replica = { isLeading: false, renewLease: () => Promise.reject(apiError('stopped')) } as unknown as Replica;
     const callers = { admit: () => undefined };
-    const service = new LeaseService({ replica, callers } as unknown as LeaseParts);
+    const service = new LeaseService({
+      replica,
+      callers,
+      rounds: { forStream: () => () => undefined },
+    } as unknown as LeaseParts);
     return new TestStream((call, out) => service.leaseKeepAlive(call, out));
   };
   const asking = open();
@@ -234,4 +238,34 @@ test('a keepalive stream ends with an error when the member cannot answer, and a
   idle.halfClose();
   await new Promise(setImmediate);
   t.is(idle.error, undefined);
+});
+
+test('time in which the member was paused does not count for a lease', async (t) => {
+  const node = await TestNode.open();
+  const [renewed, silent] = [await node.grant(5), await node.grant(5)];
+  await node.clock.runFor(1_000);
+  node.clock.pause(60_000);
+  await node.clock.runFor(2_000);
+  t.is(await keepAlive(node, renewed.id), 5);
+  t.deepEqual(await leaseIds(node), [silent.id, renewed.id]);
+  await node.clock.runFor(2_000 + expiryBoundMs);
+  t.deepEqual(await leaseIds(node), [renewed.id]);
+});
+
+test('the routine keepalives of a fleet are answered together, and a first one at once', async (t) => {
+  const node = await TestNode.open();
+  const ids: bigint[] = [];
+  for (let each = 0; each < 200; each++) ids.push((await node.grant(60)).id);
+  const streams = [keepAlives(node), keepAlives(node)];
+  const answered = async (afterMs: number): Promise<number[]> => {
+    await node.clock.runFor(afterMs);
+    return streams.map((stream) => stream.take().length);
+  };
+  for (const [at, stream] of streams.entries()) stream.request({ id: ids[at]! });
+  t.deepEqual(await answered(1), [1, 1]);
+  await node.clock.runFor(5_000);
+  streams[0]!.request({ id: ids[0]! });
+  t.deepEqual(await answered(30), [0, 0]);
+  streams[1]!.request({ id: ids[1]! });
+  t.deepEqual(await answered(25), [1, 1]);
 });

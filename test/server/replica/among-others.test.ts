@@ -200,19 +200,20 @@ test('a new leader renews leases only after it has set the deadlines of all of t
     { ...emptyCommand, leaseGrant: { id: lease, ttl: 1_000 } },
     { ...emptyCommand, leaseCheckpoint: { term: 2, leases: [{ id: lease, remaining: 10 }] } },
   );
-  // The second of these waits for the store, and so does the read at the beginning of a renewal.
+  // The second of these waits for the store, and so does the first entry of the new term.
   node.gates.hold('write');
   await member.hearEntry(2, { ...emptyCommand, put });
   const index = await member.hearEntry(2, { ...emptyCommand, put });
   let ttl: number | null | undefined;
-  void replica.renewLease(lease).then((answer) => {
-    ttl = answer;
-  });
-  const { context } = await member.saidTo(leader, 'readRequest');
-  await member.hear(2, { kind: 'readAnswer', context, index });
+  // The node is stopped at the end, which rejects it.
+  replica.renewLease(lease).then(
+    (answer) => (ttl = answer),
+    () => {},
+  );
+  await member.saidTo(leader, 'keepAlive');
   await member.elect();
   node.gates.open('write');
-  await node.clock.settle();
+  await node.clock.runFor(300);
   t.deepEqual([raft.role, raft.log.appliedIndex, replica.isLeading], ['leader', index, false]);
   t.is(ttl, undefined);
 });
@@ -285,4 +286,25 @@ test('the others learn about a large deletion before the leader executes it', as
   t.is(store.liveKeys, 0);
   t.is(keysWhenTold, 3000);
   t.is((await member.saidTo(other, 'commit')).commit.index, raft.log.lastIndex);
+});
+
+test('a renewal does not wait for a leader that has been replaced', async (t) => {
+  const member = await AmongOthers.start();
+  const { node, third } = member;
+  await member.hearEntry(5);
+  const renewal = node.node.replica.renewLease(7n);
+  await member.saidTo(member.leader, 'keepAlive');
+  const previous = node.node.raft.log.last;
+  node.node.receive(third, {
+    kind: 'append',
+    previous,
+    entries: [],
+    commit: 0,
+    from: third,
+    to: node.node.identity.memberId,
+    term: 6,
+  });
+  const { id } = await member.saidTo(third, 'keepAlive');
+  node.node.receive(third, { kind: 'keepAliveDone', id, ttlSeconds: 15 });
+  t.is(await renewal, 15);
 });

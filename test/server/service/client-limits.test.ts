@@ -135,3 +135,12 @@ test('clients that use nothing any more take no memory for good', (t) => {
   t.true(clients.size < 2_000);
   t.is(clients.largest('streams'), 1);
 });
+
+test('a connection with few calls is served although another one of its client has reached the limit', async (t) => {
+  const node = await openNode({ requests: 20 });
+  const put = (call: Call) => node.service.put(PutRequest.create({ key: bytes('a') }), call);
+  const flood = Array.from({ length: 20 }, (_, at) => put({ ...from('10.0.0.1:1'), concurrentCalls: at + 1 }));
+  t.throws(() => put({ ...from('10.0.0.1:1'), concurrentCalls: 21 }), tooMany);
+  const agent = put({ ...from('10.0.0.1:2'), concurrentCalls: 1 });
+  await t.notThrowsAsync(node.clock.outcome(Promise.all([...flood, agent])));
+});

@@ -1,0 +1,66 @@
+// Puts the writes of clients through admission (common/serve/admission.ts), and charges every call to
+// its client. What a member proposes itself, Raft's messages and keepalives do not come here, so they
+// never wait for more than the window. Long reads take turns in read-turns.ts.
+
+import type { Call } from '../../common/api/call.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import type { Logger } from '../../common/log.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Admission } from '../../common/serve/admission.ts';
+import { baseCost, type Sizes, writeCostOf } from '../../common/serve/call-cost.ts';
+import type { Lessor } from '../lease/lessor.ts';
+import { keyRange } from '../mvcc/key-range.ts';
+import type { MvccStore } from '../mvcc/mvcc-store.ts';
+import type { ClientShares } from './client-shares.ts';
+import { decorated } from './decorated-service.ts';
+
+/** A range is counted up to here: it then takes the whole window anyway. */
+const countedKeysMax = 4_096;
+/** The log names the busiest client when this many calls wait, but not too often. */
+const crowdedCalls = 200;
+const linePeriodMs = 60_000;
+
+export interface AdmittedOptions {
+  readonly admission: Admission;
+  readonly shares: ClientShares;
+  readonly store: MvccStore;
+  readonly lessor: Lessor;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export function admittedService(service: Service, options: AdmittedOptions): Service {
+  const { admission, clock, log, shares } = options;
+  const sizes = sizesOf(options);
+  let nextLineMs = 0;
+  const complain = (): void => {
+    if (clock.monotonicMs() < nextLineMs) return;
+    nextLineMs = clock.monotonicMs() + linePeriodMs;
+    const { client, peer } = shares.busiest() ?? {};
+    log.warn('clients write more than the cluster can take: they take turns', { busiest: client, peer });
+  };
+  return decorated(service, {
+    stream: (open) => open,
+    unary: (handler, name) => {
+      const costOf = writeCostOf(name, sizes);
+      return (request: unknown, call: Call) => {
+        const cost = costOf?.(request as never);
+        shares.charge(call, cost ?? baseCost);
+        if (cost === undefined) return handler(request, call);
+        if (admission.waiting >= crowdedCalls) complain();
+        return admission.run(call, cost, () => handler(request, call));
+      };
+    },
+  });
+}
+
+function sizesOf({ lessor, store }: AdmittedOptions): Sizes {
+  return {
+    keysIn({ key, rangeEnd }) {
+      let keys = 0;
+      store.keys.visit(keyRange(key, rangeEnd), () => ++keys < countedKeysMax);
+      return keys;
+    },
+    keysOfLease: (id) => lessor.lookup(id)?.keys.size ?? 0,
+  };
+}
