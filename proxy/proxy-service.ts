@@ -11,6 +11,7 @@ import type { OpenStream } from '../common/client/service-stream.ts';
 import { forwardCall } from './forwarded-call.ts';
 import { CallerGroups } from './front/caller-groups.ts';
 import { ClientKeepalives } from './front/client-keepalives.ts';
+import { ProxyAdmission } from './front/proxy-admission.ts';
 import { RangeCache } from './front/range-cache.ts';
 import { ResponseObserver } from './front/response-observer.ts';
 import { SeenRevisions } from './front/seen-revisions.ts';
@@ -44,6 +45,7 @@ export function createProxyService(options: ProxyServiceOptions): ProxyService {
       hub.distrust();
     },
   });
+  const admission = new ProxyAdmission();
   const forwarded = Object.values<Method>(methods).map((method) => {
     const name = method.name as MethodName;
     // The rows of the table have lost their types; `Service` guarantees that each name is a method
@@ -51,7 +53,7 @@ export function createProxyService(options: ProxyServiceOptions): ProxyService {
     const handler =
       method.requestStream || method.responseStream
         ? forwardStream(name, options)
-        : forwardUnary(name, { ...options, observer, seen });
+        : forwardUnary(name, { ...options, admission, observer, seen });
     return [name, handler];
   });
   const service = Object.fromEntries(forwarded) as Service;
@@ -74,12 +76,14 @@ export function createProxyService(options: ProxyServiceOptions): ProxyService {
 }
 
 interface UnaryOptions extends ProxyServiceOptions {
+  readonly admission: ProxyAdmission;
   readonly observer: ResponseObserver;
   readonly seen: SeenRevisions;
 }
 
 function forwardUnary(name: MethodName, options: UnaryOptions): UnaryCall {
-  const { upstream, metrics, readTimeoutMs, observer, seen } = options;
+  const { upstream, metrics, readTimeoutMs, admission, observer, seen } = options;
+  const admit = admission.forMethod(name);
   const callUpstream = upstream[name] as unknown as UnaryCall;
   const timeoutMaxMs = blocking.has(name) ? undefined : readTimeoutMs;
   const succeeded = metrics.calls(name, Status.OK);
@@ -87,7 +91,8 @@ function forwardUnary(name: MethodName, options: UnaryOptions): UnaryCall {
     const { peer } = call;
     const seenRevision = seen.of(peer);
     try {
-      const response = await callUpstream(request, forwardCall(call, options.name, timeoutMaxMs));
+      const forward = (): MaybePromise<unknown> => callUpstream(request, forwardCall(call, options.name, timeoutMaxMs));
+      const response = await (blocking.has(name) ? forward() : admit(request, call, forward));
       succeeded.increment();
       observer.observe(name, request, response, { peer, seenRevision });
       return response;
