@@ -11,7 +11,7 @@ import {
 } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
-import { serverFacts } from '../../common/client/server-facts.ts';
+import { serverFacts, serverMetrics } from '../../common/client/server-facts.ts';
 import { lookUpHost } from '../../common/host/look-up-host.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
@@ -32,6 +32,7 @@ import {
 } from '../doctor/cluster-findings.ts';
 import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
+import { loadFindings, type MemberMetrics } from '../doctor/load-findings.ts';
 import { nodeFindings, serviceFindings } from '../doctor/loss-findings.ts';
 import { namesakeFindings } from '../doctor/namesake-findings.ts';
 import { refusalAdvice } from '../doctor/refusals.ts';
@@ -109,12 +110,23 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
     const versions = etcdVersions(asked, statuses);
     return [
       ...memberFindings(statuses, session.clock.wallMs()),
+      ...(versions.length === 0 ? loadFindings(await memberMetrics(session, statuses)) : []),
       ...etcdVersionFindings(versions),
       ...(versions.length === 0 ? [] : await historyFindings(session, client)),
     ];
   } catch (error) {
     return unlistedFindings(asked, error);
   }
+}
+
+function memberMetrics({ global }: Session, asked: readonly AskedMember[]): Promise<MemberMetrics[]> {
+  const tls = readClientTls(global);
+  const running = asked.filter(
+    ({ member, status }) => member.clientUrls.length > 0 && (!(status instanceof Error) || isDenied(status)),
+  );
+  return Promise.all(
+    running.map(async ({ member }) => ({ member: member.name, text: await serverMetrics(member.clientUrls[0]!, tls) })),
+  );
 }
 
 function isLearner(status: StatusResponse | Error): boolean {

@@ -1,5 +1,5 @@
 // Adapter: what one HTTP request to an endpoint tells: the clock of the server, when its
-// certificate ends, and which release of Rollcall or etcd it runs.
+// certificate ends, which release of Rollcall or etcd it runs, and its metrics.
 
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -18,10 +18,41 @@ export interface ServerFacts {
 }
 
 const timeoutMs = 3_000;
-const answerBytesMax = 16_384;
+const answerBytesMax = 1024 * 1024;
 
 /** Never rejects: what is unknown is missing. */
-export function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFacts> {
+export async function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFacts> {
+  const { answer, certificateEndsMs } = await ask(endpoint, tls, { line: 'GET /version HTTP/1.1', isComplete });
+  const clockMs = Date.parse(/\r\ndate: ([^\r]+)\r\n/i.exec(answer)?.[1] ?? '');
+  const release = /"rollcall":"([^"]+)"/.exec(answer)?.[1];
+  const etcdVersion = release !== undefined ? undefined : /"etcdserver":"([^"]+)"/.exec(answer)?.[1];
+  return {
+    ...(Number.isNaN(clockMs) ? {} : { clockMs }),
+    ...(certificateEndsMs === undefined ? {} : { certificateEndsMs }),
+    ...(etcdVersion === undefined ? {} : { etcdVersion }),
+    ...(release === undefined ? {} : { release }),
+  };
+}
+
+/** The response to a request for the metrics, with its head; empty if there is none. Never rejects. */
+export async function serverMetrics(endpoint: string, tls: ClientTls): Promise<string> {
+  // HTTP/1.0 has no chunks, which could split a line.
+  const { answer } = await ask(endpoint, tls, { line: 'GET /metrics HTTP/1.0', isComplete: () => false });
+  return Buffer.from(answer, 'latin1').toString();
+}
+
+interface Question {
+  readonly line: string;
+  readonly isComplete: (answer: string) => boolean;
+}
+
+interface Reply {
+  /** In latin1. */
+  readonly answer: string;
+  readonly certificateEndsMs: number | undefined;
+}
+
+function ask(endpoint: string, tls: ClientTls, { isComplete, line }: Question): Promise<Reply> {
   return new Promise((resolve) => {
     const { host, port, path, scheme, authority } = parseEndpoint(endpoint, tls.isAsked ? 'https' : 'http');
     const place = path === undefined ? { host, port } : { path };
@@ -34,20 +65,12 @@ export function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFac
     const finish = (): void => {
       clearTimeout(timer);
       socket.destroy();
-      const clockMs = Date.parse(/\r\ndate: ([^\r]+)\r\n/i.exec(answer)?.[1] ?? '');
-      const release = /"rollcall":"([^"]+)"/.exec(answer)?.[1];
-      const etcdVersion = release !== undefined ? undefined : /"etcdserver":"([^"]+)"/.exec(answer)?.[1];
-      resolve({
-        ...(Number.isNaN(clockMs) ? {} : { clockMs }),
-        ...(certificateEndsMs === undefined ? {} : { certificateEndsMs }),
-        ...(etcdVersion === undefined ? {} : { etcdVersion }),
-        ...(release === undefined ? {} : { release }),
-      });
+      resolve({ answer, certificateEndsMs });
     };
     const timer = setTimeout(finish, timeoutMs);
     socket.once(scheme === 'https' ? 'secureConnect' : 'connect', () => {
       if (scheme === 'https') certificateEndsMs = Date.parse((socket as TLSSocket).getPeerCertificate().valid_to);
-      socket.write(`GET /version HTTP/1.1\r\nHost: ${authority}\r\nConnection: close\r\n\r\n`);
+      socket.write(`${line}\r\nHost: ${authority}\r\nConnection: close\r\n\r\n`);
     });
     socket.on('data', (chunk: Buffer) => {
       answer += chunk.toString('latin1');
