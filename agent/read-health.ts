@@ -25,7 +25,7 @@ export interface HealthSources {
 export function healthReader({ node: ownNode, service: localService, catalog }: HealthSources): ReadHealth {
   const found = new Map<string, FoundInstance>();
   return async ({ node = ownNode, service }) => {
-    if (service === undefined) return nodeHealth(await catalog('nodes'), node);
+    if (service === undefined) return nodeHealth(await catalog({ node, isTyped: true }), node);
     if (node.toLowerCase() === ownNode.toLowerCase()) return localHealth(service, localService);
     const registry = await catalog();
     const key = JSON.stringify([node, service]);

@@ -5,7 +5,7 @@
 import type { Clock } from '../common/runtime/clock.ts';
 import type { RegistryView } from '../dashboard/dashboard.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import type { Freshness, Need } from '../registry/catalog/source.ts';
+import type { Freshness, Need, ServiceNeed } from '../registry/catalog/source.ts';
 import type { HostRegistry } from '../registry/host-registry.ts';
 import { type Listing, settled, type Unavailable } from '../registry/resolve/resolution.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
@@ -85,8 +85,8 @@ export class RegistryReader implements RegistryView {
     const deadlineMs = this.#clock.monotonicMs() + ownWaitMs;
     if (this.#own?.isPending === true) await this.#ownWritten();
     if (this.lostForMs > 0 || this.#hasOwn(need)) return;
-    // The directory of names may not have a service that was just registered.
-    await this.#listed(typeof need === 'string' ? need : { ...need, exists: true });
+    // The keeper's lists may not have a service that was just registered.
+    await this.#listed(isService(need) ? { ...need, exists: true } : need);
     await this.#until(() => this.#hasOwn(need), deadlineMs);
   }
 
@@ -124,7 +124,7 @@ export class RegistryReader implements RegistryView {
     if (own === undefined) return true;
     if (this.#registry.isWhole || need === 'everything') return this.catalog.revision >= own.revision;
     // The revision of a part stands still while other services change.
-    return typeof need === 'string' || this.#registry.revisionOf(need.service) >= own.revisionOf(need.service);
+    return !isService(need) || this.#registry.revisionOf(need.service) >= own.revisionOf(need.service);
   }
 
   async #ownWritten(): Promise<void> {
@@ -158,4 +158,8 @@ export class RegistryReader implements RegistryView {
       this.#waiting.add(done);
     });
   }
+}
+
+function isService(need: Need): need is ServiceNeed {
+  return typeof need !== 'string' && 'service' in need;
 }

@@ -28,7 +28,7 @@ export function sessionChecks(node: string, own: OwnServices, registry: Registry
       const isSame = (other: string): boolean => other.toLowerCase() === name.toLowerCase();
       if (isSame(node)) return node;
       // Sessions can be listed without the registry.
-      const catalog = await registry.current('nodes').catch(() => undefined);
+      const catalog = await registry.current({ node: name, isTyped: true }).catch(() => undefined);
       const known = catalog?.node(name)?.name;
       return known !== undefined && isSame(known) ? known : name;
     },

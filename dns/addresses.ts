@@ -48,6 +48,8 @@ function ownAddresses({ bootstrap, registry }: Sources, labels: readonly string[
   }
   const isMember = labels.length === 2 && (kind === 'peer' || kind === 'client');
   const address = isMember ? bootstrap.address(kind, first) : undefined;
-  const node = kind === 'node' ? registry.list('nodes')?.nodeNamed(labels.slice(0, -1).join('.'))?.address : undefined;
+  const nodeName = labels.slice(0, -1).join('.');
+  const nodes = kind === 'node' ? registry.list({ node: nodeName, isTyped: true }) : undefined;
+  const node = nodes?.nodeNamed(nodeName)?.address;
   return [address, node].filter((each) => each !== undefined);
 }

@@ -115,7 +115,7 @@ function nodeOwner(sources: Sources, name: Name, labels: readonly string[]): Own
   const { zone, catalog, bootstrap, hosts } = sources;
   if (labels.length === 0) return emptyOwner(catalog);
   const nodeName = labels.join('.');
-  const nodes = sources.registry.list('nodes');
+  const nodes = sources.registry.list({ node: nodeName, isTyped: true });
   const node = nodes?.nodeNamed(nodeName);
   if (node === undefined) return nodes?.hasNodeBelow(nodeName) ? emptyOwner(catalog) : undefined;
   const ttl = zone.ttlSeconds;

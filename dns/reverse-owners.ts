@@ -2,12 +2,13 @@
 // or to an instance there if no node is registered. That name leads back to the address, which
 // programs check. All other reverse names are not ours: the recursor may know them.
 //
-// A host that follows only some services reads all of them for a private address. Programs look up
+// A host that follows only some services asks the cluster about a private address. Programs look up
 // public addresses all the time, so for those it uses what it has.
 
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { dnsNamesOf } from '../registry/catalog/node-index.ts';
 import { instanceLabel, labelOfService } from '../registry/model/dns-label.ts';
+import { isServing } from '../registry/model/instance.ts';
 import { byId } from '../registry/resolve/selector.ts';
 import { labelsAbove, type Name, nameFromText, nameOctetsMax, nameOf } from './name.ts';
 import { bare, type Owner, owner, type Sources } from './owner.ts';
@@ -25,12 +26,11 @@ export function reverseOwner(sources: Sources, name: Name): Owner | undefined {
   const address = reversedAddress(name);
   if (address === undefined || isEverywhere(address)) return undefined;
   const { zone, registry } = sources;
-  const catalog = registry.list(
-    ownNetworks.some((network) => isInNetwork(address, network)) ? 'everything' : 'routing',
-  );
+  const catalog = registry.list(ownNetworks.some((network) => isInNetwork(address, network)) ? { address } : 'routing');
   const [occupant] = catalog?.at(address) ?? [];
   if (catalog === undefined || occupant === undefined) return undefined;
-  return owner(catalog, (type) => {
+  // The result of a lookup never changes, so answers from it must not be cached.
+  return owner(catalog === sources.catalog ? catalog : undefined, (type) => {
     if (type === RecordType.SOA) return bare([soaRecord(zone, name, catalog.revision, zone.ttlSeconds)], type);
     const target = type === RecordType.PTR ? nameAt(sources, catalog, address) : undefined;
     return target === undefined ? [] : bare([pointerRecord(name, zone.ttlSeconds, target)], type);
@@ -61,7 +61,7 @@ export function isLoopback(address: Buffer): boolean {
 }
 
 /** Always the same name while the registry is unchanged, because logs and access rules use it. */
-function nameAt({ zone, registry }: Sources, catalog: Catalog, address: Buffer): Name | undefined {
+function nameAt({ catalog: followed, registry, zone }: Sources, catalog: Catalog, address: Buffer): Name | undefined {
   const nodes: Name[] = [];
   const instances: Name[] = [];
   for (const occupant of catalog.at(address)) {
@@ -75,8 +75,9 @@ function nameAt({ zone, registry }: Sources, catalog: Catalog, address: Buffer):
     } else {
       const { instance } = occupant.member;
       const [label, service] = [instanceLabel(instance), labelOfService(instance.service)];
-      if (registry.select(service, byId(label)).serving.length > 0)
-        instances.push(nameOf(label, service) + zone.instances);
+      const isReturned =
+        catalog === followed ? registry.select(service, byId(label)).serving.length > 0 : isServing(instance);
+      if (isReturned) instances.push(nameOf(label, service) + zone.instances);
     }
   }
   return least(nodes) ?? least(instances);

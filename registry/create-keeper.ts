@@ -6,6 +6,8 @@ import { ForgetDrains } from './keeper/forget-drains.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
 import type { KeeperTask } from './keeper/keeper-task.ts';
+import { ListAddresses } from './keeper/list-addresses.ts';
+import { ListLabels } from './keeper/list-labels.ts';
 import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { failsCheck } from './keeper/repeat-check.ts';
@@ -22,6 +24,8 @@ export function createKeeper(
     new ForgetDrains({ ...options, prefix }),
     new FailedHosts({ ...options, prefix }),
     new ListNames({ ...options, prefix }),
+    new ListLabels({ ...options, prefix }),
+    new ListAddresses({ ...options, prefix }),
     journalTask({ ...options, prefix, reach: probes.reach }),
   ];
   return new Keeper({ ...options, tasks });

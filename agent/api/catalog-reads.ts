@@ -4,7 +4,7 @@
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
 import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
-import type { Topic } from '../../registry/catalog/source.ts';
+import type { ServiceTopic } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { nodeNameOf } from '../../registry/model/node.ts';
@@ -198,7 +198,7 @@ export function subscribeTo(catalog: Catalog, { wakes }: CatalogRead, name: stri
 }
 
 /** What the catalog must have for the answer. */
-export function needOf({ wakes }: CatalogRead, name: string): Topic {
+export function needOf({ wakes }: CatalogRead, name: string): 'everything' | 'nodes' | ServiceTopic {
   if (wakes === 'service' || wakes === 'definition') return { service: name.replaceAll('/', '-') };
   return wakes !== 'node' && wakes.every((part) => part === 'nodes') ? 'nodes' : 'everything';
 }

@@ -3,7 +3,8 @@
 
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Selection } from '../../registry/catalog/selection.ts';
-import type { Need } from '../../registry/catalog/source.ts';
+import { type Need, type Source, singleNodesMax } from '../../registry/catalog/source.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
 import { type Query, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { byTagName, byTest, type Selector, wholeService } from '../../registry/resolve/selector.ts';
@@ -89,13 +90,12 @@ function serviceSource(registry: RegistrySource, { name, read }: Asked, query: Q
         (datacenter ?? resolver.home.datacenter) === resolver.home.datacenter ? { service } : 'routing',
       );
       // Instances are shown with their nodes and beside those that have failed, but can do without.
-      const context = (where: string | undefined): Promise<unknown>[] =>
-        (['nodes', { service, isFailed: true }] as const).map((need) =>
-          settled((mayWait) => resolver.list(need, where, mayWait)),
-        );
-      const [resolution] = await Promise.all([resolver.settle(query), ...context(datacenter)]);
+      const failed = settled((mayWait) => resolver.list({ service, isFailed: true }, datacenter, mayWait));
+      const [{ tiers }] = await Promise.all([resolver.settle(query), failed]);
+      const [first, ...others] = new Set(tiers.map(({ place }) => place.source));
       // A failover must not wait for them.
-      for (const tier of resolution.tiers.slice(1)) resolver.list('nodes', tier.datacenter, false);
+      for (const source of others) void readNodes(resolver, source, service);
+      if (first !== undefined) await readNodes(resolver, first, service);
       this.state();
     },
     state() {
@@ -109,6 +109,20 @@ function serviceSource(registry: RegistrySource, { name, read }: Asked, query: Q
     index: () => (datacenter === undefined ? resolver.indexOf(query) : indexOf(catalog, read, name)),
     subscribe: (listener) => resolver.subscribe(query, listener),
   };
+}
+
+/** Has the nodes of a service's instances followed, and waits for those that are new. */
+async function readNodes(resolver: Resolver, { catalog, name }: Source, service: string): Promise<void> {
+  const label = labelOfService(service);
+  const entries = [...(catalog.service(label)?.whole().members() ?? []), ...catalog.failed.instances(label)];
+  const nodes = [...new Set(entries.map(({ instance }) => instance.node))].filter((node) => node !== '');
+  const read = async (needs: readonly Need[]): Promise<void> => {
+    const unread = needs.filter((need) => resolver.list(need, name).kind === 'pending');
+    await Promise.all(unread.map((need) => settled((mayWait) => resolver.list(need, name, mayWait))));
+  };
+  if (nodes.length > singleNodesMax) return read(['nodes']);
+  await read(nodes.map((node) => ({ node })));
+  await read(nodes.filter((node) => catalog.node(node) === undefined).map((node) => ({ node, isFailed: true })));
 }
 
 function known<T extends { readonly kind: 'found' | 'absent' }>(resolver: Resolver, answer: T | Unavailable): T {

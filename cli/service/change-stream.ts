@@ -1,10 +1,10 @@
 // Follows the registry and delivers each change as an entry of the journal, without waiting for the
 // keeper to write it.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
+import { RangeRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
-import { ChangeReader } from '../../registry/journal/change-reader.ts';
+import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { registryPrefix } from '../../registry/model/keeper-keys.ts';
 import { registryRange } from '../../registry/model/key-layout.ts';
@@ -24,8 +24,11 @@ export async function followChanges(
   let watcher: Watcher;
   /** After this revision; 0: from now on. */
   const follow = async (revision: number): Promise<void> => {
-    const request = RangeRequest.create({ ...prefixRange(registryPrefix()), revision });
-    const { header, kvs } = await orExit(client.range(request, session.call()));
+    const success = withoutLists(prefixRange(registryPrefix())).map((range) =>
+      RequestOp.create({ requestRange: RangeRequest.create({ ...range, revision }) }),
+    );
+    const { header, responses } = await orExit(client.txn(TxnRequest.create({ success }), session.call()));
+    const kvs = responses.flatMap(({ responseRange }) => responseRange?.kvs ?? []);
     const reader = new ChangeReader(undefined, kvs);
     watcher = createWatcher(client, {
       clock,

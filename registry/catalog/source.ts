@@ -17,18 +17,38 @@ export interface ServiceTopic {
   readonly isFailed?: boolean;
 }
 
+/** Each costs a watch, so a reader that uses more follows all nodes. */
+export const singleNodesMax = 500;
+
+export interface NodeTopic {
+  /** As in the key of its record. */
+  readonly node: string;
+  /** Its record as a failed host is wanted instead. */
+  readonly isFailed?: boolean;
+}
+
 /** A part of the registry that can be followed. */
-export type Topic = 'everything' | 'nodes' | ServiceTopic;
+export type Topic = 'everything' | 'nodes' | ServiceTopic | NodeTopic;
+
+export interface NodeNeed extends NodeTopic {
+  /** A client has given the name, perhaps in another case or as a DNS label. */
+  readonly isTyped?: boolean;
+}
+
+/** The nodes and instances at an IP address of 4 or 16 octets. */
+export interface AddressNeed {
+  readonly address: Buffer;
+}
 
 export interface ServiceNeed extends ServiceTopic {
   /** The asker knows that the service exists. */
   readonly exists?: boolean;
-  /** The asker can do without: it waits only briefly, and believes the directory of names. */
+  /** The asker can do without: it waits only briefly, and believes the keeper's lists. */
   readonly isFallback?: boolean;
 }
 
 /** What a catalog must have for an answer. Every catalog has the `routing` table. */
-export type Need = 'everything' | 'nodes' | 'routing' | ServiceNeed;
+export type Need = 'everything' | 'nodes' | 'routing' | ServiceNeed | NodeNeed | AddressNeed;
 
 /** Why a datacenter cannot answer a question. */
 export interface Obstacle {
@@ -55,6 +75,8 @@ export interface Source {
   readonly problem: string | undefined;
   /** Undefined if the catalog has what is needed, and is not too old. Counts as a use. */
   obstacleTo(need: Need): Obstacle | undefined;
+  /** The catalog that has what is needed, if that is not `catalog`. It does not change. */
+  catalogFor?(need: Need): Catalog | undefined;
   /** Why there may be instances that the catalog lacks. `isEmpty`: it has none that fits at all. */
   doubtAbout(need: ServiceNeed, isEmpty: boolean): Obstacle | undefined;
   /** Has the topic followed until the result is called. */

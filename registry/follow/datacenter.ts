@@ -173,6 +173,10 @@ export class Datacenter implements Source {
     return this.#obstacle('unread', possession === 'reads' ? need : undefined);
   }
 
+  catalogFor(need: Need): Catalog | undefined {
+    return typeof need !== 'string' && 'address' in need ? this.#feed?.partial?.catalogAt(need.address) : undefined;
+  }
+
   doubtAbout(need: ServiceNeed, isEmpty: boolean): Obstacle | undefined {
     const { complete, silent } = this.catalog;
     if (silent?.isWaiting === true && silent.names.has(labelOfService(need.service))) {
@@ -236,7 +240,7 @@ export class Datacenter implements Source {
     if (need === 'routing') return 'has';
     const partial = this.#feed?.partial;
     if (partial !== undefined) return partial.possession(need);
-    return this.coverage.isWhole || this.coverage.has(keyOfTopic(need)) ? 'has' : 'lacks';
+    return this.coverage.isWhole || this.coverage.has(keyOfNeed(need)) ? 'has' : 'lacks';
   }
 
   /** `awaited`: given if the obstacle may soon be gone. */
@@ -248,7 +252,7 @@ export class Datacenter implements Source {
 
   #wait(cause: Obstacle['cause'], need: Need): Promise<boolean> {
     const maxMs = isFallback(need) ? fallbackMsMax : waitMsMax;
-    const key = `${cause} ${maxMs} ${need === 'routing' ? '' : keyOfTopic(need)}`;
+    const key = `${cause} ${maxMs} ${keyOfNeed(need)}`;
     const obstacle = (): Obstacle | undefined =>
       cause === 'undecided' ? this.doubtAbout(need as ServiceNeed, false) : this.obstacleTo(need);
     return this.#waits
@@ -350,7 +354,15 @@ function freshnessOf(ages: readonly LayoutAge[]): Freshness {
 }
 
 function isFallback(need: Need): boolean {
-  return typeof need !== 'string' && need.isFallback === true;
+  return typeof need !== 'string' && 'service' in need && need.isFallback === true;
+}
+
+function keyOfNeed(need: Need): string {
+  if (need === 'routing') return '';
+  if (typeof need === 'string' || 'service' in need) return keyOfTopic(need);
+  return 'address' in need
+    ? `:address:${need.address.toString('hex')}`
+    : `${need.isTyped ? ':typed' : ''}${keyOfTopic(need)}`;
 }
 
 function ownLabels(entries: RestoredRegistry['entries'], { prefix }: KeyLayout): readonly string[] {

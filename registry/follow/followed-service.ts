@@ -1,35 +1,31 @@
 // Follows one service: its instances, its held records and its marks of drained instances. These
 // are three watches, and etcd does not order watches. So only what is safe in any order is passed on
-// at once: a newer record of an instance, and a new mark. Every other event raises a doubt about its
-// slot, and one transaction then reads everything about that slot at one revision.
+// at once: a newer record of an instance, and a new mark. A deletion waits for the keeper's word in the
+// record of the label. What that does not settle raises a doubt about its slot, and one transaction
+// then reads everything about that slot at one revision (slot-reads.ts).
 //
-// Worked example: revision 9 deletes web-1 of lease 1f -> web-1 stays, in doubt. The record of
-// lease 1f existed at 8 and not at 9, so it has expired. The keeper's progress is 7 -> ask again.
-// Then there is a held record -> web-1 is held. Or the progress is 9 without one -> web-1 is deleted.
+// Worked example: revision 9 deletes web-1 -> web-1 stays. The label says `decided` = 9 -> web-1 is
+// deleted. Or a held record arrives -> the slot is read, and web-1 is held.
 
 import { isApiError } from '../../common/api/errors.ts';
 import * as m from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
-import { copyOfKeyValue } from '../../common/client/event-copy.ts';
+import { backoffMs } from '../../common/client/backoff.ts';
 import type { Mirror, MirrorOptions } from '../../common/client/mirror.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { requireLeader } from '../../common/client/watcher.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { type KeeperState, spentAfter, type Wait } from '../catalog/keeper-patience.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import { heldPrefix } from '../model/held-record.ts';
-import { progressKey } from '../model/keeper-keys.ts';
 import { parseInstance, servicePrefix } from '../model/key-layout.ts';
 import { leaseRecordKey } from '../model/lease-record.ts';
-import { progressOf } from '../model/progress.ts';
+import type { LabelRecord } from '../model/service-labels.ts';
+import { readSlots, type SlotQuestion, type SlotState, type SlotStates, slotsPerCall } from './slot-reads.ts';
 
-/** Five reads for each, within etcd's 128 operations. */
-const slotsPerCall = 25;
-const timeoutMs = 5_000;
+/** Between reads of a slot that stays in doubt. If the keeper writes labels, they are only a fallback. */
 const pauses = { minMs: 50, maxMs: 1_000 } as const;
+const fallbackMs = 1_500;
 
 export type OpenMirror = (options: Pick<MirrorOptions, 'prefix' | 'range' | 'onSnapshot' | 'onChange'>) => Mirror;
 
@@ -40,6 +36,11 @@ export interface FollowedServiceOptions {
   readonly holdsExpired: boolean;
   readonly service: Service;
   readonly keeperState: () => KeeperState;
+  /** Whether keepers write the record of its label, and that record. */
+  readonly hasLabel: () => boolean;
+  readonly label: () => LabelRecord | undefined;
+  /** Takes one read from the budget of this host; false if there is none left. */
+  readonly mayRead: () => boolean;
   readonly open: OpenMirror;
   /** From `isLoaded` on. The first call has all contents, and may have no events. */
   readonly onChange: (events: readonly m.Event[], isFirst: boolean) => void;
@@ -68,6 +69,13 @@ interface Doubt {
   readonly deletion: Deletion | undefined;
 }
 
+/** What has been deleted in a slot that is not in doubt, and waits for the keeper's word. */
+interface Awaited {
+  readonly deletion?: Deletion | undefined;
+  /** The revision at which its mark was deleted. */
+  readonly unmarkedAt?: number | undefined;
+}
+
 export class FollowedService {
   isLoaded = false;
   readonly name: string;
@@ -80,17 +88,17 @@ export class FollowedService {
   readonly #doubts = new Map<Slot, Doubt>();
   /** The doubts that do not wait for `#retry`. */
   readonly #due = new Set<Slot>();
-  readonly #backoff: Backoff;
+  readonly #awaited = new Map<Slot, Awaited>();
+  #retries = 0;
   #events: m.Event[] = [];
   #retry: Timer | undefined;
   #isAsking = false;
   #isClosed = false;
 
   constructor(options: FollowedServiceOptions) {
-    const { holdsExpired, name, prefix, random } = options;
+    const { holdsExpired, name, prefix } = options;
     this.#options = options;
     this.name = name;
-    this.#backoff = createBackoff({ ...pauses, random });
     const [instances, held, marks] = [servicePrefix, heldPrefix, drainedPrefix].map((of) =>
       Buffer.from(of(name, prefix)),
     );
@@ -103,7 +111,12 @@ export class FollowedService {
         (slot, kv) => this.#put(slot, kv),
         (slot, revision, isUnseen) => this.#deleted(slot, revision, isUnseen),
       ),
-      this.#follow(marks!, this.#marks, (slot, kv) => this.#marked(slot, kv), doubt),
+      this.#follow(
+        marks!,
+        this.#marks,
+        (slot, kv) => this.#marked(slot, kv),
+        (slot, revision, isUnseen) => this.#unmarked(slot, revision, isUnseen),
+      ),
       ...(holdsExpired ? [this.#follow(held!, this.#shown, doubt, doubt)] : []),
     ];
   }
@@ -111,7 +124,7 @@ export class FollowedService {
   /** Every registration and deregistration up to this revision has been passed on. */
   get revision(): number {
     let { revision } = this.#mirrors[0]!;
-    for (const { deletion } of this.#doubts.values()) {
+    for (const { deletion } of [...this.#doubts.values(), ...this.#awaited.values()]) {
       if (deletion?.record !== undefined) revision = Math.min(revision, deletion.revision - 1);
     }
     return revision;
@@ -119,6 +132,13 @@ export class FollowedService {
 
   contents(): readonly m.KeyValue[] {
     return [...this.#shown.values(), ...this.#marks.values()];
+  }
+
+  /** The record of its label has changed. */
+  labelChanged({ decided }: LabelRecord): void {
+    for (const [slot, { deletion }] of this.#doubts)
+      if ((deletion?.revision ?? decided + 1) <= decided) this.#doubt(slot);
+    this.#go();
   }
 
   /** Stops, and returns the events that take the service out of the catalog. */
@@ -164,17 +184,26 @@ export class FollowedService {
     const isNewest = kv.modRevision >= (this.#shown.get(slot)?.modRevision ?? 0);
     if (isNewest) this.#set(slot, kv, this.#marks.get(slot));
     if (!isNewest || this.#doubts.has(slot)) this.#doubt(slot, { deletion: undefined });
+    else this.#await(slot, { deletion: undefined });
   }
 
   #marked(slot: Slot, kv: m.KeyValue): void {
     this.#set(slot, this.#shown.get(slot), kv);
     if (this.#doubts.has(slot)) this.#doubt(slot);
+    else this.#await(slot, { unmarkedAt: undefined });
+  }
+
+  /** The instance may have been deleted before its mark, and must then not return in between. */
+  #unmarked(slot: Slot, revision: number, isUnseen: boolean): void {
+    if (!this.#shown.has(slot) && !this.#doubts.has(slot)) this.#set(slot, undefined, undefined, revision);
+    else if (this.#mayAwait(slot, isUnseen)) this.#await(slot, { unmarkedAt: revision });
+    else this.#doubt(slot);
   }
 
   #deleted(slot: Slot, revision: number, isUnseen: boolean): void {
     const { holdsExpired, prefix } = this.#options;
     const kv = this.#shown.get(slot);
-    const isKnown = this.#doubts.get(slot)?.deletion !== undefined;
+    const isKnown = this.#deletionOf(slot) !== undefined;
     if (kv === undefined || isKnown || kv.modRevision > revision || !startsWith(kv.key, this.#prefixes.instances)) {
       this.#doubt(slot);
       return;
@@ -182,16 +211,49 @@ export class FollowedService {
     const parsed = holdsExpired && kv.lease !== 0n ? parseInstance(kv.key, kv.value, prefix) : undefined;
     if (parsed !== undefined && 'instance' in parsed) {
       const record = Buffer.from(leaseRecordKey(parsed.instance.node, kv.lease, prefix));
-      this.#doubt(slot, { deletion: { revision, record, isUnseen, hasNoHistory: isUnseen, spent: 0 } });
+      const deletion = { revision, record, isUnseen, hasNoHistory: isUnseen, spent: 0 };
+      if (this.#mayAwait(slot, isUnseen)) this.#await(slot, { deletion });
+      else this.#doubt(slot, { deletion });
       return;
     }
     this.#set(slot, undefined, this.#marks.get(slot), revision);
     if (this.#doubts.has(slot)) this.#doubt(slot);
   }
 
-  #doubt(slot: Slot, doubt: Doubt = { deletion: this.#doubts.get(slot)?.deletion }): void {
+  #deletionOf(slot: Slot): Deletion | undefined {
+    return (this.#doubts.get(slot) ?? this.#awaited.get(slot))?.deletion;
+  }
+
+  #doubt(slot: Slot, doubt: Doubt = { deletion: this.#deletionOf(slot) }): void {
+    this.#awaited.delete(slot);
     this.#doubts.set(slot, doubt);
     this.#due.add(slot);
+  }
+
+  #mayAwait(slot: Slot, isUnseen: boolean): boolean {
+    const { hasLabel, keeperState } = this.#options;
+    return !isUnseen && !this.#doubts.has(slot) && hasLabel() && keeperState() === 'current';
+  }
+
+  #await(slot: Slot, change: Awaited): void {
+    const next = { ...this.#awaited.get(slot), ...change };
+    if (next.deletion === undefined && next.unmarkedAt === undefined) this.#awaited.delete(slot);
+    else this.#awaited.set(slot, next);
+  }
+
+  #takeDecisions({ decided, deleted, mustAsk }: LabelRecord): void {
+    const hasAllDeletions = this.#mirrors[0]!.revision >= deleted;
+    for (const [slot, { deletion, unmarkedAt }] of this.#awaited) {
+      const revision = deletion?.revision ?? unmarkedAt!;
+      if (revision > decided || (deletion === undefined && !hasAllDeletions)) continue;
+      if (mustAsk) {
+        this.#doubt(slot);
+        continue;
+      }
+      this.#awaited.delete(slot);
+      const kv = deletion === undefined ? this.#shown.get(slot) : undefined;
+      this.#set(slot, kv, unmarkedAt === undefined ? this.#marks.get(slot) : undefined, revision);
+    }
   }
 
   /** A mark comes before its instance and goes after it, so a drained one is never returned. */
@@ -212,87 +274,85 @@ export class FollowedService {
 
   /** Passes on what has changed, and asks about what is in doubt. */
   #go(): void {
+    const label = this.#awaited.size === 0 ? undefined : this.#options.label();
+    if (label !== undefined) this.#takeDecisions(label);
     const isFirst =
       !this.isLoaded && this.#mirrors.every(({ revision }) => revision > 0) && this.#due.size === 0 && !this.#isAsking;
     if (isFirst) this.isLoaded = true;
     if (isFirst || (this.isLoaded && this.#events.length > 0)) this.#options.onChange(this.#events.splice(0), isFirst);
     if (this.#isClosed || this.#isAsking) return;
-    if (this.#due.size > 0) void this.#askNext();
-    else if (this.#doubts.size === 0) this.#backoff.reset();
-    else this.#askLater();
+    if (this.#doubts.size + this.#awaited.size === 0) {
+      this.#retry?.cancel();
+      this.#retry = undefined;
+      this.#retries = 0;
+    } else if (this.#due.size > 0 && (!this.isLoaded || this.#options.mayRead())) void this.#askNext();
+    else this.#askLater(this.#due.size > 0);
   }
 
-  #askLater(): void {
-    this.#retry ??= this.#options.clock.after(this.#backoff.nextMs(), () => {
+  #askLater(isNeeded: boolean): void {
+    const { clock, hasLabel, random } = this.#options;
+    if (this.#retry !== undefined) return;
+    const pauseMs =
+      hasLabel() && !isNeeded ? fallbackMs * (1 + random.next()) : backoffMs(this.#retries++, { ...pauses, random });
+    // Those that come later have not waited for the keeper yet.
+    const awaited = [...this.#awaited];
+    this.#retry = clock.after(pauseMs, () => {
       this.#retry = undefined;
+      for (const [slot, then] of awaited) if (this.#awaited.get(slot) === then) this.#doubt(slot);
       for (const slot of this.#doubts.keys()) this.#due.add(slot);
       this.#go();
     });
   }
 
   async #askNext(): Promise<void> {
+    const { prefix, service } = this.#options;
     const asked: (readonly [Slot, Doubt])[] = [];
     for (const slot of this.#due) {
       this.#due.delete(slot);
       if (asked.push([slot, this.#doubts.get(slot)!]) === slotsPerCall) break;
     }
-    const reads = [
-      read(Buffer.from(progressKey(this.#options.prefix))),
-      ...asked.flatMap(([slot, doubt]) => this.#readsOf(slot, doubt)),
-    ];
     this.#isAsking = true;
-    const answer = await this.#read(reads).catch((error: Error) => error);
+    // A label may tell of a decision before the progress does.
+    const told = this.#options.label()?.decided ?? 0;
+    const questions = asked.map(([slot, doubt]) => this.#questionOf(slot, doubt));
+    const answer = await readSlots(service, prefix, questions).catch((error: Error) => error);
     this.#isAsking = false;
     if (this.#isClosed) return;
     if (answer instanceof Error) {
       const hasNoHistory = isApiError(answer, 'compacted') || isApiError(answer, 'futureRevision');
       for (const [, { deletion }] of hasNoHistory ? asked : [])
         if (deletion !== undefined) deletion.hasNoHistory = true;
-      this.#askLater();
+      this.#askLater(true);
       return;
     }
-    const [progress, ...found] = answer.responses.map(({ responseRange }) => responseRange?.kvs.map(copyOfKeyValue)[0]);
-    const store = {
-      revision: answer.header?.revision ?? 0,
-      decided: progress === undefined ? 0 : progressOf(progress.value),
-    };
-    for (const [slot, doubt] of asked) {
-      const kvs = found.splice(0, this.#readsOf(slot, doubt).length);
-      if (this.#doubts.get(slot) === doubt) this.#settle(slot, doubt, kvs, store);
+    const store = { ...answer, decided: Math.max(told, answer.decided || 0) };
+    for (const [at, [slot, doubt]] of asked.entries()) {
+      if (this.#doubts.get(slot) === doubt) this.#settle(slot, doubt, answer.states[at]!, store);
     }
     this.#go();
   }
 
-  async #read(success: m.RequestOp[]): Promise<m.TxnResponse> {
-    return this.#options.service.txn(
-      m.TxnRequest.create({ success }),
-      outgoingCall({ metadata: requireLeader, timeoutMs }),
-    );
-  }
-
-  #readsOf(slot: Slot, { deletion }: Doubt): readonly m.RequestOp[] {
+  #questionOf(slot: Slot, { deletion }: Doubt): SlotQuestion {
     const { instances, held, marks } = this.#prefixes;
-    const now = [instances, held, marks].map((prefix) => read(keyOf(prefix, slot)));
-    if (deletion?.record === undefined) return now;
-    if (deletion.hasNoHistory) return [...now, read(deletion.record)];
-    return [...now, read(deletion.record, deletion.revision - 1), read(deletion.record, deletion.revision)];
+    const deletedAt = deletion?.hasNoHistory ? undefined : deletion?.revision;
+    return {
+      keys: [keyOf(instances, slot), keyOf(held, slot), keyOf(marks, slot)],
+      lease: deletion?.record && { record: deletion.record, deletedAt },
+    };
   }
 
   #settle(
     slot: Slot,
     { deletion }: Doubt,
-    [instance, held, mark, ...records]: readonly (m.KeyValue | undefined)[],
-    store: { readonly revision: number; readonly decided: number },
+    { held, instance, mark, mayHaveExpired }: SlotState,
+    store: SlotStates,
   ): void {
-    const kv = instance ?? (this.#options.holdsExpired ? held : undefined);
-    if (
-      kv === undefined &&
-      deletion !== undefined &&
-      mayHaveExpired(records) &&
-      !(store.decided >= deletion.revision)
-    ) {
-      const atMs = this.#options.clock.monotonicMs();
-      deletion.spent = spentAfter(deletion, atMs - (deletion.askedAtMs ?? atMs), this.#options.keeperState());
+    const { clock, holdsExpired, keeperState } = this.#options;
+    const kv = instance ?? (holdsExpired ? held : undefined);
+    const isDecided = store.decided >= (deletion?.revision ?? 0);
+    if (kv === undefined && deletion !== undefined && mayHaveExpired && !isDecided) {
+      const atMs = clock.monotonicMs();
+      deletion.spent = spentAfter(deletion, atMs - (deletion.askedAtMs ?? atMs), keeperState());
       deletion.askedAtMs = atMs;
       deletion.record = undefined;
       if (deletion.spent < 1) return;
@@ -301,15 +361,6 @@ export class FollowedService {
     this.#due.delete(slot);
     this.#set(slot, kv, mark, store.revision);
   }
-}
-
-/** `records`: that of the lease before and after the deletion, or only as it is now, or nothing. */
-function mayHaveExpired(records: readonly (m.KeyValue | undefined)[]): boolean {
-  return records.at(-1) === undefined && (records.length < 2 || records[0] !== undefined);
-}
-
-function read(key: Buffer, revision = 0): m.RequestOp {
-  return m.RequestOp.create({ requestRange: m.RangeRequest.create({ key, revision }) });
 }
 
 function keyOf(prefix: Buffer, slot: Slot): Buffer {

@@ -8,7 +8,7 @@ import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { createMirror, type Mirror, type MirrorOptions } from '../../common/client/mirror.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { ServiceNeed, Topic } from '../catalog/source.ts';
+import { type AddressNeed, type Need, type NodeNeed, singleNodesMax, type Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { type Coverage, wholeKey } from './coverage.ts';
 import { MirrorSwitch, type Receiver } from './mirror-switch.ts';
@@ -19,7 +19,7 @@ import { keyOfTopic, type Subscriptions } from './subscriptions.ts';
 
 const sweepMs = 60_000;
 const recountMs = 3_600_000;
-/** Each costs three watches. A host that uses more follows everything. */
+/** Each costs four watches. A host that uses more follows everything. */
 const servicesMax = 200;
 
 export interface PartialFeedOptions extends Omit<MirrorOptions, keyof Receiver>, Receiver {
@@ -85,8 +85,10 @@ export class PartialFeed {
   }
 
   /** Counts as a use of the topic, unless it is a service that does not exist. */
-  possession(need: 'everything' | 'nodes' | ServiceNeed): Possession {
+  possession(need: Exclude<Need, 'routing'>): Possession {
     const { catalog, coverage, subscriptions } = this.#options;
+    if (typeof need !== 'string' && !('service' in need))
+      return 'node' in need ? this.#ofNode(need) : this.#ofAddress(need);
     const key = keyOfTopic(need);
     const missing = this.#isLost ? 'lacks' : 'reads';
     if (typeof need === 'string') {
@@ -96,15 +98,23 @@ export class PartialFeed {
     const label = need.isFailed === true ? labelOfService(need.service) : key;
     const names = this.#partial?.names;
     const isPresent = catalog.service(label) !== undefined;
-    if (isPresent || need.exists === true || subscriptions.wasUsed(label) || names?.isListed(label) === true) {
+    if (isPresent || need.exists === true || subscriptions.wasUsed(label) || (names?.namesOf(label).length ?? 0) > 0) {
       subscriptions.use(need, key);
     }
     // Another spelling of the name may be on its way.
     if (coverage.has(key)) return !isPresent && this.#partial?.isReading(label) && !this.#isLost ? 'reads' : 'has';
     if (names === undefined || !this.#partial!.isLoaded || subscriptions.wasUsed(key)) return missing;
-    if (need.isFallback === true && names.hasAll) return 'has';
-    if (this.#isLost || subscriptions.has(key)) return missing;
-    return ({ absent: 'has', asked: 'reads', unknown: 'lacks' } as const)[names.lookFor(need.service)];
+    const { directory } = this.#partial!;
+    const isFallback = need.isFallback === true;
+    if (isFallback && directory.hasAll && directory.namesOf(label)?.length === 0) return 'has';
+    if (subscriptions.has(key)) return missing;
+    if (this.#isLost) return isFallback && directory.hasAll && directory.mayExist(label) === false ? 'has' : missing;
+    return ({ absent: 'has', asked: 'reads', unknown: 'lacks' } as const)[names.lookFor(need.service, isFallback)];
+  }
+
+  /** What `possession` has found at an address; undefined if the catalog has it. */
+  catalogAt(address: Buffer): Catalog | undefined {
+    return this.#options.coverage.isWhole ? undefined : this.#partial?.addresses.found(address);
   }
 
   close(): void {
@@ -122,6 +132,25 @@ export class PartialFeed {
   get #anyPartial(): PartialMirror | undefined {
     const { next } = this.#mirrors;
     return next instanceof PartialMirror ? next : this.#partial;
+  }
+
+  #ofNode({ isFailed = false, isTyped, node }: NodeNeed): Possession {
+    const { catalog, coverage, subscriptions } = this.#options;
+    const key = keyOfTopic({ node, isFailed });
+    if (!subscriptions.has(key) && subscriptions.nodeCount >= singleNodesMax) return this.possession('nodes');
+    subscriptions.use({ node, isFailed }, key);
+    if (!coverage.has(key) && !coverage.has(keyOfTopic('nodes'))) return this.#isLost ? 'lacks' : 'reads';
+    // Only the list of all nodes shows other spellings.
+    return isTyped === true && catalog.node(node)?.name !== node ? this.possession('nodes') : 'has';
+  }
+
+  #ofAddress({ address }: AddressNeed): Possession {
+    const partial = this.#partial;
+    if (this.#options.coverage.isWhole) return 'has';
+    if (partial?.isLoaded !== true || this.#isLost) return this.#isLost ? 'lacks' : 'reads';
+    if (!partial.directory.has('addresses')) return 'lacks';
+    const occupants = partial.addresses.lookFor(address);
+    return occupants === 'asked' ? 'reads' : occupants === 'unknown' ? 'lacks' : 'has';
   }
 
   #load(kvs: readonly KeyValue[], revision: number): void {
@@ -173,7 +202,8 @@ export class PartialFeed {
   }
 
   #follow(topic: Topic): void {
-    if (topic === 'everything' || (topic !== 'nodes' && this.#options.subscriptions.serviceCount > servicesMax)) return;
+    if (topic === 'everything' || (isOfService(topic) && this.#options.subscriptions.serviceCount > servicesMax))
+      return;
     this.#anyPartial?.follow(topic);
   }
 
@@ -181,7 +211,9 @@ export class PartialFeed {
   #sweep(): void {
     const { catalog, clock, coverage, mode, subscriptions } = this.#options;
     const ended = this.#isLost ? [] : subscriptions.sweep();
-    if (ended.length > 0) this.#anyPartial?.drop(ended);
+    if (ended.length > 0)
+      this.#anyPartial?.drop(ended, (service) => topicsOf(service).some((it) => subscriptions.has(keyOfTopic(it))));
+    this.#partial?.directory.sweep();
     // Those that found no room before.
     for (const topic of ended.length > 0 ? subscriptions.topics() : []) this.#follow(topic);
     if (mode === 'auto' && coverage.isWhole) {
@@ -219,11 +251,13 @@ export class PartialFeed {
       onDirectory: () => {
         for (const topic of subscriptions.topics()) this.#follow(topic);
       },
+      onNames: (label) => {
+        const keys = topicsOf(label).map(keyOfTopic);
+        for (const key of keys) if (subscriptions.has(key)) this.#follow(subscriptions.topicOf(key));
+      },
       onFound: (service, isAsked) => {
         if (isAsked) subscriptions.use({ service });
-        for (const topic of [{ service }, { service, isFailed: true }]) {
-          if (subscriptions.has(keyOfTopic(topic))) this.#follow(topic);
-        }
+        for (const topic of topicsOf(service)) if (subscriptions.has(keyOfTopic(topic))) this.#follow(topic);
       },
       onLookedFor: () => loads.after(onRead),
       onCoverage: (label, revision) => {
@@ -241,4 +275,12 @@ export class PartialFeed {
     });
     return partial;
   }
+}
+
+function topicsOf(service: string): readonly Topic[] {
+  return [{ service }, { service, isFailed: true }];
+}
+
+function isOfService(topic: Topic): boolean {
+  return typeof topic !== 'string' && 'service' in topic;
 }

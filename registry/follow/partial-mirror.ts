@@ -1,26 +1,36 @@
 // A mirror of a part of the registry. To its receiver it looks like the mirror of the whole: one
-// snapshot, then changes. It always follows the directory of names, the keeper's key, the format,
-// drained nodes, and datacenters and policies; services and nodes are added on demand.
+// snapshot, then changes. It always follows the keeper's key, the format, drained nodes, and
+// datacenters and policies; services and nodes are added on demand.
 
-import { Event, EventEventType, KeyValue } from '../../common/api/generated/messages.ts';
+import { type Event, KeyValue } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
 import { silentLogger } from '../../common/log.ts';
+import { TokenBucket } from '../../common/wire/http2/token-bucket.ts';
 import type { KeeperState } from '../catalog/keeper-patience.ts';
 import { deletion } from '../catalog/silent-instances.ts';
-import type { ServiceTopic, Topic } from '../catalog/source.ts';
+import type { NodeTopic, ServiceTopic, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { drainedNodesPrefix } from '../model/drained-instances.ts';
 import { failedNodesPrefix, failedPrefix } from '../model/failed-records.ts';
-import { isCatchingUp, keeperKey } from '../model/keeper-keys.ts';
+import { indexedKey, keeperKey } from '../model/keeper-keys.ts';
 import { formatKey } from '../model/key-format.ts';
-import { nodesPrefix } from '../model/key-layout.ts';
+import { nodeKey, nodesPrefix } from '../model/key-layout.ts';
 import { routingPrefix } from '../model/routing-keys.ts';
 import { namesPrefix } from '../model/service-names.ts';
+import { AddressFinder } from './address-finder.ts';
+import { CopiedKeys, oneKey, putEvent } from './copied-keys.ts';
 import { FollowedService, type OpenMirror } from './followed-service.ts';
 import { NameFinder, type NameFinderOptions } from './name-finder.ts';
+import { ServiceDirectory } from './service-directory.ts';
 import { keyOfTopic } from './subscriptions.ts';
+
+/** The reads that settle doubts about instances, for all services together. */
+const doubtReads = { burst: 100, perSecond: 10 } as const;
+/** In the place of the key of a topic: what is always followed. */
+const always = '';
 
 export interface PartialMirrorOptions extends MirrorOptions, Pick<NameFinderOptions, 'onFound' | 'onLookedFor'> {
   readonly service: Service;
@@ -29,16 +39,12 @@ export interface PartialMirrorOptions extends MirrorOptions, Pick<NameFinderOpti
   readonly isCandidate?: () => boolean;
   /** The directory has been read: the receiver now says what belongs to the snapshot. */
   readonly onDirectory: () => void;
+  /** The names of a label have been read, or have changed. */
+  readonly onNames: (label: string) => void;
   /** After the snapshot: `keysRead` has changed. `label`: the service that was read, if it is one. */
   readonly onCoverage: (label: string | undefined, revision: number) => void;
   /** The store counts its revisions from a lower one. The receiver must replace this mirror. */
   readonly onRestart: () => void;
-}
-
-/** Keys that are passed on as they are. */
-interface Copied {
-  readonly mirror: Mirror;
-  readonly kvs: Map<string, KeyValue>;
 }
 
 export class PartialMirror implements Mirror {
@@ -48,27 +54,50 @@ export class PartialMirror implements Mirror {
   isLoaded = false;
   /** The keys of the topics that the snapshot had. */
   keysOfSnapshot: readonly string[] = [];
+  readonly directory: ServiceDirectory;
   readonly names: NameFinder;
+  readonly addresses: AddressFinder;
   readonly #options: PartialMirrorOptions;
   readonly #stream: WatchStream;
   readonly #mirrors = new Set<Mirror>();
   /** By label, then by name. */
   readonly #services = new Map<string, Map<string, FollowedService>>();
-  /** By the key of their topic, then by prefix. The empty key has those that are always followed. */
-  readonly #copies = new Map<string, Map<string, Copied>>();
-  #hasDirectory = false;
+  readonly #copies: CopiedKeys;
+  readonly #reads: TokenBucket;
   #isClosed = false;
 
   constructor(options: PartialMirrorOptions) {
-    const { prefix } = options;
+    const { clock, log, onDirectory, onLookedFor, prefix } = options;
     this.#options = options;
     this.#stream = new WatchStream(options.service, { ...options, asksProgress: true });
-    this.names = new NameFinder({ ...options, onFound: (...found) => this.#isClosed || options.onFound(...found) });
-    for (const key of [keeperKey(prefix), formatKey(prefix)]) {
-      this.#copy('', key, { key: Buffer.from(key), rangeEnd: Buffer.from(`${key}\0`) });
-    }
-    for (const each of [routingPrefix(prefix), drainedNodesPrefix(prefix)]) this.#copy('', each);
-    this.#followDirectory();
+    this.#reads = new TokenBucket(doubtReads, clock.monotonicMs());
+    const open: OpenMirror = (mirrored) => this.#open(mirrored);
+    this.directory = new ServiceDirectory({
+      prefix,
+      clock,
+      open,
+      onReady: onDirectory,
+      onNames: (label, removed) => this.#namesChanged(label, removed),
+      onRecord: (label, record) => {
+        for (const followed of this.followed(label)) followed.labelChanged(record);
+      },
+      onHashes: onLookedFor,
+    });
+    const onFound: NameFinderOptions['onFound'] = (...found) => this.#isClosed || options.onFound(...found);
+    this.names = new NameFinder({ ...options, directory: this.directory, onFound });
+    this.addresses = new AddressFinder(options);
+    const ofKeeper = { key: Buffer.from(indexedKey('', prefix)), rangeEnd: oneKey(keeperKey(prefix)).rangeEnd };
+    this.#copies = new CopiedKeys({
+      // A host has many mirrors, so only this one logs.
+      open: (mirrored) => this.#open(mirrored, mirrored.range === ofKeeper ? log : silentLogger),
+      onChange: (events, range) => {
+        if (range === ofKeeper) this.directory.see(events);
+        this.#pass(events);
+      },
+      onSnapshot: (revision) => this.isLoaded && options.onCoverage(undefined, revision),
+    });
+    const others = [oneKey(formatKey(prefix)), ...[routingPrefix(prefix), drainedNodesPrefix(prefix)].map(prefixRange)];
+    for (const range of [ofKeeper, ...others]) this.#copies.add(always, range);
   }
 
   /** The names that are followed for a label, with their progress. */
@@ -84,36 +113,33 @@ export class PartialMirror implements Mirror {
   /** The keys of the topics that have been delivered. */
   keysRead(): readonly string[] {
     const labels = [...this.#services.keys()].filter((label) => this.followed(label).some(({ isLoaded }) => isLoaded));
-    const copied = [...this.#copies].filter(([, byPrefix]) => [...byPrefix.values()].every(isRead));
-    return [...labels, ...copied.map(([key]) => key).filter((key) => key !== '')];
+    return [...labels, ...this.#copies.topicsRead().filter((key) => key !== always)];
   }
 
-  /** Does nothing before the directory has been read. Follows all spellings of a service's name. */
-  follow(topic: 'nodes' | ServiceTopic): void {
+  /** Does nothing before the directory is ready. Follows all spellings of a service's name. */
+  follow(topic: 'nodes' | ServiceTopic | NodeTopic): void {
     const { prefix } = this.#options;
-    if (!this.#hasDirectory) return;
+    if (!this.directory.isReady) return;
     const key = keyOfTopic(topic);
     if (topic === 'nodes') {
-      for (const each of [nodesPrefix(prefix), failedNodesPrefix(prefix)]) this.#copy(key, each);
-      return;
-    }
-    const label = labelOfService(topic.service);
-    const listed = this.names.namesOf(label);
-    if (listed.length === 0 && this.names.isUnkept && !this.#services.has(label)) this.names.lookFor(topic.service);
-    for (const name of listed.length > 0 ? listed : [topic.service]) {
-      if (topic.isFailed === true) this.#copy(key, failedPrefix(name, prefix));
-      else this.#followService(label, name);
+      for (const each of [nodesPrefix(prefix), failedNodesPrefix(prefix)]) this.#copies.add(key, prefixRange(each));
+    } else if ('node' in topic) {
+      const record = topic.isFailed === true ? failedNodesPrefix(prefix) + topic.node : nodeKey(topic.node, prefix);
+      if (!this.#copies.has(keyOfTopic('nodes'))) this.#copies.add(key, oneKey(record));
+    } else {
+      this.#followNames(topic, key);
     }
   }
 
-  drop(topics: readonly Topic[]): void {
-    const events = topics.map(keyOfTopic).flatMap((key) => {
+  /** `isUsed`: whether a topic with this label remains. */
+  drop(topics: readonly Topic[], isUsed: (label: string) => boolean): void {
+    const events = topics.flatMap((topic) => {
+      const key = keyOfTopic(topic);
       const services = this.followed(key).flatMap((followed) => followed.close());
-      const copies = [...(this.#copies.get(key)?.values() ?? [])];
-      for (const { mirror } of copies) mirror.close();
       this.#services.delete(key);
-      this.#copies.delete(key);
-      return [...services, ...copies.flatMap(({ kvs }) => [...kvs.values()].map((kv) => deletion(kv.key, 0)))];
+      const label = typeof topic !== 'string' && 'service' in topic ? labelOfService(topic.service) : undefined;
+      if (label !== undefined && !isUsed(label)) this.directory.unfollow(label);
+      return [...services, ...this.#copies.drop(key)];
     });
     this.#options.onCoverage(undefined, this.revision);
     this.#pass(events);
@@ -126,14 +152,31 @@ export class PartialMirror implements Mirror {
     for (const mirror of this.#mirrors) mirror.close();
   }
 
-  get #keeperRecord(): KeyValue | undefined {
-    return this.#copies.get('')?.get(keeperKey(this.#options.prefix))?.kvs.values().next().value;
+  #keeperState(): KeeperState {
+    const { keeper } = this.directory;
+    if (keeper === 'current') return keeper;
+    return keeper === 'catching up' || this.#options.isCandidate?.() === true ? 'expected' : 'none';
   }
 
-  #keeperState(): KeeperState {
-    const record = this.#keeperRecord;
-    if (record !== undefined && !isCatchingUp(record.value)) return 'current';
-    return record !== undefined || this.#options.isCandidate?.() === true ? 'expected' : 'none';
+  /** The directory calls back when it has read the names. */
+  #followNames(topic: ServiceTopic, key: string): void {
+    const { directory, names } = this;
+    const label = labelOfService(topic.service);
+    directory.follow(label);
+    if (directory.namesOf(label) === undefined) return;
+    const listed = names.namesOf(label);
+    if (listed.length === 0 && directory.isUnkept && !this.#services.has(label)) names.lookFor(topic.service);
+    for (const name of listed.length > 0 ? listed : [topic.service]) {
+      if (topic.isFailed === true) this.#copies.add(key, prefixRange(failedPrefix(name, this.#options.prefix)));
+      else this.#followService(label, name);
+    }
+  }
+
+  #namesChanged(label: string, removed: readonly string[]): void {
+    this.#options.onNames(label);
+    const prefix = namesPrefix(this.#options.prefix);
+    if (this.#services.has(label))
+      this.#pass(removed.map((name) => deletion(Buffer.from(prefix + name), this.revision)));
   }
 
   #followService(label: string, name: string): void {
@@ -143,9 +186,12 @@ export class PartialMirror implements Mirror {
       ...this.#options,
       name,
       keeperState: () => this.#keeperState(),
+      hasLabel: () => this.directory.has('labels'),
+      label: () => this.directory.recordOf(label),
+      mayRead: () => this.#reads.take(this.#options.clock.monotonicMs()),
       open: (options) => this.#open(options),
       onChange: (events, isFirst) => {
-        this.#pass(isFirst ? [...events, ...this.#listings(label).map(put)] : events);
+        this.#pass(isFirst ? [...events, ...this.#listings(label).map(putEvent)] : events);
         if (isFirst && this.isLoaded) this.#options.onCoverage(label, this.revision);
         if (isFirst) this.#review();
       },
@@ -156,53 +202,9 @@ export class PartialMirror implements Mirror {
   /** The keys that the directory has for a label. The catalog needs them: undecided-names.ts. */
   #listings(label: string): readonly KeyValue[] {
     const prefix = namesPrefix(this.#options.prefix);
-    return this.names.listedFor(label).map((name) => KeyValue.create({ key: Buffer.from(prefix + name) }));
+    return (this.directory.namesOf(label) ?? []).map((name) => KeyValue.create({ key: Buffer.from(prefix + name) }));
   }
 
-  #followDirectory(): void {
-    const { log, onDirectory, onFound } = this.#options;
-    const prefix = Buffer.from(namesPrefix(this.#options.prefix));
-    const nameOf = ({ key }: KeyValue): string => key.toString('utf8', prefix.length);
-    const onSnapshot = (kvs: readonly KeyValue[]): void => {
-      this.names.load(kvs.map(nameOf));
-      this.#hasDirectory = true;
-      onDirectory();
-    };
-    const onChange = (events: readonly Event[]): void => {
-      for (const event of events) {
-        const [name, isListed] = [nameOf(event.kv!), event.type === EventEventType.PUT];
-        this.names.set(name, isListed);
-        if (isListed && name !== '') onFound(name, false);
-        if (!isListed && this.#services.has(labelOfService(name))) this.#pass([event]);
-      }
-    };
-    this.#open({ prefix, onSnapshot, onChange }, log);
-  }
-
-  /** `topicKey`: that of the topic to which these keys belong. */
-  #copy(topicKey: string, prefix: string, range?: MirrorOptions['range']): void {
-    const byPrefix = this.#copies.get(topicKey) ?? new Map<string, Copied>();
-    if (byPrefix.has(prefix)) return;
-    const kvs = new Map<string, KeyValue>();
-    const apply = (events: readonly Event[]): void => {
-      for (const { type, kv } of events) {
-        if (type === EventEventType.PUT) kvs.set(kv!.key.toString('latin1'), kv!);
-        else kvs.delete(kv!.key.toString('latin1'));
-      }
-      this.names.keeperIs(this.#keeperRecord !== undefined);
-      this.#pass(events);
-    };
-    const onSnapshot = (now: readonly KeyValue[], revision: number): void => {
-      const present = new Set(now.map(({ key }) => key.toString('latin1')));
-      const gone = [...kvs].filter(([key]) => !present.has(key));
-      apply([...gone.map(([, { key }]) => deletion(key, revision)), ...now.map(put)]);
-      if (this.isLoaded) this.#options.onCoverage(undefined, revision);
-    };
-    const mirror = this.#open({ prefix, range, onSnapshot, onChange: apply });
-    this.#copies.set(topicKey, byPrefix.set(prefix, { mirror, kvs }));
-  }
-
-  /** A host has many mirrors, so only that of the directory logs. */
   #open(options: Parameters<OpenMirror>[0], log = silentLogger): Mirror {
     const { clock, pace, random, refusalOf, service } = this.#options;
     let reached = 0;
@@ -210,8 +212,8 @@ export class PartialMirror implements Mirror {
       ...options,
       log,
       pace,
-      // The directory has waited for room already, and later a client waits.
-      isAwaited: this.#hasDirectory,
+      // The first reads have waited for room already, and later a client waits.
+      isAwaited: this.directory.isReady,
       stream: this.#stream,
       ...(refusalOf && { refusalOf }),
       clock,
@@ -230,7 +232,9 @@ export class PartialMirror implements Mirror {
       },
       onConnection: (_, error) => this.#review(error),
     });
-    this.#mirrors.add(mirror);
+    // A lookup may end after this mirror.
+    if (this.#isClosed) mirror.close();
+    else this.#mirrors.add(mirror);
     return {
       get state() {
         return mirror.state;
@@ -268,20 +272,11 @@ export class PartialMirror implements Mirror {
     if (!services.every(({ isLoaded }) => isLoaded)) return;
     this.isLoaded = true;
     this.keysOfSnapshot = this.keysRead();
-    const copies = [...this.#copies.values()].flatMap((byPrefix) => [...byPrefix.values()]);
     const kvs = [
-      ...copies.flatMap((copied) => [...copied.kvs.values()]),
+      ...this.#copies.contents(),
       ...services.flatMap((followed) => followed.contents()),
       ...['', ...this.#services.keys()].flatMap((label) => this.#listings(label)),
     ];
     this.#options.onSnapshot(kvs, this.revision);
   }
-}
-
-function isRead({ mirror }: Copied): boolean {
-  return mirror.revision > 0;
-}
-
-function put(kv: KeyValue): Event {
-  return Event.create({ type: EventEventType.PUT, kv });
 }

@@ -13,6 +13,7 @@ const wholeLingerMs = 15 * 60_000;
 /** The label of a service. All other keys begin with a colon, which no label has. */
 export function keyOfTopic(topic: Topic): string {
   if (typeof topic === 'string') return `:${topic}`;
+  if ('node' in topic) return `:${topic.isFailed === true ? 'failed-node' : 'node'}:${topic.node}`;
   return topic.isFailed === true ? `:failed:${labelOfService(topic.service)}` : labelOfService(topic.service);
 }
 
@@ -29,6 +30,7 @@ export class Subscriptions {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #byKey = new Map<string, Subscription>();
   #serviceCount = 0;
+  #nodeCount = 0;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
@@ -36,6 +38,10 @@ export class Subscriptions {
 
   get serviceCount(): number {
     return this.#serviceCount;
+  }
+
+  get nodeCount(): number {
+    return this.#nodeCount;
   }
 
   topics(): readonly Topic[] {
@@ -48,6 +54,11 @@ export class Subscriptions {
 
   has(key: string): boolean {
     return this.#byKey.has(key);
+  }
+
+  /** The key must have a subscription. */
+  topicOf(key: string): Topic {
+    return this.#byKey.get(key)!.topic;
   }
 
   /** Whether an answer has used it, and not only a holder. */
@@ -77,7 +88,7 @@ export class Subscriptions {
     for (const [key, { holders, topic, usedAtMs = Number.NEGATIVE_INFINITY }] of this.#byKey) {
       if (holders > 0 || nowMs - usedAtMs <= (topic === 'everything' ? wholeLingerMs : lingerMs)) continue;
       this.#byKey.delete(key);
-      if (isService(topic)) this.#serviceCount--;
+      this.#count(topic, -1);
       ended.push(topic);
     }
     return ended;
@@ -86,12 +97,17 @@ export class Subscriptions {
   #add(key: string, topic: Topic): Subscription {
     const subscription = { topic, holders: 0, usedAtMs: undefined };
     this.#byKey.set(key, subscription);
-    if (isService(topic)) this.#serviceCount++;
+    this.#count(topic, 1);
     this.onAdded(topic);
     return subscription;
+  }
+
+  #count(topic: Topic, by: 1 | -1): void {
+    if (isService(topic)) this.#serviceCount += by;
+    else if (typeof topic !== 'string' && 'node' in topic) this.#nodeCount += by;
   }
 }
 
 function isService(topic: Topic): topic is ServiceTopic {
-  return typeof topic !== 'string' && topic.isFailed !== true;
+  return typeof topic !== 'string' && 'service' in topic && topic.isFailed !== true;
 }

@@ -3,8 +3,11 @@
 // (a new lease after a restart, the text of a check) is no entry.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import { addressesPrefix } from '../model/address-hints.ts';
 import { type ChangeNote, notesPrefix, parseNote } from '../model/change-note.ts';
 import { keyOfDrained } from '../model/drained-instances.ts';
+import { failedNodesPrefix, failedPrefix } from '../model/failed-records.ts';
 import { type HeldRecord, heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
 import { holderText } from '../model/holder-text.ts';
 import type { Instance } from '../model/instance.ts';
@@ -22,6 +25,8 @@ import { leasesPrefix } from '../model/keeper-keys.ts';
 import { defaultPrefix, instanceKey, parseKey } from '../model/key-layout.ts';
 import { type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
 import { changesOf, type RegistryChange } from '../model/registry-change.ts';
+import { labelHashesPrefix, labelsPrefix } from '../model/service-labels.ts';
+import { namesPrefix } from '../model/service-names.ts';
 import { hasNoResult, problemOf, verdictOf } from '../model/verdict.ts';
 import { narrowed } from './change-times.ts';
 
@@ -35,6 +40,19 @@ const clockToleranceMs = 2_000;
 export interface ChangeTime {
   readonly firstMs: number;
   readonly atMs: number;
+}
+
+/** The parts of a range that contains `registry/`, without the lists that no entry is made from. */
+export function withoutLists({ key, rangeEnd }: KeyRange, prefix: string = defaultPrefix): readonly KeyRange[] {
+  const skipped = [
+    [addressesPrefix(prefix), addressesPrefix(prefix)],
+    [failedNodesPrefix(prefix), failedPrefix(undefined, prefix)],
+    [labelHashesPrefix(prefix), labelsPrefix(prefix)],
+    [namesPrefix(prefix), namesPrefix(prefix)],
+  ] as const;
+  const starts = [key, ...skipped.map(([, last]) => prefixRange(last).rangeEnd)];
+  const ends = [...skipped.map(([first]) => Buffer.from(first)), rangeEnd];
+  return starts.map((start, at) => ({ key: start, rangeEnd: ends[at]! }));
 }
 
 export class ChangeReader {

@@ -4,11 +4,11 @@
 import * as m from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { eachKey, type PagedRange } from '../../common/client/pages.ts';
-import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import type { KeyRange } from '../../common/client/prefix-range.ts';
 import type { Term } from '../keeper/election.ts';
 import { keeperCall } from '../keeper/keeper-calls.ts';
-import { failedNodesPrefix, failedPrefix } from '../model/failed-records.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
+import { withoutLists } from './change-reader.ts';
 import {
   batchesBetween,
   batchesSince,
@@ -54,13 +54,13 @@ export class JournalStore {
     });
   }
 
-  /** Reads a range that contains `registry/` at one revision, without the many failed records. */
+  /** Reads a range that contains `registry/` at one revision, without the keeper's many lists. */
   async read({ key, rangeEnd }: KeyRange): Promise<StoreContent> {
     const kvs: m.KeyValue[] = [];
     const add = (kv: m.KeyValue): void => void kvs.push(kv);
-    // The failed instances follow the failed nodes directly.
-    const revision = await this.#eachPage({ key, rangeEnd: Buffer.from(failedNodesPrefix(this.#prefix)) }, add);
-    await this.#eachPage({ key: prefixRange(failedPrefix(undefined, this.#prefix)).rangeEnd, rangeEnd, revision }, add);
+    const [first, ...others] = withoutLists({ key, rangeEnd }, this.#prefix);
+    const revision = await this.#eachPage(first!, add);
+    for (const range of others) await this.#eachPage({ ...range, revision }, add);
     return { kvs, revision };
   }
 

@@ -158,7 +158,7 @@ export class Election {
   async #write(leaseId: bigint): Promise<void> {
     const { clock, log, name, onElected, service } = this.#options;
     const key = this.#key.toString();
-    const record = { name, since: clock.wallMs() };
+    const record = { name, since: clock.wallMs(), keepsIndexes: true };
     const request = m.TxnRequest.create({
       compare: [this.#createdAt(0)],
       success: [put(key, JSON.stringify({ ...record, isCatchingUp: true }), leaseId)],

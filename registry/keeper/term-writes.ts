@@ -24,6 +24,11 @@ export function onlyIf(compare: readonly m.Compare[], ...success: readonly m.Req
   return m.RequestOp.create({ requestTxn: m.TxnRequest.create({ compare: [...compare], success: [...success] }) });
 }
 
+export function eitherOr(compare: readonly m.Compare[], success: m.RequestOp, failure: m.RequestOp): m.RequestOp {
+  const requestTxn = m.TxnRequest.create({ compare: [...compare], success: [success], failure: [failure] });
+  return m.RequestOp.create({ requestTxn });
+}
+
 export function isAbsent(key: string): m.Compare {
   return m.Compare.create({ key: Buffer.from(key), target: CREATE, result: EQUAL, createRevision: 0 });
 }

@@ -1,6 +1,6 @@
 // The directory of service names: one empty key for each service that has instances, written by the
-// keeper. It changes only when a service appears or disappears. Readers that follow a part of the
-// registry find in it which names lead to a DNS label, and that other names are not worth a read.
+// keeper. It changes only when a service appears or disappears. The keeper derives the labels
+// from it (service-labels.ts). Partial readers of version 0.2 follow it instead of those.
 
 import { RangeRequest, RequestOp, type ResponseOp } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';

@@ -126,7 +126,7 @@ export class Resolver implements Versioned {
     if (source === undefined) return this.#withoutSource(datacenter, mayWait);
     const obstacle = source.obstacleTo(need);
     if (obstacle !== undefined) return blockedBy([obstacle], mayWait);
-    return { kind: 'found', catalog: source.catalog, lostForMs: source.lostForMs };
+    return { kind: 'found', catalog: source.catalogFor?.(need) ?? source.catalog, lostForMs: source.lostForMs };
   }
 
   /**

@@ -82,7 +82,7 @@ test('a client that waits for a service is woken when it appears', async (t) => 
   t.deepEqual(seen, [7]);
 });
 
-test('random names cause few reads and no watches, and hide no service', async (t) => {
+test('random names cause few reads and one watch, and hide no service', async (t) => {
   const { reader, clock, etcd } = await started();
   await reader.ask('web');
   const [{ reads }, watches] = [reader.calls, etcd.watches];
@@ -91,7 +91,7 @@ test('random names cause few reads and no watches, and hide no service', async (
     await clock.runFor(1_000);
   }
   t.true(reader.calls.reads - reads <= 150);
-  t.is(etcd.watches, watches);
+  t.is(etcd.watches, watches + 1);
   t.deepEqual(reader.home.subscriptions.topics(), [{ service: 'web' }]);
   t.deepEqual([await reader.ask('web'), await reader.ask('db')], [[1], [2]]);
 });
@@ -202,7 +202,7 @@ test('all watches of a host are on one stream, and a busy cluster delays its sta
   await clock.runFor(100);
   t.deepEqual(
     [...etcd.watchStreams].filter(({ watches }) => watches.size > 1).map(({ watches }) => watches.size),
-    [11],
+    [12],
   );
 });
 

@@ -14,7 +14,7 @@ test('a keeper is catching up at first, also without changes and after a compact
   const store = await KeptStore.start(t);
   const [first, second] = keeperValuesAfter(store, 0).map((value) => JSON.parse(value.toString()) as object);
   t.deepEqual(first, { ...second, isCatchingUp: true });
-  t.deepEqual(Object.keys(second ?? {}), ['name', 'since']);
+  t.deepEqual(Object.keys(second ?? {}), ['name', 'since', 'keepsIndexes']);
   for (const isCompacted of [false, true]) {
     await store.stopKeeper();
     const start = store.etcd.put('other', '');
@@ -33,7 +33,7 @@ test('a new keeper writes the hold before it has caught up, and keeps the name',
   await store.expire(lease);
   const start = store.etcd.revision;
   await store.startKeeper();
-  t.deepEqual(store.writesAfter(start, /./), ['put keeper', 'put held/web/a', 'put progress', 'put keeper']);
+  t.deepEqual(store.writesAfter(start, / (?!labels)/), ['put keeper', 'put held/web/a', 'put progress', 'put keeper']);
 });
 
 test('a name stays while the decision about its last instance is not written', async (t) => {
@@ -62,9 +62,10 @@ test('deregistrations are followed by one save within a second, and an idle regi
   store.deregister('web/a');
   await store.clock.runFor(200);
   store.deregister('web/b');
+  await store.clock.runFor(10);
   const last = store.etcd.revision;
   await store.clock.runFor(800);
   t.is(store.etcd.values[progressKey()], String(last));
   await store.clock.runFor(60_000);
-  t.deepEqual(store.writesAfter(start, /./), ['put progress']);
+  t.deepEqual(store.writesAfter(start, /./), ['put labels/web', 'put labels/web', 'put progress']);
 });

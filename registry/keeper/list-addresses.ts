@@ -1,0 +1,119 @@
+// The keeper's task of writing the hints for reverse DNS (address-hints.ts). It follows the changes,
+// and compares the hints with the whole registry only if some changes were missed: by the first keeper,
+// after a gap, and after a keeper of a version that writes no hints.
+
+import type { KeyValue, RequestOp } from '../../common/api/generated/messages.ts';
+import { addressOctets } from '../../common/host/address-octets.ts';
+import { addressesPrefix, hintsPrefix } from '../model/address-hints.ts';
+import { indexedKey, keeperKey, keepsIndexes } from '../model/keeper-keys.ts';
+import { type KeyLayout, nodesPrefix, rollcallLayout, servicesPrefix } from '../model/key-layout.ts';
+import type { Term } from './election.ts';
+import { eachBelow, type TaskOptions, type TermContext, untilDone } from './keeper-calls.ts';
+import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
+import { callsOf, put, remove } from './term-writes.ts';
+
+/** Nodes that have left stay in memory up to this number. */
+const nodesMax = 200_000;
+
+export class ListAddresses implements KeeperTask {
+  readonly name = 'to list the addresses of nodes and instances';
+  readonly isFollowUp = true;
+  readonly #options: TaskOptions;
+  #list: AddressList | undefined;
+
+  constructor(options: TaskOptions) {
+    this.#options = options;
+  }
+
+  begin(term: Term): void {
+    this.#list = new AddressList({ ...this.#options, term }, this.name);
+  }
+
+  async handle(batch: ChangeBatch): Promise<void> {
+    await this.#list?.handle(batch);
+  }
+
+  end(): void {
+    this.#list = undefined;
+  }
+}
+
+/** The work of one term. */
+class AddressList {
+  readonly #context: TermContext;
+  readonly #work: string;
+  readonly #layout: KeyLayout;
+  /** The address of each node. An instance there needs no hint. */
+  readonly #nodes = new Map<string, string>();
+  #isLoaded = false;
+
+  constructor(context: TermContext, work: string) {
+    this.#context = context;
+    this.#work = work;
+    this.#layout = rollcallLayout(context.prefix);
+  }
+
+  /** Every write can be repeated, so a batch that comes again ends in the same state. */
+  async handle({ changes, events, followsGap }: ChangeBatch): Promise<void> {
+    const { prefix } = this.#context;
+    const keeper = Buffer.from(keeperKey(prefix));
+    const followsOlder = events.some(({ prevKv }) => prevKv?.key.equals(keeper) && !keepsIndexes(prevKv.value));
+    if (!this.#isLoaded || followsGap || followsOlder) await this.#load(followsGap || followsOlder);
+    const hints = new Map<string, boolean>();
+    for (const { after, before } of changes) {
+      const [old, now] = [this.#hintOf(before), this.#hintOf(after)];
+      if (old?.key === now?.key) continue;
+      // Its node may have had another address when it was registered.
+      if (old !== undefined) hints.set(old.key, false);
+      if (now?.isNeeded) hints.set(now.key, true);
+    }
+    await this.#write(hints);
+  }
+
+  async #load(hasMissed: boolean): Promise<void> {
+    const { prefix, service, term } = this.#context;
+    const mark = indexedKey('addresses', prefix);
+    let isComplete = false;
+    await eachBelow(service, { below: mark, keysOnly: true }, () => {
+      isComplete = !hasMissed;
+    });
+    const hints = new Map<string, boolean>();
+    const add = (kv: KeyValue): void => {
+      const hint = this.#hintOf(kv);
+      if (hint?.isNeeded) hints.set(hint.key, true);
+    };
+    await eachBelow(service, { below: nodesPrefix(prefix) }, add);
+    if (!isComplete) {
+      await eachBelow(service, { below: servicesPrefix(prefix) }, add);
+      await eachBelow(service, { below: addressesPrefix(prefix), keysOnly: true }, ({ key }) => {
+        if (!hints.delete(key.toString())) hints.set(key.toString(), false);
+      });
+      await this.#write(hints);
+      await term.write([put(mark, '')]);
+    }
+    this.#isLoaded = true;
+  }
+
+  /** Also notes the address of a node. Undefined for an instance that takes the address of its host. */
+  #hintOf(kv: KeyValue | undefined): { readonly key: string; readonly isNeeded: boolean } | undefined {
+    if (kv === undefined) return undefined;
+    const { prefix } = this.#context;
+    const key = kv.key.toString();
+    const reading = this.#layout.read(key, kv.value);
+    if (reading.kind === 'node') this.#nodes.set(reading.node.name, reading.node.address);
+    if (this.#nodes.size > nodesMax) this.#nodes.delete(this.#nodes.keys().next().value!);
+    const isOwn = reading.kind === 'node' || (reading.kind === 'instance' && !reading.instance.onHostAddress);
+    if (!isOwn) return undefined;
+    const { address } = reading.kind === 'node' ? reading.node : reading.instance;
+    const octets = addressOctets(address);
+    const isNeeded = reading.kind === 'node' || this.#nodes.get(reading.instance.node) !== address;
+    return octets && { key: hintsPrefix(octets, prefix) + key.slice(prefix.length), isNeeded };
+  }
+
+  async #write(hints: ReadonlyMap<string, boolean>): Promise<void> {
+    for (const part of callsOf(hints)) {
+      const writes = part.map(([key, isWanted]): RequestOp => (isWanted ? put(key, '') : remove(key)));
+      await untilDone(this.#context, this.#work, () => this.#context.term.write(writes));
+    }
+  }
+}

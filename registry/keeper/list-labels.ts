@@ -1,0 +1,199 @@
+// The keeper's task of writing what partial readers watch (service-labels.ts): the names of each
+// label, which it takes from the directory of names, and the fate of deleted instances. One write here
+// spares every reader of the service a read.
+
+import * as m from '../../common/api/generated/messages.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import { drainedPrefix } from '../model/drained-instances.ts';
+import { heldPrefix } from '../model/held-record.ts';
+import { indexedKey } from '../model/keeper-keys.ts';
+import {
+  formatBucket,
+  formatLabelRecord,
+  hashOfLabel,
+  labelHashesPrefix,
+  labelsPrefix,
+  parseLabelRecord,
+} from '../model/service-labels.ts';
+import { namesPrefix } from '../model/service-names.ts';
+import type { Term } from './election.ts';
+import { eachBelow, type TaskOptions, type TermContext, untilDone } from './keeper-calls.ts';
+import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
+import { callsOf, eitherOr, isAbsent, isEmpty, onlyIf, put, remove } from './term-writes.ts';
+
+/** With more conditions, which etcd limits, readers are told to ask. */
+const conditionsMax = 60;
+
+export class ListLabels implements KeeperTask {
+  readonly name = 'to list the labels of services';
+  readonly isFollowUp = true;
+  readonly #options: TaskOptions;
+  #list: LabelList | undefined;
+
+  constructor(options: TaskOptions) {
+    this.#options = options;
+  }
+
+  begin(term: Term): void {
+    this.#list = new LabelList({ ...this.#options, term }, this.name);
+  }
+
+  async handle(batch: ChangeBatch): Promise<void> {
+    await this.#list?.handle(batch);
+  }
+
+  end(): void {
+    this.#list = undefined;
+  }
+}
+
+interface Label {
+  readonly names: Set<string>;
+  deleted: number;
+}
+
+/** The work of one term. It writes beside the stream of changes, so that one write covers many. */
+class LabelList {
+  readonly #context: TermContext;
+  readonly #work: string;
+  #labels = new Map<string, Label>();
+  /** The labels that have names, by bucket. */
+  #buckets = new Map<string, Set<string>>();
+  /** The labels that must be written, each with the keys of its instances that were deleted. */
+  readonly #changed = new Map<string, Set<string>>();
+  readonly #changedBuckets = new Set<string>();
+  /** The revision at which the names were read; 0 before that. */
+  #loaded = 0;
+  #decided = 0;
+  #hasAllNames = false;
+  #isMarked = false;
+  #isWriting = false;
+
+  constructor(context: TermContext, work: string) {
+    this.#context = context;
+    this.#work = work;
+  }
+
+  async handle({ changes, events, followsGap, revision }: ChangeBatch): Promise<void> {
+    const { prefix } = this.#context;
+    if (this.#loaded === 0 || followsGap) await this.#load();
+    const [names, marks] = [namesPrefix(prefix), drainedPrefix(undefined, prefix)];
+    for (const { type, kv } of events) {
+      const [key, isPut] = [kv!.key.toString(), type === m.EventEventType.PUT];
+      if (key.startsWith(names) && kv!.modRevision > this.#loaded) this.#setName(key.slice(names.length), isPut);
+      else if (key.startsWith(marks) && !isPut) this.#touch(labelOfService(key.slice(marks.length).split('/')[0]!));
+    }
+    for (const change of changes) {
+      const { after, before, subject } = change;
+      if (subject.kind !== 'instance' || after !== undefined) continue;
+      const label = labelOfService(subject.service);
+      const known = this.#labels.get(label);
+      if (known !== undefined) known.deleted = Math.max(known.deleted, change.revision);
+      // Readers drop an instance without a lease by themselves.
+      if (before?.lease !== 0n) this.#touch(label).add(before!.key.toString());
+    }
+    this.#decided = revision;
+    if (!this.#isWriting) void this.#writeAll();
+  }
+
+  async #load(): Promise<void> {
+    const { prefix, service } = this.#context;
+    const read = async (below: string): Promise<readonly [Map<string, Buffer>, number]> => {
+      const values = new Map<string, Buffer>();
+      const visit = ({ key, value }: m.KeyValue): void =>
+        void values.set(key.toString().slice(below.length), Buffer.from(value));
+      return [values, await eachBelow(service, { below }, visit)];
+    };
+    const [labels] = await read(labelsPrefix(prefix));
+    const [buckets] = await read(labelHashesPrefix(prefix));
+    const [names, revision] = await read(namesPrefix(prefix));
+    const waiting = new Set(this.#changed.keys());
+    this.#labels = new Map();
+    this.#buckets = new Map();
+    for (const name of names.keys()) this.#setName(name, true);
+    for (const [label, value] of labels) {
+      const [stored, known] = [parseLabelRecord(value), this.#labels.get(label)];
+      if (known !== undefined) known.deleted = stored?.deleted ?? 0;
+      const isRight = known !== undefined && String(stored?.names) === String([...known.names].sort());
+      if (!isRight) this.#touch(label);
+      else if (!waiting.has(label)) this.#changed.delete(label);
+    }
+    for (const [bucket, value] of buckets) {
+      if (value.toString() === formatBucket(this.#buckets.get(bucket) ?? [])) this.#changedBuckets.delete(bucket);
+      else this.#changedBuckets.add(bucket);
+    }
+    this.#loaded = revision;
+  }
+
+  /** The empty name says that the directory is complete. */
+  #setName(name: string, isListed: boolean): void {
+    if (name === '') {
+      this.#hasAllNames = isListed;
+      return;
+    }
+    const label = labelOfService(name);
+    const known = this.#labels.get(label) ?? { names: new Set<string>(), deleted: 0 };
+    if (isListed) known.names.add(name);
+    else known.names.delete(name);
+    this.#touch(label);
+    const { bucket } = hashOfLabel(label);
+    const inBucket = this.#buckets.get(bucket) ?? new Set<string>();
+    if (inBucket.has(label) !== known.names.size > 0) this.#changedBuckets.add(bucket);
+    if (known.names.size > 0) {
+      this.#labels.set(label, known);
+      this.#buckets.set(bucket, inBucket.add(label));
+    } else {
+      this.#labels.delete(label);
+      inBucket.delete(label);
+    }
+  }
+
+  #touch(label: string): Set<string> {
+    if (!this.#changed.has(label)) this.#changed.set(label, new Set());
+    return this.#changed.get(label)!;
+  }
+
+  async #writeAll(): Promise<void> {
+    const { term } = this.#context;
+    this.#isWriting = true;
+    for (let writes = this.#takeWrites(); writes.length > 0 && !term.isOver; writes = this.#takeWrites()) {
+      await untilDone(this.#context, this.#work, () => term.write(writes));
+    }
+    this.#isWriting = false;
+  }
+
+  /** Labels come first, because readers wait for them. The mark of a complete list comes last. */
+  #takeWrites(): readonly m.RequestOp[] {
+    const { prefix } = this.#context;
+    const [labels] = callsOf(this.#changed.keys());
+    if (labels !== undefined) return labels.map((label) => this.#takeLabel(label));
+    const [buckets] = callsOf(this.#changedBuckets, (bucket) => 4 * (this.#buckets.get(bucket)?.size ?? 0));
+    for (const bucket of buckets ?? []) this.#changedBuckets.delete(bucket);
+    if (buckets !== undefined) {
+      return buckets.map((bucket) => {
+        const [key, value] = [labelHashesPrefix(prefix) + bucket, formatBucket(this.#buckets.get(bucket) ?? [])];
+        return value === '' ? remove(key) : put(key, value);
+      });
+    }
+    if (this.#isMarked || !this.#hasAllNames) return [];
+    this.#isMarked = true;
+    const mark = indexedKey('labels', prefix);
+    return [onlyIf([isAbsent(mark)], put(mark, ''))];
+  }
+
+  #takeLabel(label: string): m.RequestOp {
+    const { prefix } = this.#context;
+    const [key, known, deletedKeys] = [
+      labelsPrefix(prefix) + label,
+      this.#labels.get(label),
+      this.#changed.get(label)!,
+    ];
+    this.#changed.delete(label);
+    if (known === undefined) return remove(key);
+    const record = { names: [...known.names].sort(), decided: this.#decided, deleted: known.deleted };
+    const ask = put(key, formatLabelRecord({ ...record, mustAsk: true }));
+    if (record.names.length + deletedKeys.size > conditionsMax) return ask;
+    const noHolds = record.names.map((name) => isEmpty(Buffer.from(heldPrefix(name, prefix))));
+    return eitherOr([...noHolds, ...Array.from(deletedKeys, isAbsent)], put(key, formatLabelRecord(record)), ask);
+  }
+}

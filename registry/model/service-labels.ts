@@ -1,0 +1,65 @@
+// What the keeper says about each DNS label, for readers that follow a part of the registry. A reader
+// watches only the labels that it uses, so its cost does not grow with the number of services.
+//
+//     registry/labels/web        {"names":["Web","web"],"decided":120,"deleted":118}
+//     registry/label-hashes/2b   four characters for each label that falls into this bucket
+
+import { slotMark } from './dns-label.ts';
+import { registryPrefix } from './keeper-keys.ts';
+import { defaultPrefix } from './key-layout.ts';
+
+export interface LabelRecord {
+  /** The services that have this label. */
+  readonly names: readonly string[];
+  /** The keeper has dealt with all changes of these services up to this revision. */
+  readonly decided: number;
+  /** The revision of the latest deletion of one of their instances; 0 if none is known. */
+  readonly deleted: number;
+  /** An instance that was deleted may be held or back. Otherwise, all up to `decided` are gone. */
+  readonly mustAsk?: true;
+}
+
+const bucketBits = 6;
+const hashChars = 4;
+
+export function labelsPrefix(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}labels/`;
+}
+
+export function labelHashesPrefix(prefix: string = defaultPrefix): string {
+  return `${registryPrefix(prefix)}label-hashes/`;
+}
+
+export function formatLabelRecord(record: LabelRecord): string {
+  return JSON.stringify(record);
+}
+
+/** Undefined if the value is not a record. */
+export function parseLabelRecord(value: Buffer): LabelRecord | undefined {
+  try {
+    const { decided, deleted, mustAsk, names } = JSON.parse(value.toString()) as Partial<Record<string, unknown>>;
+    if (!Array.isArray(names) || !names.every((name) => typeof name === 'string')) return undefined;
+    if (typeof decided !== 'number' || typeof deleted !== 'number') return undefined;
+    return { names, decided, deleted, ...(mustAsk === true && { mustAsk }) };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Together they have 30 bits, so one of 100,000 unknown names looks like one of 10,000 services. */
+export function hashOfLabel(label: string): { readonly bucket: string; readonly hash: string } {
+  const bits = Buffer.alloc(4);
+  bits.writeInt32BE(slotMark(label));
+  return { bucket: (bits[3]! % 2 ** bucketBits).toString(16).padStart(2, '0'), hash: bits.toString('base64url', 0, 3) };
+}
+
+export function formatBucket(labels: Iterable<string>): string {
+  return Array.from(labels, (label) => hashOfLabel(label).hash)
+    .sort()
+    .join('');
+}
+
+export function bucketHas(value: string, hash: string): boolean {
+  for (let at = value.indexOf(hash); at !== -1; at = value.indexOf(hash, at + 1)) if (at % hashChars === 0) return true;
+  return false;
+}
