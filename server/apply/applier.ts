@@ -9,10 +9,12 @@ import {
   AlarmResponse,
   AuthUserAddResponse,
   type CompactionResponse,
+  type DeleteRangeRequest,
   LeaseGrantResponse,
   type LeaseRevokeResponse,
   MemberListResponse,
   ResponseHeader,
+  type TxnRequest,
 } from '../../common/api/generated/messages.ts';
 import { ApiError } from '../../common/api/status.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -108,13 +110,22 @@ export class Applier {
   /** Whether the batch deletes so many keys that other calls are delayed noticeably. */
   takesLong({ commands }: PreparedBatch): boolean {
     const { lessor, store } = this.#parts;
-    return commands.some(({ deleteRange, leaseRevoke }) => {
-      if (leaseRevoke !== undefined) return (lessor.lookup(leaseRevoke.id)?.keys.size ?? 0) > manyKeys;
-      if (deleteRange === undefined || deleteRange.rangeEnd.length === 0) return false;
-      let keys = 0;
-      store.keys.visit(keyRange(deleteRange.key, deleteRange.rangeEnd), () => ++keys <= manyKeys);
-      return keys > manyKeys;
-    });
+    let keys = 0;
+    const count = ({ key, rangeEnd }: DeleteRangeRequest): void => {
+      if (rangeEnd.length > 0) store.keys.visit(keyRange(key, rangeEnd), () => ++keys <= manyKeys);
+    };
+    const countIn = ({ failure, success }: TxnRequest): void => {
+      for (const { requestDeleteRange, requestTxn } of success.concat(failure)) {
+        if (requestDeleteRange !== undefined) count(requestDeleteRange);
+        else if (requestTxn !== undefined) countIn(requestTxn);
+      }
+    };
+    for (const { deleteRange, leaseRevoke, txn } of commands) {
+      if (leaseRevoke !== undefined) keys += lessor.lookup(leaseRevoke.id)?.keys.size ?? 0;
+      else if (deleteRange !== undefined) count(deleteRange);
+      else if (txn !== undefined) countIn(txn);
+    }
+    return keys > manyKeys;
   }
 
   /**

@@ -66,9 +66,9 @@ export class Leadership {
    * Sends a heartbeat each tick. Returns false if no majority has answered for an election timeout
    * (thesis 6.2).
    */
-  tick(): boolean {
+  tick(isPatient: boolean): boolean {
     this.#transfer.tick();
-    if (!this.replication.tick()) return false;
+    if (!isPatient && !this.replication.tick()) return false;
     this.replication.sendHeartbeats(this.#reads.newest);
     this.#urgeTarget();
     return true;

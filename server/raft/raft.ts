@@ -150,14 +150,15 @@ export class Raft {
     this.#leadership?.membersChanged();
   }
 
-  /** Call this once per heartbeat interval. */
-  tick(): void {
+  /** Call this once per heartbeat interval. `isPatient`: the silence of others means nothing now. */
+  tick(isPatient = false): void {
     this.#ticks++;
     this.#state.ownReads.expire(this.#ticks);
     if (this.#leadership !== null) {
-      if (!this.#leadership.tick()) this.stepDown();
+      if (!this.#leadership.tick(isPatient)) this.stepDown();
       return;
     }
+    if (isPatient) return;
     this.#state.timer.tick();
     if (this.#state.timer.isOver) this.campaign();
   }

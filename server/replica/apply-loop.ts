@@ -20,6 +20,8 @@ export interface ApplyLoopOptions {
   readonly isAnswered: (entry: Entry) => boolean;
   /** Called before an entry is applied that takes long. */
   readonly onLong: () => void;
+  /** Called after such an entry, with the time that it took. */
+  readonly onLongOver: (tookMs: number) => void;
   /** Called when the entry has been applied. */
   readonly onApplied: (entry: Entry, results: readonly CommandResult[]) => void;
   /** Called when applying resumes after a wait. */
@@ -97,9 +99,11 @@ export class ApplyLoop {
   }
 
   #apply(entry: Entry, batch: PreparedBatch): void {
-    const { applier, isAnswered, onApplied, onLong } = this.#options;
-    if (applier.takesLong(batch)) onLong();
+    const { applier, clock, isAnswered, onApplied, onLong, onLongOver } = this.#options;
+    const beganMs = applier.takesLong(batch) ? clock.monotonicMs() : undefined;
+    if (beganMs !== undefined) onLong();
     onApplied(entry, applier.apply(batch, entry.term, isAnswered(entry)));
+    if (beganMs !== undefined) onLongOver(clock.monotonicMs() - beganMs);
   }
 
   #resumeAfter(wait: Promise<void>): void {

@@ -32,6 +32,7 @@ import { retainedCount } from './retained-entries.ts';
 /** How often deadlines are checked. */
 const expireEveryMs = 500;
 const forwardsMax = 50_000;
+const patienceMsMax = 10_000;
 
 export class Replica {
   readonly knownLeader: KnownLeader;
@@ -48,6 +49,8 @@ export class Replica {
   readonly #applyLoop: ApplyLoop;
   readonly #commitNews: CommitNews;
   readonly #timers: Timer[] = [];
+  /** After a long entry, the other members may still be applying it, so their silence does not count. */
+  #patientTicks = 0;
   #readsScheduled = false;
   #stopped = false;
 
@@ -65,6 +68,9 @@ export class Replica {
       appliedIndex: () => raft.log.appliedIndex,
       isAnswered: (entry) => this.#proposer.isAwaited(entry),
       onLong: () => this.#sendCommitBeforeLongEntry(),
+      onLongOver: (tookMs) => {
+        this.#patientTicks = Math.min(patienceMsMax, this.#patientTicks * options.tickMs + 2 * tookMs) / options.tickMs;
+      },
       onApplied: (entry, results) => this.#finishEntry(entry, results),
       onResumed: () => this.#pump(),
       onFailure,
@@ -274,7 +280,8 @@ export class Replica {
   #tick(): void {
     if (this.#stopped) return;
     this.#stepDownIfDiskStalls();
-    this.#raft.tick();
+    this.#raft.tick(this.#patientTicks >= 1);
+    this.#patientTicks = Math.max(0, this.#patientTicks - 1);
     this.#pump();
   }
 
