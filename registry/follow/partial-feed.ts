@@ -148,7 +148,8 @@ export class PartialFeed {
     const partial = this.#partial;
     if (this.#options.coverage.isWhole) return 'has';
     if (partial?.isLoaded !== true || this.#isLost) return this.#isLost ? 'lacks' : 'reads';
-    if (!partial.directory.has('addresses')) return 'lacks';
+    const { directory } = partial;
+    if (!directory.has('addresses')) return directory.isIndexing ? 'lacks' : this.possession('everything');
     const occupants = partial.addresses.lookFor(address);
     return occupants === 'asked' ? 'reads' : occupants === 'unknown' ? 'lacks' : 'has';
   }

@@ -69,6 +69,12 @@ export class ServiceDirectory {
     return value === undefined ? 'none' : isCatchingUp(value) ? 'catching up' : 'current';
   }
 
+  /** There is a keeper that writes labels and addresses. */
+  get isIndexing(): boolean {
+    const value = this.#keeperKeys?.get(keeperKey(this.#options.prefix));
+    return value !== undefined && keepsIndexes(value);
+  }
+
   /** Whether a name that is not listed is no service, or only just became one. */
   get hasAll(): boolean {
     return this.#isComplete && this.#unkeptSinceMs === undefined;
@@ -82,9 +88,8 @@ export class ServiceDirectory {
 
   /** Whether a keeper has written this index completely, and no older one has taken over since. */
   has(index: 'labels' | 'addresses'): boolean {
-    const { prefix } = this.#options;
-    const keeper = this.#keeperKeys?.get(keeperKey(prefix));
-    return this.#keeperKeys?.has(indexedKey(index, prefix)) === true && (keeper === undefined || keepsIndexes(keeper));
+    const isMarked = this.#keeperKeys?.has(indexedKey(index, this.#options.prefix)) === true;
+    return isMarked && (this.keeper === 'none' || this.isIndexing);
   }
 
   /** Undefined if they are not known. The empty label has the empty name if the lists are complete. */
