@@ -120,6 +120,13 @@ test('without answers of a majority for an election timeout a leader steps down;
   t.is(raft.vote, 1n);
 });
 
+test('during patient ticks, a leader sends heartbeats and stays, and a follower does not campaign', (t) => {
+  const [raft, follower] = [leader(), loneRaft()];
+  for (let tick = 0; tick < 30; tick++) for (const each of [raft, follower]) each.tick(true);
+  t.deepEqual([raft.role, follower.role], ['leader', 'follower']);
+  t.true(settle(raft).messages.some(({ kind }) => kind === 'heartbeat'));
+});
+
 test('answers of learners do not keep a leader in office', (t) => {
   const raft = leader({ learners: [4n] });
   for (let tick = 0; tick < 10; tick++) {
