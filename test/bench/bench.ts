@@ -3,7 +3,7 @@
 // work from the same load generator. Or measures Rollcall alone and shows where its time goes.
 // Prints one table per suite, then exits and cleans up.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, release, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { sourceCommit } from '../../bin/source-commit.ts';
@@ -126,14 +126,15 @@ function productsOf({ peer, ceiling, isAlone, limit }: Suite, compared: readonly
   return [...(peer ? [rollcall, peer] : compared), ...(ceiling ? [canned] : []), ...(limit ? [limit] : [])];
 }
 
-async function runOnce(suite: Suite, product: Product, { quick, minutes, hosts }: Plan, report: Report): Promise<void> {
+async function runOnce(suite: Suite, product: Product, plan: Plan, report: Report): Promise<void> {
+  const { quick, minutes, hosts, fleet } = plan;
   current = new Cleanup();
   const record: Run['record'] = (title, unit, value) => {
     if (product !== canned || unit.of !== 'server') report.add(product.name, title, unit, value);
   };
   try {
     const limitMs = suite.limitMs + (suite.lastsMinutes ? minutes * 60_000 : 0);
-    const run: Run = { product, quick, minutes, hosts, cleanup: current, suiteCleanup: currentSuite, record };
+    const run: Run = { product, quick, minutes, hosts, fleet, cleanup: current, suiteCleanup: currentSuite, record };
     await within(limitMs, suite.run(run));
   } finally {
     await current.run();
@@ -141,10 +142,16 @@ async function runOnce(suite: Suite, product: Product, { quick, minutes, hosts }
 }
 
 async function profileSuite(suite: Suite, plan: Plan): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), 'rollcall-bench-profile-'));
-  currentSuite.teardown(() => rmSync(directory, { recursive: true, force: true }));
-  await runSuite(suite, [profiledRollcall(directory)], plan);
-  console.log(`\n${describeProfiles(directory)}`);
+  const parent = plan.profileDir ?? tmpdir();
+  mkdirSync(parent, { recursive: true });
+  const directory = mkdtempSync(join(parent, 'rollcall-bench-profile-'));
+  if (plan.profileDir === undefined) currentSuite.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  try {
+    await runSuite(suite, [profiledRollcall(directory)], plan);
+  } finally {
+    // The profile of a run that failed shows what limited it.
+    console.log(`\n${describeProfiles(directory)}`);
+  }
 }
 
 function within(ms: number, work: Promise<void>): Promise<void> {
@@ -175,7 +182,8 @@ async function main(): Promise<void> {
     return;
   }
   describeMachine();
-  const compared = versionOf('etcd') === undefined ? [rollcall] : [rollcall, etcd];
+  const available = versionOf('etcd') === undefined ? [rollcall] : [rollcall, etcd];
+  const compared = plan.on === undefined ? available : [{ rollcall, etcd }[plan.on]];
   for (const suite of plan.chosen) {
     const missing = suite.missing?.();
     if (missing !== undefined) {

@@ -26,6 +26,9 @@ test('without arguments, all suites run except those that must be named', (t) =>
     quick: false,
     profile: false,
     publish: false,
+    on: undefined,
+    profileDir: undefined,
+    fleet: { isSecure: false, spreadSeconds: 0, until: 'kill', jsonFile: undefined },
   });
 });
 
@@ -39,6 +42,9 @@ test('suites, rounds, minutes and hosts are chosen', (t) => {
     quick: true,
     profile: false,
     publish: false,
+    on: undefined,
+    profileDir: undefined,
+    fleet: { isSecure: false, spreadSeconds: 0, until: 'kill', jsonFile: undefined },
   });
 });
 

@@ -2,10 +2,10 @@
 
 import { parseArgs } from 'node:util';
 import { headlines } from './headlines.ts';
-import type { Suite } from './suite.ts';
+import { type FleetPlan, fleetPhases, type Suite } from './suite.ts';
 
 const defaults = { rounds: 3, minutes: 10, hosts: 1_000 };
-const most = { rounds: 100, minutes: 120, hosts: 10_000 };
+const most = { rounds: 100, minutes: 120, hosts: 10_000, spread: 600 };
 const quickHosts = 20;
 
 export interface Plan {
@@ -16,6 +16,11 @@ export interface Plan {
   readonly quick: boolean;
   readonly profile: boolean;
   readonly publish: boolean;
+  /** The only product to run. */
+  readonly on: 'rollcall' | 'etcd' | undefined;
+  /** Where profiles stay after the run. */
+  readonly profileDir: string | undefined;
+  readonly fleet: FleetPlan;
 }
 
 export function usage(suites: readonly Suite[]): string {
@@ -29,8 +34,15 @@ export function usage(suites: readonly Suite[]): string {
                   long have fewer: ${fewer.join(', ')})
   --minutes N     how long ${names(suites.filter(({ lastsMinutes }) => lastsMinutes))} lasts for each product (default ${defaults.minutes})
   --hosts N       how many hosts fleet has (default ${defaults.hosts}, with --quick ${quickHosts})
+  --secure        fleet with TLS and users
+  --spread N      the hosts of fleet start within N seconds (default: at once)
+  --until PHASE   the last phase of fleet: ${fleetPhases.join(', ')}
+  --json FILE     fleet appends the figures of each run to FILE, as one line of JSON
+  --on PRODUCT    only rollcall, or only etcd
   --quick         small counts: shows that everything works, in a few minutes; not for figures
   --profile       Rollcall alone, one round: where its processor time goes
+  --profile-dir DIR
+                  the same, and keeps the profiles in DIR
   --publish       the suites of docs/performance.md; writes its figures and its plot`;
 }
 
@@ -40,15 +52,27 @@ export function planOf(args: string[], suites: readonly Suite[]): Plan | 'help' 
   const flag = { type: 'boolean', default: false } as const;
   try {
     const options = { only: text, rounds: text, minutes: text, hosts: text, quick: flag, profile: flag };
-    const { values } = parseArgs({ args, options: { ...options, publish: flag, help: flag } });
+    const ofFleet = { secure: flag, spread: text, until: text, json: text };
+    const more = { on: text, 'profile-dir': text, publish: flag, help: flag };
+    const { values } = parseArgs({ args, options: { ...options, ...ofFleet, ...more } });
     if (values.help) return 'help';
-    const rounds = wholeNumber('rounds', values.rounds, values.quick || values.profile ? 1 : defaults.rounds);
+    const { quick, publish, 'profile-dir': profileDir } = values;
+    const profile = values.profile || profileDir !== undefined;
+    const rounds = wholeNumber('rounds', values.rounds, quick || profile ? 1 : defaults.rounds);
     const minutes = wholeNumber('minutes', values.minutes, defaults.minutes);
     const hosts = wholeNumber('hosts', values.hosts, values.quick ? quickHosts : defaults.hosts);
-    const { quick, profile, publish } = values;
+    const on = oneOf('on', values.on, ['rollcall', 'etcd']);
+    if (on !== undefined && (publish || profile)) throw new Error('--on excludes --publish and --profile');
+    const fleet = {
+      isSecure: values.secure,
+      spreadSeconds: values.spread === undefined ? 0 : wholeNumber('spread', values.spread, 0),
+      // A member that is killed writes no profile.
+      until: oneOf('until', values.until, fleetPhases) ?? (profile ? 'changes' : 'kill'),
+      jsonFile: values.json,
+    };
     if (publish && (profile || values.only !== undefined)) throw new Error('--publish excludes --only and --profile');
     const only = publish ? headlines.map(({ suite }) => suite).join() : values.only;
-    return { chosen: choose(only, suites), rounds, minutes, hosts, quick, profile, publish };
+    return { chosen: choose(only, suites), rounds, minutes, hosts, quick, profile, publish, on, profileDir, fleet };
   } catch (error) {
     return { wrong: (error as Error).message };
   }
@@ -61,6 +85,13 @@ function choose(only: string | undefined, suites: readonly Suite[]): Suite[] {
   const unknown = names.filter((name) => !suites.some((suite) => suite.name === name));
   if (unknown.length > 0) throw new Error(`--only: no suite is called ${unknown.join(', ')}`);
   return suites.filter(({ name }) => names.includes(name));
+}
+
+function oneOf<const T extends string>(option: string, text: string | undefined, allowed: readonly T[]): T | undefined {
+  const found = allowed.find((word) => word === text);
+  if (found === undefined && text !== undefined)
+    throw new Error(`--${option}: ${text} is not one of ${allowed.join(', ')}`);
+  return found;
 }
 
 function wholeNumber(option: keyof typeof most, text: string | undefined, fallback: number): number {

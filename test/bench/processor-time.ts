@@ -14,10 +14,10 @@ export function processSeconds(pid: number): number {
   return (user! + system!) / ticksPerSecond;
 }
 
-/** VmRSS. */
-export function residentBytes(pid: number): number {
+/** VmRSS is the present size, and VmHWM the largest so far. */
+export function residentBytes(pid: number, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  return Number(/VmRSS:\s+(\d+) kB/.exec(status)![1]) * 1024;
+  return Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(status)![1]) * 1024;
 }
 
 /** The time of this process and of all its descendants that have ended and were waited for. */

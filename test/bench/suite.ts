@@ -26,12 +26,26 @@ export const units = {
   times: { name: 'times', digits: 0, of: 'server' },
   microseconds: { name: 'µs', digits: 1, of: 'server' },
   seconds: { name: 's', digits: 2, of: 'server' },
+  cores: { name: 'cores', digits: 2, of: 'server' },
   kilobytes: { name: 'kB', digits: 1, of: 'server' },
   megabytes: { name: 'MB', digits: 0, of: 'server' },
   generatorMs: { name: 'ms', digits: 3, of: 'generator' },
+  generatorCores: { name: 'cores', digits: 2, of: 'generator' },
   generatorMegabytes: { name: 'MB', digits: 0, of: 'generator' },
   generatorPercent: { name: '%', digits: 0, of: 'generator' },
 } as const satisfies Record<string, Unit>;
+
+export const fleetPhases = ['start', 'idle', 'changes', 'kill'] as const;
+
+export interface FleetPlan {
+  /** With TLS and users. */
+  readonly isSecure: boolean;
+  /** The hosts start evenly within this time. */
+  readonly spreadSeconds: number;
+  /** The last phase. */
+  readonly until: (typeof fleetPhases)[number];
+  readonly jsonFile: string | undefined;
+}
 
 export interface Run {
   readonly product: Product;
@@ -41,6 +55,7 @@ export interface Run {
   readonly minutes: number;
   /** For suites with a fleet. */
   readonly hosts: number;
+  readonly fleet: FleetPlan;
   /** Undoes its steps when the run ends. */
   readonly cleanup: Cleanup;
   /** The same for everything that all runs of the suite share. */

@@ -16,9 +16,11 @@ import type { Product } from './products.ts';
 
 const leaderWithinMs = 30_000;
 
-/** With a certificate, members also listen on `secureEndpoint`. */
 export interface TargetOptions {
-  readonly certificate?: CertificateFiles;
+  /** With a certificate, members also listen on `secureEndpoint`. */
+  readonly certificate?: CertificateFiles | undefined;
+  /** The client URL in the member list, instead of `endpoint`. */
+  readonly advertised?: string;
 }
 
 export class Target {
@@ -30,15 +32,10 @@ export class Target {
     this.members = members;
   }
 
-  static async start(
-    product: Product,
-    size: 1 | 3,
-    cleanup: Cleanup,
-    { certificate }: TargetOptions = {},
-  ): Promise<Target> {
+  static async start(product: Product, size: 1 | 3, cleanup: Cleanup, options: TargetOptions = {}): Promise<Target> {
     const directory = mkdtempSync(join(tmpdir(), `rollcall-bench-${product.name}-`));
     cleanup.teardown(() => rmSync(directory, { recursive: true, force: true }));
-    const target = new Target(await membersOf(product, size, directory, certificate));
+    const target = new Target(await membersOf(product, size, directory, options));
     for (const member of target.members) cleanup.teardown(() => member.close());
     target.startMs = await Promise.all(target.members.map((member) => member.start()));
     return target;
@@ -76,7 +73,7 @@ async function membersOf(
   product: Product,
   size: number,
   directory: string,
-  certificate: CertificateFiles | undefined,
+  { certificate, advertised }: TargetOptions,
 ): Promise<Member[]> {
   const ports = await freePorts(3 * size);
   const places = Array.from({ length: size }, (_, i) => ({
@@ -91,7 +88,7 @@ async function membersOf(
       `--name=${name}`,
       `--data-dir=${join(directory, name)}`,
       `--listen-client-urls=${certificate === undefined ? endpoint : `${endpoint},${secureEndpoint}`}`,
-      `--advertise-client-urls=${endpoint}`,
+      `--advertise-client-urls=${advertised ?? endpoint}`,
       `--listen-peer-urls=${peerUrl}`,
       `--initial-advertise-peer-urls=${peerUrl}`,
       `--initial-cluster=${initialCluster}`,

@@ -1,262 +1,211 @@
-// Three members serve a fleet of hosts with `--follow used` (fleet-host.ts, fleet-layout.ts). All
-// hosts start at once on an empty cluster; then instances change their health; then the leader is
-// killed while the changes go on; then all members are away for longer than a lease lasts. Every
-// change must reach every host that uses its service, and at the end, every answer of every
-// host must agree with the store.
+// Three members serve a fleet of hosts with `--follow used` (fleet/layout.ts). Five are real; the
+// others replay a real host that is recorded first (fleet/rehearsal.ts). All start on an empty
+// cluster; then they are idle; then instances change their health; then the leader is killed while
+// the changes go on. No instance may be lost, and the real hosts' answers must agree with the store.
 
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type KeyValue, RangeRequest } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
-import { copyOfKeyValue } from '../../../common/client/event-copy.ts';
-import { prefixRange } from '../../../common/client/prefix-range.ts';
-import { servicesPrefix } from '../../../registry/model/key-layout.ts';
+import { CertificateAuthority } from '../../harness/certificates.ts';
+import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { Cleanup } from '../cleanup.ts';
-import { callTimeoutMs, openClient } from '../filling.ts';
-import { Fleet } from '../fleet.ts';
-import { leaseTtlSeconds } from '../fleet-host.ts';
-import { answerText, commonService, FleetLayout, serviceName } from '../fleet-layout.ts';
-import type { Milestone } from '../fleet-worker.ts';
+import { type Access, enableUsers, reservePort } from '../fleet/access.ts';
+import { Figures } from '../fleet/figures.ts';
+import { changesPerSecond, HealthChanges } from '../fleet/health-changes.ts';
+import { FleetLayout, hostsMin } from '../fleet/layout.ts';
+import { LightFleet } from '../fleet/light-fleet.ts';
+import { RealHost } from '../fleet/real-host.ts';
+import { Rehearsal } from '../fleet/rehearsal.ts';
+import { type Script, scriptOf } from '../fleet/script.ts';
+import { StoreObserver } from '../fleet/store-observer.ts';
+import { processSeconds, residentBytes } from '../processor-time.ts';
+import { rollcall } from '../products.ts';
 import { median, percentile } from '../statistics.ts';
-import { type Run, type Suite, units } from '../suite.ts';
+import { fleetPhases, type Run, type Suite, units } from '../suite.ts';
 import { Target } from '../targets.ts';
 import { machineMs } from '../watch-orders.ts';
 
-const changesPerSecond = 100;
+const realHosts = 5;
 /**
- * A new leader gives every lease its full TTL, so an instance is lost only after that time. The two
- * durations differ, or the second phase would undo the first and leave no critical instance.
+ * The recording has the calls that a host makes once a minute. A new leader gives every lease its
+ * full 15 s, so the last phase must be longer to show a loss.
  */
-const seconds = {
-  changes: 30,
-  afterKill: leaseTtlSeconds + 5,
-  outage: leaseTtlSeconds + 5,
-  afterRestart: leaseTtlSeconds + 5,
-};
-const quickSeconds: typeof seconds = { changes: 3, afterKill: 2, outage: 0, afterRestart: 0 };
-const startsWithinMs = 600_000;
-const settlesWithinMs = 60_000;
+const seconds = { recording: 60, idle: 20, changes: 20, afterKill: 20 };
+const quickSeconds: typeof seconds = { recording: 5, idle: 2, changes: 3, afterKill: 3 };
+const startsWithinMs = 300_000;
+const settlesWithinMs = 30_000;
 const pollMs = 250;
 const progressEveryMs = 10_000;
-const pageKeys = 2_000;
-/** A prime: its multiples visit all instances, and neighboring changes are on different hosts. */
-const stride = 100_003;
-const warningsShownMax = 8;
+const problemsShownMax = 8;
 
 export const fleet: Suite = {
   name: 'fleet',
   title: 'three members, hosts with 20 instances that use ten services',
   ceiling: false,
   onlyWhenNamed: true,
-  limitMs: 1_200_000,
+  limitMs: 1_500_000,
   async run(run: Run): Promise<void> {
-    const durations = run.quick ? quickSeconds : seconds;
-    const target = await Target.start(run.product, 3, run.cleanup);
-    const port = await listenForProbes(run.cleanup);
-    const hosts = new Fleet(new FleetLayout(run.hosts), run.cleanup);
-    const scene = { run, target, hosts, versions: new Map<number, number>() };
-    // Starting the processes is not part of the measurement.
-    await hosts.reports();
-    run.record('hosts', units.count, run.hosts);
-    await phase(scene, 'cold start', (title) => start(scene, title, port));
-    await phase(scene, `${changesPerSecond} changes/s`, (title) => change(scene, title, durations.changes));
-
-    const before = await readInstances(target);
-    await (await target.leader()).end('SIGKILL');
-    await phase(scene, 'leader killed', (title) => change(scene, title, durations.afterKill));
-    await countLost(scene, 'leader killed', before);
-    await until(settlesWithinMs, () => disagreement(scene));
-
-    await Promise.all(target.members.map((member) => member.end('SIGKILL')));
-    await pause(durations.outage * 1000);
-    await Promise.all(target.members.map((member) => member.start()));
-    await phase(scene, 'core restarted', (title) => comeBack(scene, title, durations.afterRestart));
-    await countLost(scene, 'core restarted', before);
-    await until(settlesWithinMs, () => disagreement(scene));
+    const layout = new FleetLayout(Math.max(run.hosts, hostsMin));
+    const figures = new Figures(run, layout.hosts);
+    figures.record('hosts', units.count, layout.hosts);
+    await runPhases(run, layout, figures).catch((error) => figures.fail(error.stack ?? String(error)));
+    if (figures.problems.length > 0) throw new Error(figures.problems.join('; '));
   },
 };
 
 interface Scene {
-  readonly run: Run;
+  readonly figures: Figures;
+  readonly layout: FleetLayout;
   readonly target: Target;
-  readonly hosts: Fleet;
-  /** The newest version of each instance that has been changed. */
-  readonly versions: Map<number, number>;
+  readonly store: StoreObserver;
+  readonly light: LightFleet;
+  /** The last hosts of the layout. */
+  readonly real: RealHost[];
 }
 
-/** Records what the work costs. Prints the hosts' warnings, also if it fails. */
-async function phase(
-  { run, target, hosts }: Scene,
-  title: string,
-  work: (title: string) => Promise<void>,
-): Promise<void> {
-  const members = target.members.filter(({ running }) => running);
-  const meter = async () => ({
-    members: sum(members.map((member) => member.cpuSeconds())),
-    hosts: hosts.cpuSeconds(),
-    leasesLost: sum((await hosts.reports()).map(({ leasesLost }) => leasesLost)),
-    atMs: machineMs(),
+async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promise<void> {
+  const { cleanup } = run;
+  const durations = run.quick ? quickSeconds : seconds;
+  const includes = (name: Run['fleet']['until']) => fleetPhases.indexOf(name) <= fleetPhases.indexOf(run.fleet.until);
+  const port = await reservePort(cleanup);
+  const script = await record(run, figures, { port, idleMs: durations.recording * 1000 });
+  const { target, access } = await startMembers(run);
+  const light = new LightFleet(layout.hosts - realHosts, cleanup);
+  const scene: Scene = { figures, layout, target, store: new StoreObserver(access, cleanup), light, real: [] };
+  // Starting the workers is not part of the measurement.
+  await light.refresh();
+
+  const hasStarted = await phase(scene, 'cold start', async (title) => {
+    const begunMs = machineMs();
+    const spreadMs = run.fleet.spreadSeconds * 1000;
+    const start = (i: number) => RealHost.start(layout.identity(light.size + i), access, port, cleanup);
+    scene.real.push(...(await Promise.all(Array.from({ length: realHosts }, (_, i) => start(i)))));
+    light.start({ script, access, hosts: layout.hosts, spreadMs });
+    const problem = await until(startsWithinMs + spreadMs, () => unstarted(scene));
+    figures.record(`${title}: light clients that are registered and read`, units.count, light.ready);
+    if (problem === undefined) figures.record(`${title}: time`, units.seconds, (machineMs() - begunMs) / 1000);
+    return problem;
   });
-  const before = await meter();
-  hosts.stallMs = 0;
-  try {
-    await work(title);
-    const after = await meter();
-    const busyPercent = ((after.hosts - before.hosts) / (after.atMs - before.atMs)) * 100_000;
-    const residentBytes = Math.max(...members.map((member) => member.residentBytes()));
-    run.record(`${title}: leases that hosts gave up`, units.times, after.leasesLost - before.leasesLost);
-    run.record(`${title}: processor time, all members`, units.seconds, after.members - before.members);
-    run.record(`${title}: resident, largest member`, units.megabytes, residentBytes / 1e6);
-    run.record(`${title}: all hosts, busy`, units.generatorPercent, busyPercent);
-    run.record(`${title}: all hosts, longest stall of a process`, units.generatorMs, hosts.stallMs);
-    run.record(`${title}: all hosts, resident`, units.generatorMegabytes, hosts.residentBytes() / 1e6);
-  } finally {
-    const commonest = [...hosts.warnings].sort(([, a], [, b]) => b - a).slice(0, warningsShownMax);
-    for (const [line, count] of commonest) console.error(`  ${title}: hosts logged ${count} × ${line}`);
-    hosts.warnings.clear();
-  }
+  if (!hasStarted || !includes('idle')) return;
+  const changes = new HealthChanges(layout, light, scene.real);
+  await verify(scene, 'cold start');
+  await phase(scene, 'idle', () => pause(durations.idle * 1000, undefined));
+  if (!includes('changes')) return;
+  await phase(scene, `${changesPerSecond} changes/s`, (title) => change(scene, changes, title, durations.changes));
+  await verify(scene, `${changesPerSecond} changes/s`);
+  if (!includes('kill')) return;
+  await (await target.leader()).end('SIGKILL');
+  await phase(scene, 'leader killed', (title) => change(scene, changes, title, durations.afterKill));
+  await verify(scene, 'leader killed');
 }
 
-async function start({ run, target, hosts }: Scene, title: string, port: number): Promise<void> {
-  const begunMs = machineMs();
-  hosts.start({ endpoints: target.members.map(({ endpoint }) => endpoint), port });
-  for (const [milestone, what] of [
-    ['answersAtMs', 'answer'],
-    ['registeredAtMs', 'are registered'],
-    ['completeAtMs', 'answer with all instances'],
-  ] satisfies [Milestone, string][]) {
-    let times: number[] = [];
-    await until(begunMs + startsWithinMs - machineMs(), async () => {
-      times = (await hosts.reports()).flatMap(({ milestones }) => milestones[milestone]);
-      if (times.length === run.hosts) return undefined;
-      const stall = `the longest stall of their processes was ${hosts.stallMs.toFixed(0)} ms`;
-      return `only ${times.length} of ${run.hosts} hosts ${what}; ${stall}`;
-    });
-    run.record(`${title}: until all hosts ${what}`, units.seconds, (percentile(times, 100) - begunMs) / 1000);
-  }
-}
-
-/** Lasts at least `forSeconds`, so that a lease that nobody renews expires. */
-async function comeBack({ run, hosts }: Scene, title: string, forSeconds: number): Promise<void> {
-  const begunMs = machineMs();
-  await until(startsWithinMs, async () => {
-    const away = sum((await hosts.reports()).map((report) => report.away));
-    return away === 0 ? undefined : `${away} hosts are not back`;
-  });
-  run.record(`${title}: until all hosts are back`, units.seconds, (machineMs() - begunMs) / 1000);
-  await pause(Math.max(0, begunMs + forSeconds * 1000 - machineMs()));
-}
-
-async function countLost({ run, target }: Scene, title: string, before: readonly KeyValue[]): Promise<void> {
-  const kept = new Set((await readInstances(target)).map(identity));
-  run.record(`${title}: instances lost`, units.count, before.filter((kv) => !kept.has(identity(kv))).length);
-}
-
-/**
- * Changes instances at a fixed rate, one of the common service in each second. Times count from
- * when a change was due, so a busy process cannot hide a delay by sending late.
- */
-async function change({ run, hosts, versions }: Scene, title: string, forSeconds: number): Promise<void> {
-  const { layout } = hosts;
-  const readers = layout.readers();
-  const common = layout.instancesOf(commonService);
-  const sent = new Map<string, { readonly dueMs: number; readonly isCommon: boolean; readonly delaysMs: number[] }>();
-  let expected = 0;
-  let other = 0;
-  const nextOther = (): number => {
-    do other = (other + stride) % layout.instances;
-    while (layout.serviceOf(other) === commonService);
-    return other;
-  };
-  const begunMs = machineMs();
-  for (let i = 0; i < forSeconds * changesPerSecond; i++) {
-    const dueMs = begunMs + (i * 1000) / changesPerSecond;
-    while (machineMs() < dueMs) await pause(dueMs - machineMs());
-    const isCommon = i % changesPerSecond === 0;
-    const instance = isCommon ? common[(i / changesPerSecond) % common.length]! : nextOther();
-    const version = (versions.get(instance) ?? 0) + 1;
-    versions.set(instance, version);
-    sent.set(`${instance}/${version}`, { dueMs, isCommon, delaysMs: [] });
-    expected += readers[layout.serviceOf(instance)]!;
-    hosts.change({ instance, version });
-  }
-  await until(settlesWithinMs, async () => {
-    await hosts.reports();
-    const { length } = hosts.arrivals;
-    return length === expected ? undefined : `${title}: ${length} of ${expected} changes have reached their readers`;
-  });
-  for (const { instance, version, atMs } of hosts.arrivals.splice(0)) {
-    const { dueMs, delaysMs } = sent.get(`${instance}/${version}`)!;
-    delaysMs.push(atMs - dueMs);
-  }
-  const changes = [...sent.values()];
-  const toOne = changes.flatMap(({ isCommon, delaysMs }) => (isCommon ? [] : delaysMs));
-  const toAll = changes.flatMap(({ isCommon, delaysMs }) => (isCommon ? percentile(delaysMs, 100) : []));
-  run.record(`${title}: change to reader, median`, units.tenthMs, median(toOne));
-  run.record(`${title}: change to reader, p99`, units.tenthMs, percentile(toOne, 99));
-  run.record(`${title}: common service to all hosts, median`, units.tenthMs, median(toAll));
-  run.record(`${title}: common service to all hosts, worst`, units.tenthMs, percentile(toAll, 100));
-}
-
-/** Undefined if the store has all instances, and all hosts answer with those that pass. */
-async function disagreement({ target, hosts }: Scene): Promise<string | undefined> {
-  const { layout } = hosts;
-  const stored = await readInstances(target);
-  if (stored.length !== layout.instances) return `the store has ${stored.length} of ${layout.instances} instances`;
-  const serving = new Map<string, { slot: string; modRevision: number }[]>();
-  for (let service = 0; service < layout.services; service++) serving.set(serviceName(service), []);
-  for (const { value, modRevision } of stored) {
-    const { service, id, status } = JSON.parse(value.toString()) as Record<'service' | 'id' | 'status', string>;
-    if (status === 'passing') serving.get(service)!.push({ slot: id, modRevision });
-  }
-  const expected = Object.fromEntries([...serving].map(([name, instances]) => [name, answerText(instances)]));
-  const wrong = (await hosts.reports(expected)).flatMap((report) => report.wrong);
-  return wrong.length === 0 ? undefined : `${wrong.length} hosts answer wrongly; ${wrong[0]}`;
-}
-
-async function readInstances(target: Target): Promise<KeyValue[]> {
+async function record(run: Run, figures: Figures, options: { port: number; idleMs: number }): Promise<Script> {
   const scope = new Cleanup();
-  try {
-    const client = openClient((await target.leader()).address, scope);
-    const all: KeyValue[] = [];
-    let range = prefixRange(servicesPrefix());
-    for (;;) {
-      const request = RangeRequest.create({ ...range, limit: pageKeys });
-      const { kvs, more } = await client.unary(methods.range, request, { timeoutMs: callTimeoutMs });
-      all.push(...kvs.map(copyOfKeyValue));
-      if (!more) return all;
-      range = { ...range, key: Buffer.concat([all.at(-1)!.key, Buffer.of(0)]) };
-    }
-  } finally {
-    await scope.run();
+  run.cleanup.teardown(() => scope.run());
+  console.error(`  recording a real host, with ${options.idleMs / 1000} s of idle time`);
+  // This member must not be among the profiled ones.
+  const product = run.product.name === 'rollcall' ? rollcall : run.product;
+  const rehearsal = await Rehearsal.start({ ...options, product, hasUsers: run.fleet.isSecure }, scope);
+  const recording = await rehearsal.record(scope);
+  await scope.run();
+  for (const name of ['start', 'idle'] as const) {
+    const { requests, sentBytes, receivedBytes } = recording[name];
+    figures.record(`recorded host, ${name}: requests`, units.count, requests.length);
+    figures.record(`recorded host, ${name}: bytes`, units.kilobytes, (sentBytes + receivedBytes) / 1000);
   }
+  return scriptOf(recording);
 }
 
-/** An instance that expired and was registered again has a new one. */
-function identity({ key, createRevision }: KeyValue): string {
-  return `${key}@${createRevision}`;
+async function startMembers({ product, cleanup, fleet }: Run): Promise<{ target: Target; access: Access }> {
+  const authority = fleet.isSecure ? await CertificateAuthority.create(temporaryDirectory(cleanup), 'ca') : undefined;
+  const target = await Target.start(product, 3, cleanup, { certificate: await authority?.issue('server') });
+  if (fleet.isSecure) await enableUsers((await target.leader()).endpoint);
+  const endpoints = target.members.map((member) => (fleet.isSecure ? member.secureEndpoint : member.endpoint));
+  return { target, access: { endpoints, cacert: authority?.cert, hasUsers: fleet.isSecure } };
 }
 
-/** Resolves with a port that accepts connections, as that of a running instance does. */
-async function listenForProbes(cleanup: Cleanup): Promise<number> {
-  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
-  cleanup.teardown(() => server.close());
-  await once(server, 'listening');
-  return (server.address() as AddressInfo).port;
+/** Records what the work costs, also if it returns a problem. Resolves with whether it had none. */
+async function phase(
+  scene: Scene,
+  title: string,
+  work: (title: string) => Promise<string | undefined>,
+): Promise<boolean> {
+  const { figures, target, store, light, real } = scene;
+  const members = target.members.filter(({ running }) => running);
+  const meter = () => ({
+    members: sum(members.map((member) => member.cpuSeconds())),
+    light: sum(light.pids.map(processSeconds)),
+    rest: sum([process.pid, ...real.map((host) => host.process.pid!)].map(processSeconds)),
+    seconds: machineMs() / 1000,
+  });
+  const before = meter();
+  const problem = await work(title);
+  const after = meter();
+  await light.refresh();
+  const cores = (of: keyof typeof after): number => (after[of] - before[of]) / (after.seconds - before.seconds);
+  const largest = (field: 'VmRSS' | 'VmHWM') => Math.max(...members.map(({ pid }) => residentBytes(pid, field))) / 1e6;
+  figures.record(`${title}: instances lost`, units.count, store.instancesLost);
+  figures.record(`${title}: leases that light clients lost`, units.times, light.leasesLost);
+  figures.record(`${title}: keepers elected`, units.times, store.keepersElected);
+  figures.record(`${title}: all members, processor time`, units.seconds, after.members - before.members);
+  figures.record(`${title}: all members, busy`, units.cores, cores('members'));
+  figures.record(`${title}: largest member, resident`, units.megabytes, largest('VmRSS'));
+  figures.record(`${title}: largest member, peak so far`, units.megabytes, largest('VmHWM'));
+  figures.record(`${title}: light clients, busy`, units.generatorCores, cores('light'));
+  figures.record(`${title}: light clients, longest stall`, units.generatorMs, light.stallMs);
+  figures.record(`${title}: real hosts and driver, busy`, units.generatorCores, cores('rest'));
+  for (const line of commonestProblems(light)) console.error(`  ${title}: light clients saw ${line}`);
+  if (store.instancesLost > 0) figures.fail(`${title}: ${store.instancesLost} instances were lost`);
+  if (problem !== undefined) figures.fail(`${title}: ${problem}`);
+  light.problems.clear();
+  [store.instancesLost, store.keepersElected, light.leasesLost, light.stallMs] = [0, 0, 0, 0];
+  return problem === undefined;
 }
 
-/** Waits until there is no problem; rejects with the last one. */
-async function until(withinMs: number, findProblem: () => Promise<string | undefined>): Promise<void> {
+function commonestProblems({ problems }: LightFleet): string[] {
+  const commonest = [...problems].sort(([, a], [, b]) => b - a).slice(0, problemsShownMax);
+  return commonest.map(([text, count]) => `${count} × ${text}`);
+}
+
+/** The real hosts use their services once those can be complete, so that asking costs little. */
+async function unstarted({ light, real, store }: Scene): Promise<string | undefined> {
+  await light.refresh();
+  if (light.ready < light.size) {
+    const progress = `${light.ready} of ${light.size} light clients have started`;
+    return [progress, `${store.instancesLost} instances lost`, ...commonestProblems(light).slice(0, 2)].join('; ');
+  }
+  return (await Promise.all(real.map((host) => host.use()))).find((problem) => problem !== undefined);
+}
+
+async function change({ figures }: Scene, changes: HealthChanges, title: string, forSeconds: number) {
+  await changes.run(forSeconds);
+  const problem = await until(settlesWithinMs, async () => {
+    const unfinished = await changes.unfinished();
+    return unfinished === 0 ? undefined : `${unfinished} changes have not reached all their readers`;
+  });
+  const { toReaderMs, toAllMs, sent, unfinished } = changes.take();
+  figures.record(`${title}: changes`, units.count, sent);
+  figures.record(`${title}: changes that did not arrive`, units.count, unfinished);
+  figures.record(`${title}: change to reader, samples`, units.count, toReaderMs.length);
+  figures.record(`${title}: change to reader, median`, units.tenthMs, median(toReaderMs));
+  figures.record(`${title}: change to reader, p99`, units.tenthMs, percentile(toReaderMs, 99));
+  figures.record(`${title}: change to all hosts, median`, units.tenthMs, median(toAllMs));
+  figures.record(`${title}: change to all hosts, worst`, units.tenthMs, percentile(toAllMs, 100));
+  return problem;
+}
+
+async function verify({ figures, layout, store, real }: Scene, title: string): Promise<void> {
+  const problem = await until(settlesWithinMs, () => store.disagreement(layout.instances, real));
+  if (problem !== undefined) figures.fail(`after ${title}: ${problem}`);
+}
+
+/** Waits until there is no problem; resolves with the last one if the time is up first. */
+async function until(withinMs: number, findProblem: () => Promise<string | undefined>): Promise<string | undefined> {
   const deadlineMs = machineMs() + withinMs;
-  let printedMs = machineMs();
-  for (let problem = await findProblem(); problem !== undefined; problem = await findProblem()) {
-    if (machineMs() > deadlineMs) throw new Error(problem);
-    if (machineMs() > printedMs + progressEveryMs) {
-      printedMs = machineMs();
-      console.error(`  waiting: ${problem}`);
-    }
-    await pause(pollMs);
+  for (let printedMs = machineMs(); ; await pause(pollMs)) {
+    const problem = await findProblem();
+    if (problem === undefined || machineMs() > deadlineMs) return problem;
+    if (machineMs() < printedMs + progressEveryMs) continue;
+    printedMs = machineMs();
+    console.error(`  waiting: ${problem}`);
   }
 }
 

@@ -1,0 +1,133 @@
+// What one cluster client of a host is for a light client: a connection to one member at a time, a
+// token, and calls that are repeated until they succeed. When the member dies, the channel moves to
+// another one after a random pause, and makes the calls that the real host made on a new connection.
+
+import type { SecureContext } from 'node:tls';
+import { methods } from '../../../common/api/generated/service.ts';
+import { backoffMs } from '../../../common/client/backoff.ts';
+import { reopenMaxMs, reopenMinMs } from '../../../common/client/reopening-stream.ts';
+import { systemRandom } from '../../../common/runtime/system-random.ts';
+import { decode } from '../../../common/wire/protobuf/codec.ts';
+import { LightConnection, type StreamListener, sendPlain, type Way } from './light-connection.ts';
+import { revisionOf } from './messages.ts';
+import type { Step } from './script.ts';
+
+const status = { ok: 0, notFound: 5, failedPrecondition: 9, unauthenticated: 16 } as const;
+/** With the longest pauses, a call is given up after about ten minutes. */
+const attemptsMax = 400;
+
+/** What a channel needs from its light client. */
+export interface ChannelOwner {
+  readonly ports: readonly number[];
+  readonly localAddress: string;
+  readonly secureContext: SecureContext | undefined;
+  /** The step's request, as this host would send it now. */
+  bodyOf(step: Step): Buffer;
+  sawRevision(revision: number): void;
+  wrote(key: Buffer, revision: number): void;
+  leaseLost(): void;
+  problem(text: string): void;
+}
+
+/** The pause before a connection, a stream or a call is tried again. */
+export function retryMs(failures: number): number {
+  return backoffMs(failures, { minMs: reopenMinMs, maxMs: reopenMaxMs, random: systemRandom });
+}
+
+export class LightChannel {
+  readonly owner: ChannelOwner;
+  isClosed = false;
+  readonly #greeting: readonly Step[];
+  #connection: LightConnection | undefined;
+  #member: number;
+  #failures = 0;
+  #hasConnected = false;
+  #token = '';
+  #authentication: Step | undefined;
+  #isAuthenticating = false;
+
+  constructor(owner: ChannelOwner, greeting: readonly Step[]) {
+    this.owner = owner;
+    this.#greeting = greeting;
+    this.#member = Math.floor(Math.random() * owner.ports.length);
+  }
+
+  /** Calls `done` with the revision of the answer; with 0 if the call was given up. */
+  call(step: Step, done: (revision: number) => void = () => {}, attempts = attemptsMax, failures = 0): void {
+    if (this.isClosed) return;
+    if (step.kind === 'authenticate') this.#authentication = step;
+    const body = this.owner.bodyOf(step);
+    let revision = 0;
+    const { connection, id } = this.open(step, {
+      message: (message) => {
+        revision = revisionOf(message);
+        this.owner.sawRevision(revision);
+        if (step.head.path === methods.put.path) this.owner.wrote(decode(methods.put.request, body).key, revision);
+        if (step.kind === 'authenticate') this.#token = decode(methods.authenticate.response, message).token;
+      },
+      ended: (code, text) => {
+        if (this.isClosed) return;
+        // A grant whose first answer was lost finds that its lease exists.
+        const isGranted = step.kind === 'grant' && code === status.failedPrecondition;
+        if (code === status.ok || isGranted || step.wasRefused) return done(revision);
+        this.failed(step, code, text);
+        if (code === status.notFound) this.owner.leaseLost();
+        else if (failures + 1 >= attempts) done(0);
+        else setTimeout(() => this.call(step, done, attempts, failures + 1), retryMs(failures));
+      },
+    });
+    connection.send(id, body, true);
+  }
+
+  /** Sends a step whose answer nothing waits for. */
+  send(step: Step, attempts: number): void {
+    if (step.kind === 'ping') this.#connected().ping(step.body);
+    else if (step.kind === 'plain') sendPlain(this.#way(), step.body);
+    else this.call(step, undefined, attempts);
+  }
+
+  open(step: Step, listener: StreamListener): { readonly connection: LightConnection; readonly id: number } {
+    const connection = this.#connected();
+    return { connection, id: connection.open(step.head, this.#token, listener) };
+  }
+
+  /** Reports that a call or a stream has ended with an error. */
+  failed(step: Step, code: number, text: string): void {
+    this.owner.problem(`${step.head.path.split('/').at(-1)}: ${text.replaceAll('%20', ' ')}`);
+    if (code !== status.unauthenticated || this.#authentication === undefined || this.#isAuthenticating) return;
+    this.#isAuthenticating = true;
+    this.call(this.#authentication, () => {
+      this.#isAuthenticating = false;
+    });
+  }
+
+  #connected(): LightConnection {
+    if (this.#connection !== undefined) return this.#connection;
+    const connection: LightConnection = new LightConnection(this.#way(), (reason) => this.#lost(connection, reason));
+    this.#connection = connection;
+    if (this.#hasConnected) for (const step of this.#greeting) this.send(step, 1);
+    this.#hasConnected = true;
+    return connection;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.#connection?.close('closed');
+  }
+
+  #way(): Way {
+    const { ports, localAddress, secureContext } = this.owner;
+    return { port: ports[this.#member]!, localAddress, secureContext };
+  }
+
+  #lost(connection: LightConnection, reason: string): void {
+    if (this.isClosed) return;
+    const { ports } = this.owner;
+    this.owner.problem(`connection lost: ${reason}`);
+    this.#connection = undefined;
+    this.#member = (this.#member + 1 + Math.floor(Math.random() * (ports.length - 1))) % ports.length;
+    this.#failures = connection.isEstablished ? 0 : this.#failures + 1;
+    // Without a recorded greeting, the real host waited for its next call.
+    if (this.#greeting.length > 0) setTimeout(() => this.isClosed || this.#connected(), retryMs(this.#failures));
+  }
+}

@@ -1,0 +1,170 @@
+// One `rollcall host --follow used` process with default settings, and what its programs do: they
+// have 20 instances in its configuration, ask DNS and the agent's API, and report their health.
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { Resolver } from 'node:dns/promises';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { Agent, request } from 'node:http';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { setTimeout as pause } from 'node:timers/promises';
+import { defaultDomain } from '../../../registry/model/default-domain.ts';
+import { freePorts } from '../../harness/free-ports.ts';
+import { cleanEnvironment, temporaryDirectory } from '../../harness/rollcall.ts';
+import type { Cleanup } from '../cleanup.ts';
+import { rollcall } from '../products.ts';
+import { type Access, password, user } from './access.ts';
+import {
+  askedService,
+  hostAddress,
+  type Identity,
+  instancesPerHost,
+  nodeName,
+  serviceName,
+  slotName,
+} from './layout.ts';
+
+const dnsTimeoutMs = 4_000;
+const apiTimeoutMs = 60_000;
+const blockingWait = '30s';
+/** The pause after a blocking query has failed. */
+const retryMs = 100;
+
+/** An instance in an answer of the agent's API. */
+export interface Listed {
+  readonly node: string;
+  readonly isPassing: boolean;
+}
+
+interface HealthEntry {
+  readonly Node: { readonly Node: string };
+  readonly Checks: readonly { readonly Status: string }[];
+}
+
+export class RealHost {
+  readonly identity: Identity;
+  readonly process: ChildProcess;
+  readonly #apiPort: number;
+  readonly #agent = new Agent({ keepAlive: true });
+  readonly #resolver = new Resolver({ timeout: dnsTimeoutMs, tries: 1 });
+  #isClosed = false;
+
+  private constructor(
+    identity: Identity,
+    process: ChildProcess,
+    ports: { readonly api: number; readonly dns: number },
+  ) {
+    this.identity = identity;
+    this.process = process;
+    this.#apiPort = ports.api;
+    this.#resolver.setServers([`127.0.0.1:${ports.dns}`]);
+  }
+
+  /** Resolves when the process listens. `port` is that of all its instances. */
+  static async start(identity: Identity, access: Access, port: number, cleanup: Cleanup): Promise<RealHost> {
+    const directory = temporaryDirectory(cleanup);
+    const services = identity.own.map((service, slot) => ({
+      id: slotName(slot),
+      name: serviceName(service),
+      port,
+      tags: ['production'],
+      check: { ttl: '24h', status: 'passing' },
+    }));
+    mkdirSync(join(directory, 'config'));
+    writeFileSync(join(directory, 'config', 'services.json'), JSON.stringify({ services }));
+    const [api, dns, proxy, http] = (await freePorts(4)) as [number, number, number, number];
+    const args = [
+      ...rollcall.prefix.slice(0, -1),
+      'host',
+      '--follow=used',
+      '--log-level=error',
+      `--node=${nodeName(identity.host)}`,
+      `--advertise=${hostAddress(identity.host)}`,
+      `--endpoints=${access.endpoints.join()}`,
+      `--data-dir=${join(directory, 'data')}`,
+      `--config-dir=${join(directory, 'config')}`,
+      `--http-addr=127.0.0.1:${api}`,
+      `--dns-listen=127.0.0.1:${dns}`,
+      `--proxy-listen-addr=127.0.0.1:${proxy}`,
+      `--proxy-http-listen=127.0.0.1:${http}`,
+      ...(access.cacert === undefined ? [] : [`--cacert=${access.cacert}`]),
+      ...(access.hasUsers ? [`--user=${user}:${password}`] : []),
+    ];
+    const child = spawn(rollcall.command, args, { stdio: ['ignore', 'pipe', 'inherit'], env: cleanEnvironment() });
+    const ended = once(child, 'exit');
+    const host = new RealHost(identity, child, { api, dns });
+    cleanup.teardown(() => {
+      host.#close();
+      return ended;
+    });
+    // Its only output is the ready line.
+    await Promise.race([once(child.stdout, 'data'), ended]);
+    if (child.exitCode !== null)
+      throw new Error(`${nodeName(identity.host)} ended at its start with ${child.exitCode}`);
+    return host;
+  }
+
+  /** Uses all its services. Says why if an answer lacks instances. */
+  async use(): Promise<string | undefined> {
+    const { host, used } = this.identity;
+    const counts = [];
+    for (const service of used) counts.push(await this.resolve(service));
+    counts.push((await this.list(askedService(this.identity)).catch(() => [])).length);
+    if (counts.every((count) => count === instancesPerHost)) return undefined;
+    return `the answers of ${nodeName(host)} have ${counts.join(', ')} instances`;
+  }
+
+  /** How many instances DNS answers with; 0 after an error. */
+  async resolve(service: number): Promise<number> {
+    const name = `_${serviceName(service)}._tcp.service.${defaultDomain}`;
+    return (await this.#resolver.resolveSrv(name).catch(() => [])).length;
+  }
+
+  async list(service: number): Promise<Listed[]> {
+    return listed((await this.#call('GET', `health/service/${serviceName(service)}`)).body);
+  }
+
+  /** Reports every answer to blocking queries for the service, until the run ends. */
+  async follow(service: number, onAnswer: (instances: readonly Listed[]) => void): Promise<void> {
+    for (let index = '0'; !this.#isClosed; ) {
+      const path = `health/service/${serviceName(service)}?index=${index}&wait=${blockingWait}`;
+      const answer = await this.#call('GET', path).catch(() => pause(retryMs));
+      if (answer === undefined) continue;
+      index = answer.index;
+      onAnswer(listed(answer.body));
+    }
+  }
+
+  async setHealth(slot: number, isPassing: boolean): Promise<void> {
+    await this.#call('PUT', `agent/check/${isPassing ? 'pass' : 'fail'}/service:${slotName(slot)}`);
+  }
+
+  #call(method: 'GET' | 'PUT', path: string): Promise<{ readonly body: string; readonly index: string }> {
+    const place = { host: '127.0.0.1', port: this.#apiPort, path: `/v1/${path}` };
+    return new Promise((resolve, reject) => {
+      const call = request({ ...place, method, agent: this.#agent, timeout: apiTimeoutMs }, (response) => {
+        text(response).then((body) => {
+          if (response.statusCode === 200) resolve({ body, index: String(response.headers['x-consul-index']) });
+          else reject(new Error(`${path}: ${response.statusCode} ${body}`));
+        }, reject);
+      });
+      call.on('timeout', () => call.destroy(new Error(`${path}: no answer`)));
+      call.on('error', reject).end();
+    });
+  }
+
+  #close(): void {
+    this.#isClosed = true;
+    this.process.kill('SIGKILL');
+    this.#agent.destroy();
+    this.#resolver.cancel();
+  }
+}
+
+function listed(body: string): Listed[] {
+  return (JSON.parse(body) as HealthEntry[]).map(({ Node, Checks }) => ({
+    node: Node.Node,
+    isPassing: Checks.every(({ Status }) => Status === 'passing'),
+  }));
+}

@@ -1,0 +1,82 @@
+// What the store says about a fleet, apart from what its hosts believe: every deletion of an
+// instance, every election of a keeper, and whether the real hosts answer with what it has.
+
+import { RangeRequest, WatchCreateRequestFilterType } from '../../../common/api/generated/messages.ts';
+import type { ClusterClient } from '../../../common/client/cluster-client.ts';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../../common/client/prefix-range.ts';
+import { createWatcher, type WatcherOptions } from '../../../common/client/watcher.ts';
+import { keeperKey } from '../../../registry/model/keeper-keys.ts';
+import { servicesPrefix } from '../../../registry/model/key-layout.ts';
+import type { Cleanup } from '../cleanup.ts';
+import { type Access, environment, openCluster } from './access.ts';
+import { nodeName, serviceName } from './layout.ts';
+import type { RealHost } from './real-host.ts';
+
+const timeoutMs = 15_000;
+
+/** The caller resets the counts when it has read them. */
+export class StoreObserver {
+  instancesLost = 0;
+  keepersElected = 0;
+  readonly #client: ClusterClient;
+  /** Set if a watch has ended, after which the counts would be too low. */
+  #failure: string | undefined;
+
+  constructor(access: Access, cleanup: Cleanup) {
+    this.#client = openCluster(access, cleanup);
+    const watch = (options: Pick<WatcherOptions, 'key' | 'rangeEnd' | 'filters' | 'onEvents'>): void => {
+      const fail = (reason: unknown): void => {
+        this.#failure = `the watch of ${options.key} has ended: ${reason}`;
+      };
+      const all = { ...environment, ...options, startRevision: 1, onCompacted: fail, onRefused: fail };
+      const watcher = createWatcher(this.#client, all);
+      cleanup.teardown(() => watcher.close());
+    };
+    watch({
+      ...prefixRange(servicesPrefix()),
+      filters: [WatchCreateRequestFilterType.NOPUT],
+      onEvents: (events) => {
+        this.instancesLost += events.length;
+      },
+    });
+    watch({
+      key: Buffer.from(keeperKey()),
+      onEvents: (events) => {
+        this.keepersElected += events.filter(({ kv }) => kv?.version === 1).length;
+      },
+    });
+  }
+
+  /** Undefined if the store has so many instances, and DNS and API of the hosts agree with it. */
+  async disagreement(instances: number, hosts: readonly RealHost[]): Promise<string | undefined> {
+    if (this.#failure !== undefined) return this.#failure;
+    try {
+      for (const host of hosts)
+        for (const service of host.identity.used) {
+          const wrong = await this.#wrongAnswer(host, service);
+          if (wrong !== undefined) return `${nodeName(host.identity.host)}, ${serviceName(service)}: ${wrong}`;
+        }
+      const { count } = await this.#read(servicesPrefix(), true);
+      return count === instances ? undefined : `the store has ${count} of ${instances} instances`;
+    } catch (error) {
+      return String(error);
+    }
+  }
+
+  async #wrongAnswer(host: RealHost, service: number): Promise<string | undefined> {
+    const { kvs } = await this.#read(`${servicesPrefix()}${serviceName(service)}/`, false);
+    const stored = kvs.map(({ value }) => JSON.parse(value.toString()) as Record<'node' | 'status', string>);
+    const expected = stored.flatMap(({ node, status }) => (status === 'passing' ? node : [])).sort();
+    const listed = (await host.list(service)).flatMap(({ node, isPassing }) => (isPassing ? node : [])).sort();
+    if (listed.join() !== expected.join()) return `the API has [${listed}], not [${expected}]`;
+    const resolved = await host.resolve(service);
+    // Without a passing instance, the answer depends on the service's policy.
+    const isRight = resolved === expected.length || expected.length === 0;
+    return isRight ? undefined : `DNS has ${resolved} instances, not ${expected.length}`;
+  }
+
+  async #read(prefix: string, countOnly: boolean) {
+    return this.#client.range(RangeRequest.create({ ...prefixRange(prefix), countOnly }), outgoingCall({ timeoutMs }));
+  }
+}
