@@ -153,9 +153,10 @@ export class KeyRecord {
     return this.#history === null && this.version === 0 && this.modRevision < revision;
   }
 
-  /** Every change that is still indexed, oldest first, with whether it is a tombstone. */
-  *changes(): Generator<Change> {
-    for (let i = 0; i < (this.#history?.length ?? 0) >> 1; i++) yield this.#change(i);
+  /** Every change from revision `from` on that is still indexed, oldest first. */
+  *changes(from = 0): Generator<Change> {
+    if (this.modRevision < from) return;
+    for (let i = this.#changesUpTo(from - 1); i < (this.#history?.length ?? 0) >> 1; i++) yield this.#change(i);
     yield { main: this.modRevision, sub: this.modSub, tombstone: this.version === 0 };
   }
 }

@@ -1,12 +1,14 @@
 // Watchers that are behind, and how they catch up. If a watcher's next revision is among the recent
-// events, it catches up in one turn. The others read history in steps that they share. No step
-// blocks the event loop for long, no matter how many watchers there are or how many events are
-// theirs.
+// events, it catches up in one turn. The others read the changes of their range, or, if that has
+// very many keys, all history in steps that they share. No step blocks the event loop for long, no
+// matter how many watchers there are or how many events are theirs.
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { type HistoryChunk, previousInMemory, readOverlayHistory, readPrevious, readStoredHistory } from './history.ts';
 import { HistoryStep } from './history-step.ts';
+import type { RangeGroup } from './range-group.ts';
+import { findChanges, type RangeChanges, readChanges } from './range-history.ts';
 import type { RecentEvents } from './recent-events.ts';
 import type { Watcher } from './watcher.ts';
 
@@ -20,6 +22,14 @@ const workPerTurn = 2_048;
 const sentPerWork = 8;
 /** Number of steps through recent events to keep. */
 const recentStepsMax = 4;
+/** A search of the key index that is cheap enough to make for each watcher. */
+const ownSearch = { keysMax: 256, rowsMax: 64 };
+/** A search for all watchers of a range. A range with more keys is wide. */
+const sharedSearch = { keysMax: 32_768, rowsMax: historyStep.rowsMax };
+const looksPerWork = 16;
+const ownSearchWork = 2;
+/** How many ranges read their changes at the same time. */
+const rangesPerStep = 32;
 
 export interface CatchUpOptions {
   readonly store: MvccStore;
@@ -34,13 +44,26 @@ export interface CatchUpOptions {
   readonly onFailure: (error: Error) => void;
 }
 
+interface Search extends RangeChanges {
+  readonly from: number;
+}
+
+/** A step that begins at `from`, and the watchers that it was read for. */
+interface Delivery {
+  readonly from: number;
+  readonly step: HistoryStep;
+  readonly watchers: readonly Watcher[];
+}
+
 export class CatchUp {
   readonly #options: CatchUpOptions;
   readonly #store: MvccStore;
-  /** Watchers that are behind, in the order in which they fell behind. */
+  /** Watchers that are behind, the one that has waited longest first. */
   readonly #behind = new Set<Watcher>();
   /** Those of them that want previous values that are not in memory. */
   readonly #wantStore = new WeakSet<Watcher>();
+  /** Those of them whose range is wide. */
+  readonly #wide = new WeakSet<Watcher>();
   /**
    * Steps through recent events, by first revision: a watcher whose stream is full now will need
    * the same step later.
@@ -63,6 +86,26 @@ export class CatchUp {
 
   get size(): number {
     return this.#behind.size;
+  }
+
+  /**
+   * Returns true if a new watcher has missed nothing, as far as a short search shows. It then
+   * continues after the current revision.
+   */
+  skipsToPresent(watcher: Watcher): boolean {
+    if (watcher.nextRevision < this.#store.compactRevision) return false;
+    if (this.#skip(watcher)) return true;
+    // Without a revision to look for, the search only corrects `changedAt`.
+    findChanges(this.#store, watcher.group!, Number.POSITIVE_INFINITY, ownSearch);
+    return this.#skip(watcher);
+  }
+
+  /** Moves a watcher to the present if its range has no change from its next revision on. */
+  #skip(watcher: Watcher): boolean {
+    const { currentRevision } = this.#store;
+    if (watcher.nextRevision <= Math.min(currentRevision, watcher.group!.changedAt)) return false;
+    watcher.nextRevision = Math.max(watcher.nextRevision, currentRevision + 1);
+    return true;
   }
 
   add(watcher: Watcher): void {
@@ -105,7 +148,7 @@ export class CatchUp {
       this.#sortOut();
       const more = this.#serveRecent();
       const far = [...this.#behind].filter((watcher) => watcher.stream.writable && this.#isFar(watcher));
-      if (far.length > 0) await this.#step(far);
+      if (far.length > 0) await this.#serveFar(far);
       else if (more) await this.#turnEnd();
       else break;
     }
@@ -118,10 +161,10 @@ export class CatchUp {
    * Ends watches whose history was compacted, and releases those that have nothing to catch up on.
    */
   #sortOut(): void {
-    const { compactRevision, currentRevision } = this.#store;
+    const { compactRevision } = this.#store;
     for (const watcher of this.#behind) {
       if (watcher.nextRevision < compactRevision) watcher.stream.compacted(watcher, compactRevision);
-      else if (watcher.nextRevision > currentRevision) this.#done(watcher);
+      else if (this.#skip(watcher)) this.#done(watcher);
     }
   }
 
@@ -137,10 +180,20 @@ export class CatchUp {
     for (const watcher of this.#behind) {
       while (this.#behind.has(watcher) && watcher.stream.writable && !this.#isFar(watcher)) {
         if (work >= workPerTurn) return true;
-        work += this.#deliver(watcher, this.#recentStep(watcher.nextRevision));
+        const own = this.#recentSteps.has(watcher.nextRevision) ? undefined : this.#ownStep(watcher);
+        work += ownSearchWork + this.#deliver(watcher, own ?? this.#recentStep(watcher.nextRevision));
       }
     }
     return false;
+  }
+
+  /** The recent changes of a small range, if they are few. Many are worth sharing with others. */
+  #ownStep({ group, nextRevision }: Watcher): HistoryStep | undefined {
+    const found = findChanges(this.#store, group!, nextRevision, ownSearch);
+    if (found === undefined || found.next <= this.#store.currentRevision) return undefined;
+    const events = found.changes.map((change) => this.#options.recent.at(change)!);
+    if (events.reduce((bytes, { row }) => bytes + row.length, 0) > historyStep.bytesMax) return undefined;
+    return new HistoryStep({ events, next: found.next }, (event) => previousInMemory(this.#store, event));
   }
 
   #recentStep(from: number): HistoryStep {
@@ -156,25 +209,81 @@ export class CatchUp {
 
   // ---- from the store
 
-  async #step(far: readonly Watcher[]): Promise<void> {
+  async #serveFar(far: readonly Watcher[]): Promise<void> {
+    await this.#stepThroughRanges(far.filter((watcher) => !this.#wide.has(watcher)));
+    const wide = far.filter((watcher) => this.#wide.has(watcher) && this.#behind.has(watcher) && this.#isFar(watcher));
+    if (wide.length > 0 && !this.#stopped) await this.#stepThroughAll(wide);
+    else await this.#turnEnd();
+  }
+
+  /** One step for each of the ranges that have waited longest. */
+  async #stepThroughRanges(far: readonly Watcher[]): Promise<void> {
+    const byRange = new Map<RangeGroup, Watcher[]>();
+    for (const watcher of far) {
+      if (byRange.size < rangesPerStep && !byRange.has(watcher.group!)) byRange.set(watcher.group!, []);
+      byRange.get(watcher.group!)?.push(watcher);
+    }
+    const reads: Promise<Delivery | undefined>[] = [];
+    let looks = 0;
+    for (const [group, watchers] of byRange) {
+      if (looks >= workPerTurn * looksPerWork) break;
+      const found = this.#search(group, watchers);
+      looks += found?.looks ?? sharedSearch.keysMax;
+      if (found === undefined) for (const watcher of watchers) this.#wide.add(watcher);
+      else reads.push(this.#readRange(found, watchers));
+    }
+    await this.#deliverAll((await Promise.all(reads)).filter((delivery) => delivery !== undefined));
+  }
+
+  /**
+   * Begins at the lowest start, unless that step would not reach the watcher that has waited
+   * longest. So new watchers that start far back cannot keep the others from making progress.
+   */
+  #search(group: RangeGroup, watchers: readonly Watcher[]): Search | undefined {
+    const first = watchers[0]!.nextRevision;
+    const lowest = watchers.reduce((least, { nextRevision }) => Math.min(least, nextRevision), first);
+    const found = findChanges(this.#store, group, lowest, sharedSearch);
+    if (found === undefined || found.next > first) return found && { ...found, from: lowest };
+    return { ...findChanges(this.#store, group, first, sharedSearch)!, from: first };
+  }
+
+  async #readRange(found: Search, watchers: readonly Watcher[]): Promise<Delivery | undefined> {
+    const chunk = await readChanges(this.#options, found, historyStep.bytesMax);
+    return chunk && this.#prepare(found.from, chunk, watchers);
+  }
+
+  async #stepThroughAll(far: readonly Watcher[]): Promise<void> {
     const from = this.#nextStart(far);
     const isStored = from <= this.#store.rows.writtenRevision;
     const chunk = isStored
       ? await readStoredHistory(this.#store, from, historyStep)
       : readOverlayHistory(this.#store, from, historyStep);
-    const previous = far.some((watcher) => watcher.prevKv) ? await readPrevious(this.#store, chunk.events) : new Map();
-    const step = new HistoryStep(chunk, (event) => previous.get(event));
+    const delivery = await this.#prepare(from, chunk, far);
     this.#sweptTo = chunk.next;
+    await this.#deliverAll([delivery]);
+  }
+
+  async #prepare(from: number, chunk: HistoryChunk, watchers: readonly Watcher[]): Promise<Delivery> {
+    const wantsPrevious = watchers.some((watcher) => watcher.prevKv);
+    const previous = wantsPrevious ? await readPrevious(this.#store, chunk.events) : undefined;
+    return { from, watchers, step: new HistoryStep(chunk, (event) => previous?.get(event)) };
+  }
+
+  async #deliverAll(deliveries: readonly Delivery[]): Promise<void> {
     let work = 0;
-    for (const watcher of far) {
-      if (work >= workPerTurn) {
-        work = 0;
-        await this.#turnEnd();
+    for (const { from, step, watchers } of deliveries) {
+      for (const watcher of watchers) {
+        if (work >= workPerTurn) {
+          work = 0;
+          await this.#turnEnd();
+        }
         if (this.#stopped) return;
+        if (!this.#mayTake(watcher, from, step.chunk)) continue;
+        this.#wantStore.delete(watcher);
+        work += this.#deliver(watcher, step);
+        // If it is still behind, the others come first.
+        if (this.#behind.delete(watcher)) this.#behind.add(watcher);
       }
-      if (!this.#mayTake(watcher, from, chunk)) continue;
-      this.#wantStore.delete(watcher);
-      work += this.#deliver(watcher, step);
     }
   }
 
@@ -218,11 +327,12 @@ export class CatchUp {
     const { next } = step.chunk;
     watcher.nextRevision = next;
     if (events.length > 0) watcher.stream.deliver(watcher, events, next - 1);
-    if (next > this.#store.currentRevision) this.#done(watcher);
+    if (this.#skip(watcher)) this.#done(watcher);
     return work + Math.ceil(events.length / sentPerWork);
   }
 
   #done(watcher: Watcher): void {
+    this.#wide.delete(watcher);
     // Sending may have ended the stream, and the watch with it.
     if (this.#behind.delete(watcher)) this.#options.synced(watcher);
   }

@@ -7,6 +7,11 @@ import type { Watcher } from './watcher.ts';
 export class RangeGroup {
   readonly range: KeyRange;
   readonly watchers = new Set<Watcher>();
+  /**
+   * No change of the range is newer than this revision, so a watcher that starts after it has
+   * nothing to catch up on. It may be too high until the key index has been searched.
+   */
+  changedAt = Number.MAX_SAFE_INTEGER;
   /** Changes made by the entry that is being applied. Empty between turns. */
   readonly #changes: StoreEvent[] = [];
 
@@ -19,6 +24,7 @@ export class RangeGroup {
   }
 
   push(change: StoreEvent): void {
+    this.changedAt = change.revision;
     this.#changes.push(change);
   }
 

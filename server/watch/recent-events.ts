@@ -2,6 +2,7 @@
 // without the store, so that continuous writes cannot keep them behind forever. Bounded in count
 // and bytes; older changes are read from the store.
 
+import type { RevisionRef } from '../mvcc/key-record.ts';
 import type { StoreEvent } from '../mvcc/mvcc-store.ts';
 import type { HistoryChunk, StepLimits } from './history.ts';
 
@@ -75,6 +76,11 @@ export class RecentEvents {
       next = event.revision + 1;
     }
     return { events, next };
+  }
+
+  /** Undefined if the change is before `firstRevision`. */
+  at({ main, sub }: RevisionRef): StoreEvent | undefined {
+    return main < this.#first ? undefined : this.#events[this.#indexOf(main) + sub];
   }
 
   /** Drops a whole revision: none is ever incomplete. */

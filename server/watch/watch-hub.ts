@@ -127,7 +127,7 @@ export class WatchHub {
   add(watcher: Watcher): void {
     this.watcherCount++;
     this.#index.add(watcher);
-    if (watcher.nextRevision > this.currentRevision) watcher.synced = true;
+    if (this.#behind.skipsToPresent(watcher)) watcher.synced = true;
     else this.fallBehind(watcher);
   }
 
@@ -200,7 +200,10 @@ export class WatchHub {
   stateReplaced(before: number): void {
     this.#recent.reset(this.currentRevision + 1);
     for (const stream of this.#streams) {
-      for (const watcher of stream.watchers.values()) if (watcher.synced) this.fallBehind(watcher, before + 1);
+      for (const watcher of stream.watchers.values()) {
+        watcher.group!.changedAt = this.currentRevision;
+        if (watcher.synced) this.fallBehind(watcher, before + 1);
+      }
     }
     this.#behind.stateReplaced();
   }

@@ -3,11 +3,11 @@
 
 import type { Inbound, Outbound } from '../../common/api/call.ts';
 import { errorTable } from '../../common/api/errors.ts';
-import {
-  type Event,
-  type ResponseHeader,
-  type WatchCreateRequest,
-  type WatchRequest,
+import type {
+  Event,
+  ResponseHeader,
+  WatchCreateRequest,
+  WatchRequest,
   WatchResponse,
 } from '../../common/api/generated/messages.ts';
 import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
@@ -230,8 +230,17 @@ export class WatchStream implements Inbound<WatchRequest> {
     });
   }
 
-  #send(fields: Partial<WatchResponse> & { revision: number }): void {
-    const { revision, ...rest } = fields;
-    this.#out.send(WatchResponse.create({ ...rest, header: this.#header(revision) }));
+  /** A literal too, because a fleet creates all its watches again when it loses a member. */
+  #send(fields: Partial<WatchResponse> & { revision: number; watchId: number }): void {
+    this.#out.send({
+      header: this.#header(fields.revision),
+      watchId: fields.watchId,
+      created: fields.created ?? false,
+      canceled: fields.canceled ?? false,
+      compactRevision: fields.compactRevision ?? 0,
+      cancelReason: fields.cancelReason ?? '',
+      fragment: false,
+      events: [],
+    });
   }
 }

@@ -15,6 +15,7 @@ export class WatcherIndex {
     const { range } = watcher;
     const group = range.single ? this.#singles.get(range.start) : this.#groups.get(rangeId(range));
     watcher.group = group ?? this.#addGroup(range);
+    watcher.range = watcher.group.range;
     watcher.group.watchers.add(watcher);
   }
 

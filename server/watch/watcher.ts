@@ -17,7 +17,8 @@ import type { WatchStream } from './watch-stream.ts';
 export class Watcher {
   readonly stream: WatchStream;
   readonly id: number;
-  readonly range: KeyRange;
+  /** While the watcher is indexed, this is the object of its group, which saves memory. */
+  range: KeyRange;
   readonly prevKv: boolean;
   readonly progressNotify: boolean;
   readonly fragment: boolean;

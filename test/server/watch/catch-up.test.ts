@@ -5,7 +5,7 @@ import test from 'ava';
 import type { WatchRequest, WatchResponse } from '../../../common/api/generated/messages.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { WatchHub } from '../../../server/watch/watch-hub.ts';
-import { TestNode, toTheEnd, watchCreate } from '../../harness/test-node.ts';
+import { prefixEnd, TestNode, toTheEnd, watchCreate } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';
 
 type Watch = TestStream<WatchRequest, WatchResponse>;
@@ -52,11 +52,11 @@ test('without watchers no changes are kept in memory, and later ones are read fr
   const node = await TestNode.open({ budgets: { recentEventsMax: 4096 } });
   await node.put('a', '1');
   await node.clock.settle();
-  node.gates.hold('scan');
+  node.gates.hold('getMany');
   const first = node.watch('a', { startRevision: 2 });
   await node.clock.settle();
   t.is(countOf(first), 0);
-  node.gates.open('scan');
+  node.gates.open('getMany');
   await node.clock.settle();
   await node.put('a', '2');
   t.deepEqual(revisionsOf(first), [2, 3]);
@@ -156,4 +156,59 @@ test('the number of watches is limited; further ones are refused until others en
   other.request(watchCreate('a'));
   t.false(other.take()[0]!.canceled);
   hub.stop(new Error('over'));
+});
+
+test('a watch of keys that have not changed is synced at once, however far back it starts', async (t) => {
+  const node = await written(50, 0);
+  const stream = node.watch('quiet/', { rangeEnd: prefixEnd('quiet/'), startRevision: 2 });
+  t.is(node.node.watches.unsyncedCount, 0);
+  await node.put('quiet/a', '1');
+  t.deepEqual(revisionsOf(stream), [52]);
+});
+
+test('a watch of unchanged keys still learns that its start was compacted', async (t) => {
+  const node = await written(50, 0);
+  await node.compact(20, true);
+  const stream = node.watch('quiet', { startRevision: 2 });
+  await node.clock.settle();
+  t.like(stream.received.at(-1), { canceled: true, compactRevision: 20 });
+});
+
+test('watchers of small ranges get their changes from any start, without a scan of history', async (t) => {
+  const node = await written(3000, 100);
+  node.gates.hold('scan');
+  const starts = [2500, 2, 1200, 2950];
+  const streams = starts.map((startRevision) => node.watch('k0', { rangeEnd: Buffer.from('k5'), startRevision }));
+  await node.clock.settle();
+  const own = Array.from({ length: 3000 }, (_, i) => i + 2).filter((revision) => (revision - 2) % 10 < 5);
+  t.deepEqual(
+    streams.map(revisionsOf),
+    starts.map((start) => own.filter((revision) => revision >= start)),
+  );
+});
+
+test('a step through large values ends early, and the next one continues there', async (t) => {
+  const node = await written(0, 0);
+  for (let i = 0; i < 5; i++) await node.put('large', 'x'.repeat(600_000));
+  const stream = node.watch('large', { startRevision: 2 });
+  await node.clock.settle();
+  t.deepEqual(
+    stream.received.map(({ events }) => events.length),
+    [0, 2, 2, 1],
+  );
+});
+
+test('a watcher of a range with very many keys reads all history in order', async (t) => {
+  const node = await written(0, 0);
+  for (let first = 0; first < 33_000; first += 1000) {
+    await Promise.all(Array.from({ length: 1000 }, (_, i) => node.put(`k${first + i}`, '')));
+  }
+  await node.clock.settle();
+  node.gates.hold('getMany');
+  const stream = node.watch('k', { rangeEnd: prefixEnd('k'), startRevision: 30_002 });
+  await node.clock.settle();
+  t.deepEqual(
+    revisionsOf(stream),
+    Array.from({ length: 3000 }, (_, i) => i + 30_002),
+  );
 });

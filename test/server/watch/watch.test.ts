@@ -272,12 +272,12 @@ test('progress on demand comes once all watches of the stream have their events,
   const node = await TestNode.open(fromStore);
   for (let i = 0; i < 5; i++) await node.put('a', String(i));
   await node.clock.settle();
-  node.gates.hold('scan');
+  node.gates.hold('getMany');
   const stream = node.watch('a', { startRevision: 2 });
   stream.request(progressRequest);
   await node.clock.settle();
   t.is(stream.take().filter(isProgress).length, 0);
-  node.gates.open('scan');
+  node.gates.open('getMany');
   await node.clock.settle();
   const received = stream.take();
   t.is(eventsOf(received).length, 5);
@@ -293,14 +293,14 @@ test('a pending progress response is not lost when the watch that delays it ends
     const node = await TestNode.open(fromStore);
     for (let i = 0; i < 5; i++) await node.put('a', String(i));
     await node.clock.settle();
-    node.gates.hold('scan');
+    node.gates.hold('getMany');
     const stream = node.watch('b', { watchId: 1 });
     stream.request(watchCreate('a', { startRevision: 2, watchId: 2 }));
     stream.request(progressRequest);
     await node.clock.settle();
     if (end === 'cancel') stream.request(cancelRequest(2));
     else await node.compact(4);
-    node.gates.open('scan');
+    node.gates.open('getMany');
     await node.clock.settle();
     t.deepEqual(
       stream
