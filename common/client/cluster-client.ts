@@ -30,6 +30,7 @@ import { isProxyLoop, proxyPathName } from './proxy-path.ts';
 import { isRepeatable, mayRetry, movedAway } from './retry-policy.ts';
 import type { Credentials } from './token-keeper.ts';
 import { UpstreamStream } from './upstream-stream.ts';
+import { WatchConnections, type WatchProof } from './watch-connections.ts';
 
 /**
  * How often a call is tried, including the first attempt. With the pauses below, that covers an
@@ -104,7 +105,7 @@ export interface EndpointStatus {
   readonly error: string | undefined;
 }
 
-export interface ClusterClient extends Service {
+export interface ClusterClient extends Service, Partial<WatchProof> {
   /** The endpoints from the settings, normalized, in their original order. */
   readonly endpoints: readonly string[];
   endpointStatus(): readonly EndpointStatus[];
@@ -175,8 +176,9 @@ export function createClient(options: ClientOptions): ClusterClient {
       tracker?.changed(endpoint);
     },
   });
+  const watches = new WatchConnections(options.clock);
   const serviceOver = (over: EndpointPool, leader?: LeaderRoute): Service => {
-    const calls = poolService({ pool: over, options, connectTimeoutMs, guard, leader });
+    const calls = poolService({ pool: over, options, connectTimeoutMs, guard, leader, watches });
     const { credentials, clock, random } = options;
     return credentials === undefined ? calls : authenticatedCalls(calls, { credentials, clock, random });
   };
@@ -206,6 +208,7 @@ export function createClient(options: ClientOptions): ClusterClient {
 
   return {
     ...service,
+    watchesProvenAtMs: () => watches.watchesProvenAtMs(),
     endpoints: addresses.map(({ url }) => url),
     endpointStatus: () =>
       pool.endpoints.map(({ address, isLearned, state, error }) => ({
@@ -245,10 +248,11 @@ interface PoolServiceOptions {
   readonly options: ClientOptions;
   readonly connectTimeoutMs: number;
   readonly leader?: LeaderRoute | undefined;
+  readonly watches: WatchConnections;
 }
 
 /** The whole `Service`, generated from the method table. */
-function poolService({ pool, guard, options, connectTimeoutMs, leader }: PoolServiceOptions): Service {
+function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }: PoolServiceOptions): Service {
   const metadataOf = (call: Call): ReadonlyMap<string, string> =>
     options.metadata === undefined ? call.metadata : new Map([...options.metadata, ...call.metadata]);
 
@@ -267,6 +271,8 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader }: PoolSer
       metadata: metadataOf(call),
       acquire: (acquirer) => pool.acquire(Math.min(connectTimeoutMs, call.timeoutMs ?? connectTimeoutMs), acquirer),
       isMovable: method.name === 'leaseKeepAlive' && pool.endpoints.length > 1,
+      onOpen: method.name === 'watch' ? ({ client }) => watches.add(client) : undefined,
+      onMessage: method.name === 'leaseKeepAlive' ? ({ client }) => watches.renewed(client) : undefined,
       failed: ({ endpoint }, error) => afterFailure(pool, endpoint, error),
     });
     upstream.start();

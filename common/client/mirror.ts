@@ -15,17 +15,18 @@ import type { Logger } from '../log.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
 import { type Backoff, createBackoff } from './backoff.ts';
+import { CatchUpWait } from './catch-up-wait.ts';
 import { copyOfEvent, copyOfKeyValue } from './event-copy.ts';
 import { advanceMark, type HistoryMark, historyIsBroken, judgeHeader } from './history-check.ts';
 import { type OutgoingCall, outgoingCall } from './outgoing-call.ts';
 import type { Pace } from './pace.ts';
 import { type KeyRange, prefixRange } from './prefix-range.ts';
-import type { WatchStream } from './watch-stream.ts';
+import { WatchStream } from './watch-stream.ts';
 import { createWatcher, requireLeader, type Watcher } from './watcher.ts';
 
 /**
- * `loading`: reading the prefix. `live`: the snapshot was delivered and the watch is open. `lost`:
- * neither; retrying.
+ * `loading`: reading the prefix. `live`: the snapshot was delivered, and the watch is open and has
+ * caught up with the revision at which it was confirmed. `lost`: neither; retrying or catching up.
  */
 export type MirrorState = 'loading' | 'live' | 'lost';
 
@@ -33,6 +34,10 @@ const pageKeysDefault = 1_000;
 const requestTimeoutMs = 10_000;
 const reloadMinMs = 100;
 const reloadMaxMs = 5_000;
+/** A snapshot of this age is as current as a watch, so its watch need not prove that it has caught up. */
+const snapshotFreshMs = 1_000;
+/** A watch that resumes further back makes etcd search its history for longer than a read takes. */
+const behindRevisionsMax = 100_000;
 
 export interface MirrorOptions {
   readonly clock: Clock;
@@ -92,6 +97,8 @@ export function createMirror(service: Service, options: MirrorOptions): Mirror {
 interface Snapshot {
   readonly kvs: readonly KeyValue[];
   readonly header: ResponseHeader;
+  /** When the first page arrived, on the monotonic clock. */
+  readonly readAtMs: number;
 }
 
 class PrefixMirror implements Mirror {
@@ -101,12 +108,17 @@ class PrefixMirror implements Mirror {
   readonly #rangeEnd: Buffer;
   readonly #metadata: ReadonlyMap<string, string>;
   readonly #backoff: Backoff;
+  readonly #stream: WatchStream;
   state: MirrorState = 'loading';
   revision = 0;
   #mark: HistoryMark | undefined;
   #watcher: Watcher | undefined;
   /** The watch is open, but only a read can show that it leads to the cluster. */
   #awaitsCluster = false;
+  #catchUp: CatchUpWait | undefined;
+  /** When the snapshot was read; undefined once its watch has been confirmed. */
+  #readAtMs: number | undefined;
+  #keyCount = 0;
   #call: OutgoingCall | undefined;
   #timer: Timer | undefined;
   /** Counts loads, so that results of an earlier one are ignored. 0 after `close`. */
@@ -118,6 +130,7 @@ class PrefixMirror implements Mirror {
     this.#metadata = options.metadata ?? requireLeader;
     ({ key: this.#key, rangeEnd: this.#rangeEnd } = options.range ?? prefixRange(options.prefix));
     this.#backoff = createBackoff({ minMs: reloadMinMs, maxMs: reloadMaxMs, random: options.random });
+    this.#stream = options.stream ?? new WatchStream(service, { ...options, asksProgress: true });
   }
 
   close(): void {
@@ -129,6 +142,7 @@ class PrefixMirror implements Mirror {
     this.#generation++;
     this.#watcher?.close();
     this.#watcher = undefined;
+    this.#catchUp?.close();
     this.#call?.cancel();
     this.#timer?.cancel();
   }
@@ -151,6 +165,7 @@ class PrefixMirror implements Mirror {
     if (pace !== undefined) await pace.room(this.#key);
     if (generation !== this.#generation) return undefined;
     const first = await this.#readPage(this.#key, 0);
+    const readAtMs = this.#options.clock.monotonicMs();
     const header = first.header;
     if (header === undefined) throw new Error('the response to a range request has no header');
     const kvs: KeyValue[] = [];
@@ -166,7 +181,7 @@ class PrefixMirror implements Mirror {
       page = await this.#readPage(Buffer.concat([page.kvs.at(-1)!.key, Buffer.of(0)]), header.revision);
       add(page);
     }
-    return { kvs, header };
+    return { kvs, header, readAtMs };
   }
 
   async #readPage(key: Buffer, revision: number): Promise<RangeResponse> {
@@ -175,35 +190,39 @@ class PrefixMirror implements Mirror {
     return this.#service.range(RangeRequest.create({ key, rangeEnd: this.#rangeEnd, revision, limit }), this.#call);
   }
 
-  #loaded({ kvs, header }: Snapshot): void {
+  #loaded({ kvs, header, readAtMs }: Snapshot): void {
     if (this.#isRefused(kvs)) return;
     const generation = this.#generation;
     this.#mark = header;
+    this.#readAtMs = readAtMs;
+    this.#keyCount = kvs.length;
     this.revision = header.revision;
     this.#options.onSnapshot(kvs, header.revision);
     if (generation !== this.#generation) return;
-    const { clock, pace, random, silenceMs, stream } = this.#options;
-    this.#watcher = createWatcher(this.#service, {
+    const { clock, random } = this.#options;
+    const watcher = createWatcher(this.#service, {
       clock,
       random,
-      pace,
-      stream,
+      stream: this.#stream,
       key: this.#key,
       rangeEnd: this.#rangeEnd,
       startRevision: header.revision + 1,
-      metadata: this.#metadata,
-      ...(silenceMs === undefined ? {} : { silenceMs }),
       onOpen: (opened) => this.#watching(opened),
       onEvents: (events, revision) => {
         if (this.#isRefused(events.flatMap(({ type, kv }) => (type === EventEventType.PUT && kv) || []))) return;
         this.revision = revision;
+        for (const { type, kv } of events)
+          this.#keyCount += type === EventEventType.PUT ? Number(kv?.version === 1) : -1;
         this.#options.onChange(events.map(copyOfEvent), revision);
+        this.#catchUp?.advanced();
       },
       onProgress: (revision) => {
         this.revision = revision;
+        this.#catchUp?.advanced();
       },
       onLost: (error) => {
         this.#awaitsCluster = false;
+        this.#catchUp?.close();
         this.#become('lost', error);
       },
       onCompacted: (compactRevision) => {
@@ -212,6 +231,9 @@ class PrefixMirror implements Mirror {
       },
       onRefused: (error) => this.#reloadLater(error),
     });
+    // A service in this process answers at once, so the mirror may have stopped by now.
+    if (generation === this.#generation) this.#watcher = watcher;
+    else watcher.close();
   }
 
   #isRefused(kvs: readonly KeyValue[]): boolean {
@@ -235,7 +257,44 @@ class PrefixMirror implements Mirror {
     else this.#mark = advanceMark(mark, header);
     // etcd's grpc-proxy confirms a watch also while its cluster is away, with an empty header.
     this.#awaitsCluster = verdict === 'doubtful' && header.revision === 0;
-    if (!this.#awaitsCluster) this.#live();
+    this.#catchUp?.close();
+    if (!this.#awaitsCluster) this.#catchUpTo(header.revision);
+  }
+
+  /** `target` is Infinity if the confirmation had no revision. */
+  #catchUpTo(target: number): void {
+    const { clock, log, random } = this.#options;
+    const readAtMs = this.#readAtMs;
+    this.#readAtMs = undefined;
+    const isFresh = readAtMs !== undefined && clock.monotonicMs() - readAtMs <= snapshotFreshMs;
+    if (isFresh || target <= this.revision) {
+      this.#live();
+      return;
+    }
+    const reload = (): void => {
+      log.info('the watch is behind, loading again', { revision: this.revision, confirmedRevision: target });
+      this.#reloadLater();
+    };
+    const isKnown = Number.isFinite(target);
+    // After a slow load, another one would end just as far behind.
+    if (isKnown && readAtMs === undefined && target - this.revision > behindRevisionsMax) {
+      reload();
+      return;
+    }
+    this.#catchUp?.close();
+    const wait = new CatchUpWait({
+      service: this.#service,
+      clock,
+      random,
+      range: { key: this.#key, rangeEnd: this.#rangeEnd },
+      metadata: this.#metadata,
+      target,
+      position: () => ({ revision: this.revision, keyCount: this.#keyCount }),
+      onCaughtUp: () => this.#live(),
+      onOverdue: reload,
+    });
+    this.#catchUp = wait;
+    if (!isKnown || !this.#stream.askProgress()) void wait.compare();
   }
 
   #live(): void {
@@ -250,7 +309,7 @@ class PrefixMirror implements Mirror {
       (broken) => {
         if (generation !== this.#generation) return;
         if (broken) this.#reloadBroken(header);
-        else if (this.#awaitsCluster) this.#live();
+        else if (this.#awaitsCluster) this.#catchUpTo(Number.POSITIVE_INFINITY);
       },
       // The read failed, so the doubt remains; loading again resolves it as well.
       (error: Error) => {

@@ -28,6 +28,9 @@ export interface UpstreamStreamOptions {
    * waiting while another member is ready.
    */
   readonly isMovable?: boolean;
+  /** Called when the stream has its connection; the result is called when the stream is over. */
+  readonly onOpen?: ((connection: Connection) => () => void) | undefined;
+  readonly onMessage?: ((connection: Connection) => void) | undefined;
   /** The stream failed; returns the error for the caller. */
   readonly failed: (connection: Connection, error: Error) => Error;
 }
@@ -42,6 +45,7 @@ export class UpstreamStream implements Inbound<unknown> {
   #awaited: AwaitedAnswer | undefined;
   #ended = false;
   #over = false;
+  #onOver: (() => void) | undefined;
 
   constructor(options: UpstreamStreamOptions) {
     this.#options = options;
@@ -62,13 +66,13 @@ export class UpstreamStream implements Inbound<unknown> {
     const stream = connection.client.open(method, options, {
       message: (message) => {
         this.#stopAwaiting(true);
+        this.#options.onMessage?.(connection);
         // Pass the back-pressure on, so that messages for a slow caller stay at the server.
         if (!this.#over && !out.send(message)) this.#stream?.pause();
       },
       end: () => {
         if (this.#over) return;
-        this.#over = true;
-        this.#stopAwaiting(true);
+        this.#finish(true);
         out.end();
       },
       cancel: (error) => {
@@ -77,6 +81,7 @@ export class UpstreamStream implements Inbound<unknown> {
     });
     if (this.#over) return;
     this.#stream = stream;
+    this.#onOver = this.#options.onOpen?.(connection);
     if (this.#options.isMovable) this.#silence = connection.endpoint.silence;
     stream.onDrain(() => this.#flush());
     out.onDrain(() => stream.resume());
@@ -126,17 +131,20 @@ export class UpstreamStream implements Inbound<unknown> {
 
   cancel(): void {
     if (this.#over) return;
+    this.#finish(false);
+    this.#stream?.cancel();
+  }
+
+  #finish(isAnswered: boolean): void {
     this.#over = true;
     this.#held = [];
-    this.#stopAwaiting(false);
-    this.#stream?.cancel();
+    this.#stopAwaiting(isAnswered);
+    this.#onOver?.();
   }
 
   #fail(error: Error): void {
     if (this.#over) return;
-    this.#over = true;
-    this.#held = [];
-    this.#stopAwaiting(false);
+    this.#finish(false);
     this.#options.out.fail(error);
   }
 }

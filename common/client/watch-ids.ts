@@ -11,17 +11,22 @@ import { ApiError, Status } from '../api/status.ts';
 /** How many requests may wait for a confirmation; beyond that, the stream fails. */
 const heldRequestsMax = 262_144;
 
-/** As `service.watch`. Every create request must have an id of its own, and the first is not 0. */
+/**
+ * As `service.watch`. Every create request must have an id of its own, and the first is not 0.
+ * `onProxy` is called before each confirmation if the server chooses the ids.
+ */
 export function watchWithIds(
   service: Pick<Service, 'watch'>,
   call: Call,
   out: Outbound<WatchResponse>,
+  onProxy: () => void = () => {},
 ): Inbound<WatchRequest> {
-  return new WatchIds(service, call, out);
+  return new WatchIds(service, call, out, onProxy);
 }
 
 class WatchIds implements Inbound<WatchRequest> {
   readonly #out: Outbound<WatchResponse>;
+  readonly #onProxy: () => void;
   readonly #upstream: Inbound<WatchRequest>;
   #chooser: 'unknown' | 'client' | 'server' = 'unknown';
   /** The client's id of the watch whose confirmation the other requests wait for. */
@@ -32,8 +37,9 @@ class WatchIds implements Inbound<WatchRequest> {
   readonly #clientIds = new Map<number, number>();
   readonly #serverIds = new Map<number, number>();
 
-  constructor(service: Pick<Service, 'watch'>, call: Call, out: Outbound<WatchResponse>) {
+  constructor(service: Pick<Service, 'watch'>, call: Call, out: Outbound<WatchResponse>, onProxy: () => void) {
     this.#out = out;
+    this.#onProxy = onProxy;
     this.#upstream = service.watch(call, {
       send: (response) => (this.#chooser === 'client' ? out.send(response) : this.#received(response)),
       get writable() {
@@ -95,6 +101,7 @@ class WatchIds implements Inbound<WatchRequest> {
       // A refusal has no id.
       if (watchId >= 0 && this.#chooser === 'unknown') this.#chooser = watchId === asked ? 'client' : 'server';
       if (watchId >= 0 && this.#chooser === 'server') {
+        this.#onProxy();
         this.#clientIds.set(watchId, asked);
         this.#serverIds.set(asked, watchId);
       }

@@ -14,14 +14,18 @@ import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
 import { advanceMark, type HistoryMark, judgeHeader } from './history-check.ts';
 import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
+import { StreamProgress } from './stream-progress.ts';
+import type { WatchProof } from './watch-connections.ts';
 import { watchWithIds } from './watch-ids.ts';
 
 /** Default of `silenceMs`. */
 const silenceDefaultMs = 10_000;
 /** How long a stream may be silent after a create request before it counts as dead. */
 const answerMs = 5_000;
-/** Less than `silenceDefaultMs`, so that the answers make probes unnecessary. */
-const progressMs = 9_000;
+/** Keepalives may be `silenceDefaultMs` apart, and the answer to the next one takes a moment. */
+const proofMs = 11_000;
+/** Keepalives prove the member, but not the stream. So that is probed after this many silences. */
+const provenSilencesMax = 9;
 /** A shorter loss is a change to another member, which must be quick. */
 const outageMs = 5_000;
 const noWatchId = -1;
@@ -46,7 +50,7 @@ export interface WatchStreamOptions {
 
 export interface SharedStreamOptions extends WatchStreamOptions {
   /**
-   * Asks every few seconds how far the watches have got. A watch of keys that rarely change then
+   * Asks at least once a minute how far the watches have got. A watch of keys that rarely change then
    * resumes near the present: the next member searches little history, and a compaction does no
    * harm. Default: no.
    */
@@ -58,13 +62,17 @@ export interface CarriedWatch {
   /** Called for each stream on which the watch is created. The stream sets the id. */
   request(): WatchCreateRequest;
   message(response: WatchResponse): void;
-  /** The server had sent all events up to `revision` to the watches that it had then. */
-  streamProgress(revision: number): void;
+  /**
+   * The server had sent all events up to `revision` to the watches that it had then. `isIncluded`:
+   * this watch is known to be among them.
+   */
+  streamProgress(revision: number, isIncluded: boolean): void;
   /** The stream is reopened, unless all its watches are removed. */
   lost(error: Error | undefined): void;
 }
 
 export class WatchStream {
+  readonly #service: Partial<WatchProof>;
   readonly #clock: Clock;
   readonly #silenceMs: number;
   readonly #asksProgress: boolean;
@@ -86,19 +94,22 @@ export class WatchStream {
   /** Counts the streams that have ended. */
   #generation = 0;
   #timer: Timer | undefined;
-  /** Runs while the current stream is trusted to order progress with events. */
-  #progress: Timer | undefined;
-  /** Before that, only the first progress request can have been answered. */
-  #hasAskedAgain = false;
+  #progress: StreamProgress | undefined;
+  /** The watches up to this id were confirmed before any progress request that can be answered. */
+  #lastIncludedId = 0;
+  #isCreatingAll = false;
+  /** The stream leads to etcd's grpc-proxy, which may send keepalives to another member. */
+  #isProxied = false;
 
   /** The stream is open only while it has watches. */
-  constructor(service: Service, options: SharedStreamOptions) {
+  constructor(service: Service & Partial<WatchProof>, options: SharedStreamOptions) {
+    this.#service = service;
     this.#clock = options.clock;
     this.#silenceMs = options.silenceMs ?? silenceDefaultMs;
     this.#asksProgress = options.asksProgress ?? false;
     this.#pace = options.pace;
     this.#stream = createReopeningStream<WatchRequest, WatchResponse>({
-      open: (call, out) => watchWithIds(service, call, out),
+      open: (call, out) => watchWithIds(service, call, out, () => this.#proxied()),
       clock: options.clock,
       random: options.random,
       metadata: options.metadata ?? requireLeader,
@@ -128,6 +139,14 @@ export class WatchStream {
     }
   }
 
+  /** Asks how far the watches have got. Returns false if the server's answer would be of no use. */
+  askProgress(): boolean {
+    const progress = this.#progress;
+    if (progress?.isBelieved !== true) return false;
+    progress.want();
+    return true;
+  }
+
   /** Gives up the current stream: all watches are lost, and resume on the next. */
   drop(error: Error): void {
     this.#stream.drop(error);
@@ -150,35 +169,34 @@ export class WatchStream {
   }
 
   #createAll(): void {
+    this.#isCreatingAll = true;
     // A service in this process answers at once, so watches and stream may end during the loop.
     for (const [watch, id] of this.#watches) if (id === 0 && this.#stream.isOpen) this.#create(watch);
+    this.#isCreatingAll = false;
+    this.#progress?.askIfWanted();
   }
 
-  /**
-   * Up to 3.4.24 and 3.5.7, etcd answers progress requests at once, so the answer may overtake events
-   * (etcd-io/etcd#15220). Only those versions answer on a stream without watches, so the first
-   * request tells them apart.
-   */
   #startProgress(): void {
-    const ask = (): void => void this.#stream.send(WatchRequest.create({ progressRequest: {} }));
-    this.#hasAskedAgain = false;
-    this.#progress = this.#clock.every(progressMs, () => {
-      this.#hasAskedAgain = true;
-      ask();
+    this.#progress = new StreamProgress({
+      clock: this.#clock,
+      send: () => void this.#stream.send(WatchRequest.create({ progressRequest: {} })),
+      isSettled: () => this.#unconfirmed.size === 0 && !this.#isCreatingAll && this.#byId.size > 0,
+      isProven: () => this.#provenForMs() > 0,
     });
-    ask();
+    this.#progress.start();
   }
 
   #progressed(revision: number): void {
-    if (!this.#hasAskedAgain) this.#stopProgress();
-    if (this.#progress === undefined) return;
+    this.#progress?.answered();
+    if (this.#progress?.isBelieved !== true) return;
     this.#stream.healthy();
-    for (const watch of this.#byId.values()) watch.streamProgress(revision);
+    for (const [id, watch] of this.#byId) watch.streamProgress(revision, id <= this.#lastIncludedId);
   }
 
-  #stopProgress(): void {
-    this.#progress?.cancel();
-    this.#progress = undefined;
+  /** The grpc-proxy answers no progress request. */
+  #proxied(): void {
+    this.#isProxied = true;
+    this.#progress?.stop();
   }
 
   #create(watch: CarriedWatch): void {
@@ -186,6 +204,7 @@ export class WatchStream {
     const watchId = ++this.#lastId;
     this.#watches.set(watch, watchId);
     this.#byId.set(watchId, watch);
+    if (this.#progress?.hasAskedAgain === false) this.#lastIncludedId = watchId;
     this.#send({ ...request, watchId });
   }
 
@@ -226,6 +245,7 @@ export class WatchStream {
     if (watch !== undefined) watch.message(response);
     // A probe, or a watch that was removed before its confirmation.
     else if (created && !canceled) this.#cancel(watchId);
+    if (created) this.#progress?.askIfWanted();
   }
 
   /**
@@ -249,7 +269,10 @@ export class WatchStream {
   #forgetStream(): void {
     this.#generation++;
     this.#timer?.cancel();
-    this.#stopProgress();
+    this.#progress?.stop();
+    this.#progress = undefined;
+    this.#lastIncludedId = 0;
+    this.#isProxied = false;
     this.#byId.clear();
     this.#unconfirmed.clear();
     this.#lastId = 0;
@@ -269,8 +292,21 @@ export class WatchStream {
     // The silence may be that of a busy cluster, so it counts as an outage.
     if (leftMs <= 0 && isWaiting) this.#lostAtMs ??= this.#silentSinceMs;
     if (leftMs > 0) this.#armTimer(leftMs);
-    else if (!isWaiting) this.#probe();
+    else if (!isWaiting) this.#probeUnlessProven();
     else this.drop(new Error(`nothing heard on the watch stream for ${Math.round(nowMs - this.#lastHeardMs)} ms`));
+  }
+
+  #probeUnlessProven(): void {
+    const untilMaxMs = this.#silentSinceMs + provenSilencesMax * this.#silenceMs - this.#clock.monotonicMs();
+    const leftMs = Math.min(this.#provenForMs(), untilMaxMs);
+    if (leftMs > 0) this.#armTimer(leftMs);
+    else this.#probe();
+  }
+
+  /** For how much longer the last keepalive on the same connection proves the member. */
+  #provenForMs(): number {
+    const provenAtMs = this.#isProxied ? undefined : this.#service.watchesProvenAtMs?.();
+    return provenAtMs === undefined ? 0 : provenAtMs + proofMs - this.#clock.monotonicMs();
   }
 
   /**

@@ -114,9 +114,9 @@ class ResumableWatch implements Watcher, CarriedWatch {
     else this.#progress(response.header?.revision ?? 0);
   }
 
-  streamProgress(revision: number): void {
-    // Only a later revision proves that the server had this watch when it answered.
-    if (revision > this.#createdRevision) this.#progress(revision);
+  streamProgress(revision: number, isIncluded: boolean): void {
+    // Otherwise, only a later revision proves that the server had this watch when it answered.
+    if (isIncluded || revision > this.#createdRevision) this.#progress(revision);
   }
 
   lost(error: Error | undefined): void {

@@ -1,6 +1,7 @@
 import test from 'ava';
 import { apiError } from '../../../common/api/errors.ts';
 import { createMirror, type MirrorOptions } from '../../../common/client/mirror.ts';
+import { WatchStream } from '../../../common/client/watch-stream.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { describeEvent, ModelEtcd } from '../../harness/model-etcd.ts';
@@ -71,7 +72,7 @@ test('changes during a loss of the watch arrive as changes, without a new snapsh
   etcd.cut();
   etcd.put('a1', 'while away');
   await clock.runFor(200);
-  t.deepEqual(log, ['snapshot  @1', 'live', 'lost: connection lost', 'live', 'put a1=while away @2 -> 2']);
+  t.deepEqual(log, ['snapshot  @1', 'live', 'lost: connection lost', 'put a1=while away @2 -> 2', 'live']);
 });
 
 test('compaction during a loss leads to a fresh snapshot', async (t) => {
@@ -82,7 +83,7 @@ test('compaction during a loss leads to a fresh snapshot', async (t) => {
   for (const value of ['1', '2', '3']) etcd.put('a1', value);
   etcd.compact(4);
   await clock.runFor(1_000);
-  t.deepEqual(log.slice(-3), ['loading', 'snapshot a1=3 @4', 'live']);
+  t.deepEqual(log.slice(2), ['lost: connection lost', 'loading', 'snapshot a1=3 @4', 'live']);
 });
 
 test('a cluster with another id leads to a fresh snapshot, even though its revision is higher', async (t) => {
@@ -197,3 +198,87 @@ test('a mirror closed while it loads delivers nothing', async (t) => {
   t.deepEqual(log, []);
   t.is(clock.pendingTimers, 0);
 });
+
+/** From now on, new streams get confirmations, but neither events nor progress. */
+function confirmOnly(etcd: ModelEtcd): void {
+  const { watch } = etcd.service;
+  etcd.service.watch = (call, out) =>
+    watch(call, { ...out, send: (response) => !response.created || out.send(response) });
+}
+
+test('a resumed watch that does not catch up is not live, and the keys are read again', async (t) => {
+  const { clock, etcd, log, start } = mirrored();
+  const mirror = start();
+  await clock.settle();
+  confirmOnly(etcd);
+  etcd.cut();
+  etcd.put('a1', 'missed');
+  await clock.runFor(4_000);
+  t.is(mirror.state, 'lost');
+  await clock.runFor(7_000);
+  t.deepEqual(log.slice(2), ['lost: connection lost', 'loading', 'snapshot a1=missed @2', 'live']);
+});
+
+test('a mirror that is very far behind reads its keys instead of waiting for history', async (t) => {
+  const { clock, etcd, log, start } = mirrored();
+  start();
+  await clock.settle();
+  etcd.cut();
+  etcd.revision = 200_000;
+  await clock.runFor(200);
+  t.deepEqual(log.slice(2), ['lost: connection lost', 'loading', 'snapshot  @200000', 'live']);
+});
+
+test('one progress request shows that all mirrors of a stream have caught up', async (t) => {
+  const clock = new SimulatedClock();
+  const etcd = new ModelEtcd(clock);
+  const parts = { clock, random: seededRandom(1), log: silentLogger, onSnapshot: () => {}, onChange: () => {} };
+  const stream = new WatchStream(etcd.service, { ...parts, asksProgress: true });
+  const mirrors = ['a', 'b', 'c'].map((prefix) => createMirror(etcd.service, { ...parts, stream, prefix }));
+  await clock.settle();
+  etcd.cut();
+  etcd.put('other', '1');
+  etcd.calls.length = 0;
+  await clock.runFor(60);
+  t.deepEqual(
+    mirrors.map(({ state }) => state),
+    ['live', 'live', 'live'],
+  );
+  t.deepEqual(etcd.calls, ['watch']);
+  const { requests } = [...etcd.watchStreams][0]!;
+  t.deepEqual(
+    requests.map(({ progressRequest }) => (progressRequest ? 'progress' : 'create')),
+    ['progress', 'create', 'create', 'create', 'progress'],
+  );
+});
+
+test('writes between a read and its watch cost a fresh load neither time nor a request', async (t) => {
+  const { clock, etcd, start } = mirrored({ onSnapshot: () => etcd.put('other', '1') });
+  const mirror = start();
+  await clock.settle();
+  t.is(mirror.state, 'live');
+  t.deepEqual([etcd.calls, [...etcd.watchStreams][0]!.requests.length], [['range', 'watch'], 2]);
+});
+
+for (const [what, change, state] of [
+  ['nothing has changed', (etcd: ModelEtcd) => etcd.put('other', '1'), 'live'],
+  ['a put is missing', (etcd: ModelEtcd) => etcd.put('a2', 'new'), 'lost'],
+  ['a deletion is missing', (etcd: ModelEtcd) => etcd.delete('a2'), 'lost'],
+] as const) {
+  test(`if progress cannot be believed, a read shows that ${what}`, async (t) => {
+    const { clock, etcd, start } = mirrored();
+    etcd.hasUnorderedProgress = true;
+    etcd.put('a1', 'old');
+    const mirror = start();
+    await clock.settle();
+    for (const key of ['a2', 'a2', 'a3']) etcd.put(key, 'old');
+    etcd.delete('a1');
+    const { watch } = etcd.service;
+    etcd.service.watch = (call, out) =>
+      watch(call, { ...out, send: (response) => response.events.length > 0 || out.send(response) });
+    etcd.cut();
+    change(etcd);
+    await clock.runFor(100);
+    t.is(mirror.state, state);
+  });
+}

@@ -154,6 +154,22 @@ withEtcd('a mirror of etcd follows through compaction and restart', async (t) =>
   await eventually('changes arrive again', () => state.get('/m/c') === '3');
 });
 
+withEtcd('a mirror of quiet keys is live again after a restart of etcd, without a new snapshot', async (t) => {
+  const etcd = await Etcd.start(t);
+  const { client, put } = clientTo(t, etcd.endpoint);
+  let snapshots = 0;
+  await put('/m/a', '1');
+  const mirror = createMirror(client, { ...world, prefix: '/m/', onSnapshot: () => snapshots++, onChange: () => {} });
+  t.teardown(() => mirror.close());
+  await eventually('the mirror is live', () => mirror.state === 'live');
+  for (const value of ['1', '2', '3']) await put('/other', value);
+  await etcd.kill();
+  await eventually('the loss is noticed', () => mirror.state === 'lost');
+  await etcd.restart();
+  await eventually('the mirror is live again', () => mirror.state === 'live');
+  t.is(snapshots, 1);
+});
+
 withEtcd('a lease is kept alive beyond its TTL, through a restart of etcd, and revoked in the end', async (t) => {
   const etcd = await Etcd.start(t);
   const { client } = clientTo(t, etcd.endpoint);

@@ -116,3 +116,29 @@ test('a watch that would resume at the revision of a compaction reports it, beca
   await clock.runFor(100);
   t.deepEqual(log, ['put a=1 @2', 'a compacted']);
 });
+
+test('while keepalives prove the member, a stream asks once a minute, and without them it is probed', async (t) => {
+  const clock = new SimulatedClock();
+  const etcd = new ModelEtcd(clock);
+  let provenAtMs: number | undefined;
+  const service = { ...etcd.service, watchesProvenAtMs: () => provenAtMs ?? clock.monotonicMs() };
+  const parts = { clock, random: seededRandom(1) };
+  const losses: number[] = [];
+  createWatcher(service, {
+    ...parts,
+    stream: new WatchStream(service, { ...parts, asksProgress: true }),
+    key: Buffer.from('a'),
+    onEvents: () => {},
+    onCompacted: () => {},
+    onRefused: () => {},
+    onLost: () => losses.push(clock.monotonicMs() - provenAtMs!),
+  });
+  const [stream] = etcd.watchStreams;
+  stream!.requests.length = 0;
+  await clock.runFor(600_000);
+  t.is(stream!.requests.length, 9);
+  provenAtMs = clock.monotonicMs();
+  stream!.silent = true;
+  await clock.runFor(20_000);
+  t.deepEqual(losses, [16_000]);
+});
