@@ -55,6 +55,7 @@ interface Setup extends RoleEnvironment, AgentSettings {
   readonly metrics: MetricsRegistry;
   readonly isStarting: () => boolean;
   readonly closers: Closers;
+  readonly onLease: ((leaseId: bigint | undefined) => void) | undefined;
 }
 
 /** Starts the role in a process of its own. */
@@ -82,6 +83,7 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
         isStarting,
         registry: new RegistryReader(registry, environment.clock),
         closers: new Closers(),
+        onLease: registry.offerLease(values.leaseTtl),
       }),
   };
 }
@@ -157,6 +159,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     isRunning,
     service: client,
     leaseTtlMs: values.leaseTtl,
+    onLease: setup.onLease,
     dropExpired: values.dropExpired,
     hasFiles: values.configDir !== '',
     runsScripts: values.enableLocalScriptChecks,

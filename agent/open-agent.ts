@@ -24,6 +24,8 @@ export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' 
   readonly service: Service;
   readonly data: DataDirectory;
   readonly leaseTtlMs: number;
+  /** See `RegistrarOptions`. */
+  readonly onLease?: ((leaseId: bigint | undefined) => void) | undefined;
   /** Its instances are never held. */
   readonly dropExpired: boolean;
   /** Whether `setFiles` will be called. */

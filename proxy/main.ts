@@ -104,7 +104,7 @@ async function serve(
   const { clock, random, log } = environment;
   const client = parts.upstream;
   const metrics = createProxyMetrics(() => client.endpointStatus(), parts.metrics);
-  const probe = new UpstreamProbe(client, clock);
+  const probe = new UpstreamProbe(client, clock, { isOnDemand: parts.isUpstreamSeparate === true });
   let servicePorts: ServicePorts | undefined;
   const release = async (): Promise<void> => {
     probe.close();

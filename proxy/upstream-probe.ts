@@ -1,5 +1,6 @@
 // Periodically asks the cluster for its status, for /version and health, and so that the first
-// client finds a connection. It makes no decisions.
+// client finds a connection. Beside other roles, it asks only for a health check. It makes no
+// decisions.
 
 import type { StatusResponse } from '../common/api/generated/messages.ts';
 import { RangeRequest, StatusRequest } from '../common/api/generated/messages.ts';
@@ -12,6 +13,7 @@ import { apiVersion, productVersion } from '../common/version.ts';
 
 const periodMs = 10_000;
 const timeoutDefaultMs = 5_000;
+const refreshTimeoutMs = 1_000;
 
 export class UpstreamProbe implements HealthChecks {
   readonly #client: ClusterClient;
@@ -24,12 +26,24 @@ export class UpstreamProbe implements HealthChecks {
   #status: StatusResponse | undefined;
   /** Kept while the cluster is unavailable, so that clients do not see it change. */
   #version: string = apiVersion;
+  /** When `refresh` must ask again; never, if a timer does. */
+  #dueMs: number;
+  #refreshing: Promise<unknown> | undefined;
 
-  constructor(client: ClusterClient, clock: Clock) {
+  constructor(client: ClusterClient, clock: Clock, { isOnDemand = false } = {}) {
     this.#client = client;
     this.#clock = clock;
-    const timer = clock.every(periodMs, () => void this.look());
-    this.#stop = () => timer.cancel();
+    this.#dueMs = isOnDemand ? 0 : Number.POSITIVE_INFINITY;
+    const timer = isOnDemand ? undefined : clock.every(periodMs, () => void this.look());
+    this.#stop = () => timer?.cancel();
+  }
+
+  async refresh(): Promise<void> {
+    if (this.#clock.monotonicMs() >= this.#dueMs) {
+      this.#dueMs = this.#clock.monotonicMs() + periodMs;
+      this.#refreshing = this.look(refreshTimeoutMs);
+    }
+    await this.#refreshing;
   }
 
   /** Resolves with whether the cluster has answered. Never rejects. */
@@ -55,6 +69,7 @@ export class UpstreamProbe implements HealthChecks {
   }
 
   versions(): Versions {
+    void this.refresh();
     const etcdcluster = this.#version.replace(/^(\d+\.\d+)\..*$/, '$1.0');
     return {
       etcdserver: this.#version,

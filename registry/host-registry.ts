@@ -130,6 +130,11 @@ export class HostRegistry {
     else this.#presence.changed();
   }
 
+  /** See `ReaderPresence.offerLease`. */
+  offerLease(ttlMs: number): ((leaseId: bigint | undefined) => void) | undefined {
+    return this.#presence.offerLease(ttlMs);
+  }
+
   /** The agent of this process wants these changes in the cluster. */
   setOwn(records: OwnRecords): void {
     if (this.#own.set(records)) this.#tell();

@@ -3,6 +3,7 @@
 // other roles, a proxy forwards calls over connections of its own.
 
 import type { ClientOptions, ClusterClient } from '../common/client/cluster-client.ts';
+import { MemberNews } from '../common/client/member-news.ts';
 import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';
 import { MetricsRegistry } from '../common/operations/metrics.ts';
 import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
@@ -11,14 +12,20 @@ import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import { type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { HostRegistry } from './host-registry.ts';
+import { MemberAnnouncements } from './member-announcements.ts';
 import { withFormatGuard } from './model/format-guard.ts';
 import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
 import { registerSiteMetrics } from './resolve/site-metrics.ts';
+
+/** The second client gets the same announcements, and the first one checks them every minute. */
+const upstreamMembersMs = 3_600_000;
 
 /** What the roles of one process share. */
 export interface SharedParts {
   /** For calls that a proxy forwards. */
   readonly upstream: ClusterClient;
+  /** `upstream` has connections of its own, which are silent while nobody uses them. */
+  readonly isUpstreamSeparate?: boolean;
   /** For our own keys: it refuses those of a newer format. */
   readonly client: ClusterClient;
   readonly registry: HostRegistry;
@@ -58,15 +65,17 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
     if (values.dataDir !== '') await claimHostDirectory(values.dataDir, log);
     const prepared: PreparedRole[] = [];
     for (const prepare of roles) prepared.push(await prepare(closers));
-    const clientOptions = Object.assign({}, ...prepared.map((role) => role.clientOptions));
+    const news = new MemberNews();
+    const prefix = withSlash(values.prefix);
+    const clientOptions = Object.assign({ news }, ...prepared.map((role) => role.clientOptions));
     const own = closers.own(createRoleClient(values, options, clientOptions));
     const needsSecond = prepared.length > 1 && prepared.some((role) => role.forwardsCalls === true);
     const upstream = needsSecond
       ? closers.own(
-          createRoleClient(values, { ...options, log: log.child({ role: 'proxy' }) }, readsMemory(clientOptions)),
+          createRoleClient(values, { ...options, log: log.child({ role: 'proxy' }) }, upstreamOptions(clientOptions)),
         )
       : own;
-    const client = withFormatGuard(own, { ...options, prefix: withSlash(values.prefix) });
+    const client = withFormatGuard(own, { ...options, prefix });
     const registry = closers.own(new HostRegistry({ ...options, name: prepared[0]!.name, service: client }));
     const metrics = new MetricsRegistry();
     const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
@@ -74,8 +83,13 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     closers.add(registerProcessMetrics(metrics, clock));
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
-    for (const role of prepared) running.push(await role.start({ upstream, client, registry, metrics, isStarting }));
-    if (usesRegistry) registry.campaign();
+    const parts = { upstream, isUpstreamSeparate: needsSecond, client, registry, metrics, isStarting };
+    for (const role of prepared) running.push(await role.start(parts));
+    if (usesRegistry) {
+      registry.campaign();
+      const isKeeper = (): boolean => registry.isKeeper;
+      closers.own(new MemberAnnouncements({ ...options, service: client, prefix, news, isKeeper }));
+    }
   } catch (error) {
     // As for a restart: what the last process has registered stays.
     await stop('SIGTERM');
@@ -95,7 +109,8 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
 }
 
 /** Only one client of a process saves the members of the cluster. */
-function readsMemory(options: Partial<ClientOptions>): Partial<ClientOptions> {
+function upstreamOptions(options: Partial<ClientOptions>): Partial<ClientOptions> {
   const { memory } = options;
-  return memory === undefined ? options : { ...options, memory: { last: memory.last, save: () => {} } };
+  const quiet = { ...options, announcedPeriodMs: upstreamMembersMs };
+  return memory === undefined ? quiet : { ...quiet, memory: { last: memory.last, save: () => {} } };
 }

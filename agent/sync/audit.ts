@@ -1,16 +1,15 @@
-// The audit: what the cluster has of the keys that this agent has put. Pure, except for one read.
+// The audit: what the cluster has of the keys that this agent has put. Pure, except for its reads.
 // DESIGN.md says why the agent does not watch its keys instead.
 
 import type { Service } from '../../common/api/generated/service.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { judge, type Observation, type Publications } from './reconcile.ts';
-import { readKeys } from './record-calls.ts';
+import { areUnchanged, readKeys } from './record-calls.ts';
 
-/**
- * An audit runs once per lease TTL, so that no damage lasts longer than the effect of a crashed
- * agent would.
- */
 const periodMinMs = 10_000;
+/** An audit runs once in this many lease TTLs, but at least once a minute unless the TTL is longer. */
+const periodTtls = 4;
+const periodMaxMs = 60_000;
 /**
  * The period while another holder has one of our keys: when its lease ends, the instance is missing
  * until the next audit. A restored snapshot brings back such leases.
@@ -32,8 +31,21 @@ export async function auditKeys(
   published: Publications,
   ours: () => ReadonlySet<bigint>,
 ): Promise<Findings> {
+  const revisions = revisionsOf(published, ours());
+  if (revisions !== undefined && (await areUnchanged(service, revisions)))
+    return findingsOf(new Map(), new Map(), ours());
   const seen = await readKeys(service, [...published.keys()]);
   return findingsOf(published, seen, ours());
+}
+
+/** The revisions of our puts; undefined if a key is in a state that only a read can settle. */
+function revisionsOf(published: Publications, ours: ReadonlySet<bigint>): ReadonlyMap<string, number> | undefined {
+  const revisions = new Map<string, number>();
+  for (const [key, known] of published) {
+    if (known.kind !== 'held' || known.modRevision === 0 || !ours.has(known.leaseId)) return undefined;
+    revisions.set(key, known.modRevision);
+  }
+  return revisions;
 }
 
 export function findingsOf(
@@ -57,6 +69,12 @@ export function findingsOf(
 /** Varies by a tenth, so that agents that started together do not stay together. */
 export function auditPeriodMs(published: Publications, leaseTtlSeconds: number, random: Random): number {
   const isYielding = [...published.values()].some(({ kind }) => kind === 'yielded');
-  const periodMs = isYielding ? yieldedPeriodMs : Math.max(periodMinMs, leaseTtlSeconds * 1000);
+  const quietMs = Math.min(periodMaxMs, periodTtls * leaseTtlSeconds * 1000);
+  const periodMs = isYielding ? yieldedPeriodMs : Math.max(promptAuditMs(leaseTtlSeconds), quietMs);
   return periodMs * (0.9 + random.next() / 5);
+}
+
+/** Within this time, damage lasts no longer than the effect of a crashed agent would. */
+export function promptAuditMs(leaseTtlSeconds: number): number {
+  return Math.max(periodMinMs, leaseTtlSeconds * 1000);
 }

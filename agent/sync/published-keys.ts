@@ -4,6 +4,7 @@
 import { isApiError } from '../../common/api/errors.ts';
 import type { RequestOp } from '../../common/api/generated/messages.ts';
 import type { Logger } from '../../common/log.ts';
+import { isReaderRecord } from '../../registry/catalog/reader-presence.ts';
 import { type ChangeNote, noteOperation } from '../../registry/model/change-note.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { auditKeys } from './audit.ts';
@@ -189,7 +190,7 @@ export class PublishedKeys {
   async deleteRestored(leaseId: bigint, isWanted: (key: string) => boolean): Promise<void> {
     const { log, service } = this.#options;
     const keys = await keysOfLease(service, leaseId);
-    const restored = keys.filter((key) => !this.#known.has(key) && !isWanted(key));
+    const restored = keys.filter((key) => !this.#known.has(key) && !isWanted(key) && !isReaderRecord(key));
     if (restored.length === 0) return;
     log.warn('the cluster has old registrations again, from a snapshot; removing them', {
       count: restored.length,

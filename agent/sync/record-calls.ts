@@ -100,6 +100,24 @@ export async function deleteOwned(
   }
 }
 
+/** Whether all keys have these revisions. The answers have no values. */
+export async function areUnchanged(service: Service, revisions: ReadonlyMap<string, number>): Promise<boolean> {
+  const same = { target: CompareCompareTarget.MOD, result: CompareCompareResult.EQUAL };
+  const all = Array.from(revisions, ([key, modRevision]) =>
+    Compare.create({ ...same, key: Buffer.from(key), modRevision }),
+  );
+  for (let start = 0; start < all.length; start += keysPerObservation) {
+    const compare = all.slice(start, start + keysPerObservation);
+    // Without an operation, etcd would compare with whatever a lagging member has.
+    const success = [
+      RequestOp.create({ requestRange: RangeRequest.create({ key: compare[0]!.key, countOnly: true }) }),
+    ];
+    const request = TxnRequest.create({ compare, success });
+    if (!(await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }))).succeeded) return false;
+  }
+  return true;
+}
+
 export interface StoredKey extends Observation {
   readonly value: Buffer;
 }

@@ -16,7 +16,7 @@ import { runBounded } from '../../common/runtime/run-bounded.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
 import { nodesPrefix } from '../../registry/model/key-layout.ts';
 import { sayGoodbye } from '../../registry/model/lease-announcement.ts';
-import { auditPeriodMs } from './audit.ts';
+import { AuditSchedule } from './audit-schedule.ts';
 import type { DesiredRecords, RecordChanges } from './desired-records.ts';
 import { type LeaseJournal, noLeaseJournal } from './lease-journal.ts';
 import { type LeaseHolder, type OwnLease, ownLeaseRecord } from './own-lease-record.ts';
@@ -57,6 +57,8 @@ export interface RegistrarOptions {
   readonly merge?: MergeRecord;
   /** Called after each pass with the wanted keys that its user may not write. */
   readonly onDenied?: (keys: readonly string[]) => void;
+  /** Called with each lease that the record for drains may use, and with undefined when it is lost. */
+  readonly onLease?: ((leaseId: bigint | undefined) => void) | undefined;
 }
 
 export interface RegistrarCounters {
@@ -86,6 +88,7 @@ export class Registrar {
   readonly #retired: RetiredLeases;
   readonly #published: PublishedKeys;
   readonly #pace: Pace;
+  readonly #audits: AuditSchedule;
   readonly #wantedRecords = new WantedRecords();
   #leaseId: bigint | undefined;
   /** The lease that was granted last; undefined if this process may not write its record. */
@@ -100,7 +103,6 @@ export class Registrar {
   /** Leases that have ended may be back for the same reason. */
   #looksForFormer = true;
   #stopped = false;
-  #auditTimer: Timer | undefined;
   /** The next delayed put, and its time on the monotonic clock. */
   #due: Timer | undefined;
   #dueAtMs = Number.POSITIVE_INFINITY;
@@ -110,6 +112,7 @@ export class Registrar {
     const { clock, log, random, service } = options;
     this.#options = options;
     this.#pace = new Pace(options);
+    this.#audits = new AuditSchedule({ ...options, onDue: () => this.#wantAudit() });
     this.#retired = new RetiredLeases(options.journal ?? noLeaseJournal);
     this.#published = new PublishedKeys({
       ...options,
@@ -140,6 +143,7 @@ export class Registrar {
       onLost: () => this.#lost(),
       onTrouble: (error) => {
         this.#mayBeRestored = true;
+        this.#audits.hasten();
         this.#looksForFormer = true;
         this.#loop.trouble('a problem with the lease; retrying', error.message);
       },
@@ -244,7 +248,7 @@ export class Registrar {
     this.#loop.stop();
     this.#pace.close();
     this.#published.close();
-    this.#auditTimer?.cancel();
+    this.#audits.close();
     this.#due?.cancel();
   }
 
@@ -274,6 +278,7 @@ export class Registrar {
     this.#auditDue = this.#published.all.size > 0;
     this.#loop.resetPauses();
     this.#wantAll();
+    this.#options.onLease?.(leaseId);
   }
 
   /**
@@ -298,6 +303,7 @@ export class Registrar {
     this.counters.leasesLost++;
     this.#leaseId = undefined;
     this.#written.stalled();
+    this.#options.onLease?.(undefined);
   }
 
   #wantAudit(): void {
@@ -362,7 +368,7 @@ export class Registrar {
     if (this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
     if (failure !== undefined) throw failure;
     this.#sayIfComplete();
-    if (this.#auditTimer === undefined) this.#scheduleAudit();
+    this.#audits.plan(this.#published.all);
   }
 
   /** The next pass writes the record of the lease again. */
@@ -434,18 +440,7 @@ export class Registrar {
       await this.#published.deleteRestored(this.#leaseId, isWanted);
       this.#mayBeRestored = false;
     }
-    if (!isYielding) return;
     // The next one comes sooner.
-    this.#auditTimer?.cancel();
-    this.#auditTimer = undefined;
-  }
-
-  #scheduleAudit(): void {
-    const { clock, leaseTtlSeconds, random } = this.#options;
-    if (this.#stopped) return;
-    this.#auditTimer = clock.after(auditPeriodMs(this.#published.all, leaseTtlSeconds, random), () => {
-      this.#auditTimer = undefined;
-      this.#wantAudit();
-    });
+    if (isYielding) this.#audits.cancel();
   }
 }

@@ -24,6 +24,7 @@ import { type Endpoint, EndpointRefusal, type EndpointState } from './endpoint.t
 import { parseEndpoint, parseEndpoints } from './endpoint-address.ts';
 import { type Connection, EndpointPool } from './endpoint-pool.ts';
 import { LeaderRoute } from './leader-route.ts';
+import type { MemberNews } from './member-news.ts';
 import type { OpenSockets } from './open-sockets.ts';
 import { isProxyLoop, proxyPathName } from './proxy-path.ts';
 
@@ -90,6 +91,10 @@ export interface ClientOptions {
   readonly discovery?: EndpointDiscovery;
   /** Stores the endpoints found for the next run; only with `follow`. */
   readonly memory?: ClusterMemory;
+  /** Makes frequent reads of the member list unnecessary; only with `follow`. */
+  readonly news?: MemberNews;
+  /** The shortest pause between reads of a list that agrees with `news`; default 1 min. */
+  readonly announcedPeriodMs?: number;
   /** Send writes to the leader if one of the endpoints leads to it; default no. */
   readonly writesToLeader?: boolean;
   /** Tracks every socket that the default `dial` opens. */
@@ -202,6 +207,8 @@ export function createClient(options: ClientOptions): ClusterClient {
       service,
       discovery,
       memory,
+      news: options.news,
+      announcedPeriodMs: options.announcedPeriodMs,
     });
   }
   const single = new Map<string, { pool: EndpointPool; service: Service }>();

@@ -15,6 +15,7 @@ import { type EndpointAddress, parseEndpoints, type Scheme } from './endpoint-ad
 import type { EndpointPool } from './endpoint-pool.ts';
 import { memberEndpoints } from './member-endpoints.ts';
 import { MemberFollower } from './member-follower.ts';
+import type { MemberNews } from './member-news.ts';
 import { memberPace, soonMs } from './member-pace.ts';
 
 /** Pauses between lookups while no endpoint answers. */
@@ -64,6 +65,8 @@ export interface ClusterTrackerOptions {
   readonly inOrder: boolean;
   readonly discovery: EndpointDiscovery | undefined;
   readonly memory: ClusterMemory | undefined;
+  readonly news: MemberNews | undefined;
+  readonly announcedPeriodMs: number | undefined;
 }
 
 export class ClusterTracker {
@@ -85,7 +88,7 @@ export class ClusterTracker {
   #saved = '';
 
   constructor(options: ClusterTrackerOptions) {
-    const { clock, random, service } = options;
+    const { clock, news, random, service } = options;
     this.#options = options;
     this.#configured = options.configured;
     this.#lookupBackoff = createBackoff({
@@ -93,11 +96,15 @@ export class ClusterTracker {
       maxMs: options.discovery?.retryMaxMs ?? lookupMaxDefaultMs,
       random,
     });
-    const pace = memberPace(clock, random);
+    const pace = memberPace(clock, random, options.announcedPeriodMs);
     const onList = (response: MemberListResponse): number => {
       this.#listed(response);
-      return pace.after(response);
+      return pace.after(response, this.#awaitsConfigured() ? undefined : news?.text);
     };
+    news?.onChange(() => {
+      const delayMs = pace.afterNews(news.text);
+      if (delayMs !== undefined) this.#follower.readIn(delayMs);
+    });
     // A member that was cut off from the others must not report members that were removed long ago.
     this.#follower = new MemberFollower({ service, clock, linearizable: true, onList, onFailure: pace.afterFailure });
     this.#remember();
@@ -137,6 +144,12 @@ export class ClusterTracker {
       this.#areConfiguredChecked = true;
       void guard.inspectAll(0);
     }
+  }
+
+  /** Calls return to an endpoint of the settings when a list is read. */
+  #awaitsConfigured(): boolean {
+    const { endpoints, inUse } = this.#options.pool;
+    return inUse?.isLearned === true && endpoints.some(({ isLearned, state }) => !isLearned && state === 'ready');
   }
 
   #updatePool(): void {

@@ -5,6 +5,7 @@ import type { MemberListResponse } from '../api/generated/messages.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
 import { createBackoff } from './backoff.ts';
+import { memberListText } from './member-news.ts';
 
 /** Pauses are between half and all of this, so that the clients of a fleet spread out. */
 const periodMs = 5_000;
@@ -12,23 +13,37 @@ const periodMs = 5_000;
 const changingPeriodMs = 1_000;
 /** A member that never starts must not keep all clients busy. */
 const changingMaxMs = 60_000;
+/** While changes are announced, pauses are between this and half as much again. */
+const announcedPeriodDefaultMs = 60_000;
+/** A list of up to this many members may be replaced as a whole within a moment. */
+const fewMembers = 2;
+/** After an announcement, reads spread over this time. With few members, it is a sixth of it. */
+const newsMs = 3_000;
 const failurePeriodMaxMs = 60_000;
 /** After a member has returned, all its clients read the list; they spread over this period. */
 export const soonMs = 1_000;
 
 /** The pauses, in ms. */
-export function memberPace(clock: Clock, random: Random) {
+export function memberPace(clock: Clock, random: Random, announcedPeriodMs = announcedPeriodDefaultMs) {
   const backoff = createBackoff({ minMs: periodMs, maxMs: failurePeriodMaxMs, random });
-  let known = { text: '', sinceMs: 0 };
+  let known = { text: '', count: 0, sinceMs: 0 };
   return {
     afterFailure: (): number => backoff.nextMs(),
-    after({ members }: MemberListResponse): number {
+    /** Undefined if the last list was the announced one. */
+    afterNews(announced: string | undefined): number | undefined {
+      if (announced === known.text) return undefined;
+      return random.next() * (known.count <= fewMembers ? newsMs / 6 : newsMs);
+    },
+    /** `announced`: see `MemberNews`. */
+    after({ members }: MemberListResponse, announced?: string): number {
       backoff.reset();
       const nowMs = clock.monotonicMs();
-      const text = members.map(({ id, isLearner, clientUrls }) => `${id} ${isLearner} ${clientUrls}`).join('\n');
-      if (text !== known.text) known = { text, sinceMs: nowMs };
+      const text = memberListText(members);
+      if (text !== known.text) known = { text, count: members.length, sinceMs: nowMs };
       const isIncomplete = members.some(({ isLearner, clientUrls }) => isLearner || clientUrls.length === 0);
       const isChanging = isIncomplete && nowMs - known.sinceMs < changingMaxMs;
+      const isUrgent = isChanging && members.length <= fewMembers;
+      if (announced === text && !isUrgent) return announcedPeriodMs * (1 + random.next() / 2);
       return (isChanging ? changingPeriodMs : periodMs) * (0.5 + random.next() / 2);
     },
   };

@@ -14,6 +14,8 @@ import { MetricsPage } from './metrics-page.ts';
 
 /** The facts that determine health. */
 export interface HealthChecks {
+  /** Brings `alarms` and `hasLeader` up to date, if they are not always. Never rejects. */
+  refresh?(): Promise<void>;
   /** Names of the active alarms: `NOSPACE`, `CORRUPT`. */
   alarms(): readonly string[];
   /** Whether this member knows a leader. */
@@ -110,6 +112,7 @@ async function unhealthy(
   serializable: boolean,
   exclude: readonly string[],
 ): Promise<string> {
+  await options.health.refresh?.();
   const alarm = options.health.alarms().find((name) => !exclude.includes(name));
   if (alarm !== undefined) return `ALARM ${alarm}`;
   if (!serializable && !options.health.hasLeader()) return 'RAFT NO LEADER';
@@ -134,7 +137,8 @@ function readyzChecks(options: OperationsOptions): ReadonlyMap<string, Check> {
   return new Map<string, Check>([
     [
       'data_corruption',
-      () => {
+      async () => {
+        await options.health.refresh?.();
         if (options.health.alarms().includes('CORRUPT')) throw new Error('alarm activated: CORRUPT');
       },
     ],

@@ -5,7 +5,7 @@
 // still has open at such instances, and writes again when that changes, until nothing is left.
 
 import { isApiError } from '../../common/api/errors.ts';
-import { PutRequest } from '../../common/api/generated/messages.ts';
+import { DeleteRangeRequest, PutRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
@@ -79,6 +79,11 @@ export function readersPrefix(prefix: string = defaultPrefix): string {
   return `${prefix}answering/`;
 }
 
+/** Whether a key under an agent's lease is the record of its process, in a registry of any prefix. */
+export function isReaderRecord(key: string): boolean {
+  return /\/answering\/host-on-[^/]*~[0-9a-f]+$/.test(key);
+}
+
 /** `/rollcall/answering/dns-on-host-a~`, the prefix of the records with this name. */
 export function readerRecordsOf(name: string, prefix: string = defaultPrefix): string {
   return `${readersPrefix(prefix)}${name.replaceAll(' ', '-')}~`;
@@ -135,6 +140,12 @@ export class ReaderPresence {
   readonly #options: ReaderPresenceOptions;
   readonly #backoff: Backoff;
   #lease: LeaseKeeper | undefined;
+  /** Set if the record is under the lease of the agent in this process. */
+  #borrowed: { leaseId: bigint | undefined } | undefined;
+  #state: 'new' | 'started' | 'closed' = 'new';
+  /** The key of the last put. */
+  #key: Buffer | undefined;
+  #writing: Promise<unknown> | undefined;
   #isWriting = false;
   #isWanted = false;
   /** Until a failed write is repeated, or the open traffic is counted again. */
@@ -145,8 +156,26 @@ export class ReaderPresence {
     this.#backoff = createBackoff({ ...retryPauses, random: options.random });
   }
 
+  /**
+   * The agent of this process keeps a lease alive anyway. Returns what it must call with each of its
+   * leases, or undefined if they last so long that a killed process would delay drains.
+   */
+  offerLease(ttlMs: number): ((leaseId: bigint | undefined) => void) | undefined {
+    if (this.#state !== 'new' || ttlMs > leaseTtlSeconds * 1000) return undefined;
+    this.#borrowed = { leaseId: undefined };
+    return (leaseId) => {
+      this.#borrowed = { leaseId };
+      if (leaseId !== undefined) this.changed();
+    };
+  }
+
   start(): void {
     const { clock, random, service } = this.#options;
+    this.#state = 'started';
+    if (this.#borrowed !== undefined) {
+      this.changed();
+      return;
+    }
     this.#lease = createLeaseKeeper(service, {
       clock,
       random,
@@ -161,15 +190,27 @@ export class ReaderPresence {
   /** Somebody waits for a change that the answers now contain. */
   changed(): void {
     this.#isWanted = true;
-    if (!this.#isWriting) void this.#write();
+    if (!this.#isWriting) this.#writing = this.#write();
   }
 
   /** Operators no longer wait for this process. */
   async close(): Promise<void> {
-    const lease = this.#lease;
-    this.#lease = undefined;
+    if (this.#state === 'closed') return;
+    this.#state = 'closed';
     this.#retry?.cancel();
-    await lease?.revoke(callTimeoutMs).catch(() => {}); // otherwise, it expires
+    await (this.#lease?.revoke(callTimeoutMs) ?? this.#delete()).catch(() => {}); // otherwise, it expires
+  }
+
+  /** An agent leaves its lease to its successor. */
+  async #delete(): Promise<void> {
+    if (this.#key === undefined) return;
+    await this.#writing;
+    const request = DeleteRangeRequest.create({ key: this.#key });
+    await this.#options.service.deleteRange(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+  }
+
+  get #leaseId(): bigint | undefined {
+    return this.#state === 'started' ? (this.#borrowed ?? this.#lease)?.leaseId : undefined;
   }
 
   #recount(written: string): void {
@@ -182,23 +223,26 @@ export class ReaderPresence {
     const { clock, log, name, prefix, service, state } = this.#options;
     this.#isWriting = true;
     this.#retry?.cancel();
-    while (this.#isWanted && this.#lease?.leaseId !== undefined) {
+    while (this.#isWanted && this.#leaseId !== undefined) {
       this.#isWanted = false;
-      const lease = this.#lease.leaseId;
+      const lease = this.#leaseId;
       const record: ReaderRecord = { name, ...state() };
       const open = openText(record);
       const key = Buffer.from(readerRecordsOf(name, prefix) + lease.toString(16));
+      this.#key = key;
       const put = PutRequest.create({ key, value: Buffer.from(JSON.stringify(record)), lease });
       try {
         await service.put(put, outgoingCall({ timeoutMs: callTimeoutMs }));
         this.#backoff.reset();
-        if (open !== '' && !this.#isWanted && this.#lease !== undefined) this.#recount(open);
+        if (open !== '' && !this.#isWanted && this.#state === 'started') this.#recount(open);
       } catch (error) {
         if (isApiError(error, 'permissionDenied')) {
           log.info('operators cannot wait for this process when they drain instances: run "rollcall auth setup"');
+          this.#key = undefined;
           void this.close();
           break;
         }
+        if (this.#state === 'closed') break;
         this.#retry = clock.after(this.#backoff.nextMs(), () => this.changed());
         break;
       }

@@ -28,13 +28,14 @@ test('an audit finds the keys that must be put again, and those that somebody el
   });
 });
 
-test('audits come once per lease time, and every second while somebody else has one of our keys', (t) => {
+test('audits come once a minute, and every second while somebody else has one of our keys', (t) => {
   const random = seededRandom(1);
   const isAbout = (actualMs: number, expectedMs: number) =>
     t.true(actualMs >= 0.9 * expectedMs && actualMs <= 1.1 * expectedMs, `${actualMs} ms`);
   const published = (...publications: readonly Publication[]) =>
     new Map(publications.map((publication, index) => [`/${index}`, publication]));
-  isAbout(auditPeriodMs(published(held), 15, random), 15_000);
+  isAbout(auditPeriodMs(published(held), 15, random), 60_000);
+  isAbout(auditPeriodMs(published(held), 300, random), 300_000);
   isAbout(auditPeriodMs(published(), 2, random), 10_000);
   isAbout(auditPeriodMs(published(held, yielded), 15, random), 1_000);
 });

@@ -201,7 +201,7 @@ test('a key that somebody deletes, rewrites or takes off its lease is put again 
   cluster.etcd.delete('/a');
   cluster.etcd.put('/b', 'x', registrar.leaseId);
   cluster.etcd.put('/c', 'x');
-  await clock.runFor(16_600);
+  await clock.runFor(66_100);
   t.deepEqual(cluster.contents(), ['/a=1', '/b=1', '/c=1']);
   t.is(cluster.leaseOf('/c'), registrar.leaseId);
   t.deepEqual(warnings, ['registrations were missing or changed; putting them again: /a /b /c']);
@@ -215,11 +215,11 @@ test('the audit comes although changes never stop', async (t) => {
   change(0);
   await clock.runFor(100);
   cluster.etcd.delete('/a');
-  for (let number = 1; number < 18; number++) {
+  for (let number = 1; number < 68; number++) {
     change(number);
     await clock.runFor(1_000);
   }
-  t.deepEqual(cluster.contents(), ['/a=1', '/b=17']);
+  t.deepEqual(cluster.contents(), ['/a=1', '/b=67']);
 });
 
 test('more keys than one transaction may look at are audited in several', async (t) => {
@@ -233,8 +233,19 @@ test('more keys than one transaction may look at are audited in several', async 
   cluster.etcd.delete('/k3');
   cluster.etcd.delete('/k249');
   cluster.calls.length = 0;
-  await clock.runFor(16_600);
-  t.deepEqual(cluster.calls, ['txn', 'txn', 'txn', 'put /k3', 'put /k249']);
+  await clock.runFor(66_100);
+  // The first comparison fails, and three reads follow.
+  t.deepEqual(cluster.calls, ['txn', 'txn', 'txn', 'txn', 'put /k3', 'put /k249']);
+});
+
+test('after a lost connection, the audit comes within one lease time', async (t) => {
+  const { clock, cluster, start } = world();
+  start().setDesired(records({ '/a': '1' }));
+  await clock.runFor(100);
+  cluster.etcd.delete('/a');
+  cluster.etcd.cut();
+  await clock.runFor(15_100);
+  t.deepEqual(cluster.contents(), ['/a=1']);
 });
 
 test('a key under the lease of a restored snapshot is registered again soon after that lease ends', async (t) => {

@@ -4,6 +4,7 @@ import test from 'ava';
 import { Member, MemberListResponse, RangeRequest } from '../../../common/api/generated/messages.ts';
 import { type ClientOptions, createClient } from '../../../common/client/cluster-client.ts';
 import type { RememberedCluster } from '../../../common/client/cluster-tracker.ts';
+import { MemberNews, memberListText } from '../../../common/client/member-news.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
@@ -205,4 +206,33 @@ test('a closed client reads no member list and leaves no timer', async (t) => {
   await clock.runFor(600_000);
   t.is(cluster.reads, 0);
   t.is(clock.pendingTimers, 0);
+});
+
+test('a client reads an announced list once a minute, follows each change, and polls when the news ends', async (t) => {
+  const news = new MemberNews();
+  const { clock, cluster, whoAnswers, stop } = following('a:1', ['a:1'], { news });
+  const announce = (...names: string[]): void => {
+    cluster.members = names;
+    news.set(memberListText(names.map((name) => Member.create({ clientUrls: [`http://${name}`] }))));
+  };
+  const readsIn = async (ms: number): Promise<number> => {
+    cluster.reads = 0;
+    await clock.runFor(ms);
+    return cluster.reads;
+  };
+  announce('a:1');
+  await whoAnswers();
+  t.true((await readsIn(600_000)) <= 11);
+  let before = 'a:1';
+  for (const next of ['b:1', 'c:1', 'd:1']) {
+    announce(before, next);
+    await clock.runFor(600);
+    announce(next);
+    stop(before);
+    t.is(await whoAnswers(), next);
+    before = next;
+  }
+  await clock.runFor(10_000);
+  news.set(undefined);
+  t.true((await readsIn(60_000)) >= 12);
 });

@@ -1,0 +1,40 @@
+import test from 'ava';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { isReaderRecord, ReaderPresence } from '../../../registry/catalog/reader-presence.ts';
+import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
+
+function host() {
+  const clock = new SimulatedClock();
+  const etcd = new ModelEtcd();
+  const parts = { service: etcd.service, clock, random: seededRandom(1), log: silentLogger };
+  const presence = new ReaderPresence({ ...parts, name: 'host on a', state: () => ({ revision: 1, ttlSeconds: 0 }) });
+  return { clock, etcd, presence };
+}
+
+test('the record follows the lease of the agent, and is deleted at the end although that stays', async (t) => {
+  const { clock, etcd, presence } = host();
+  const onLease = presence.offerLease(15_000)!;
+  presence.start();
+  for (const leaseId of [0xan, 0xbn]) {
+    etcd.leases.clear();
+    onLease(undefined);
+    etcd.grant(leaseId, 15);
+    onLease(leaseId);
+    await clock.settle();
+    t.deepEqual([...etcd.rows.keys()], [`/rollcall/answering/host-on-a~${leaseId.toString(16)}`]);
+  }
+  t.true([...etcd.rows.keys()].every(isReaderRecord));
+  await clock.outcome(presence.close());
+  t.deepEqual([etcd.rows.size, [...etcd.leases.keys()], etcd.calls], [0, [0xbn], ['put', 'put', 'deleteRange']]);
+});
+
+test('a lease that would keep a killed reader for long is not used', async (t) => {
+  const { clock, etcd, presence } = host();
+  t.is(presence.offerLease(600_000), undefined);
+  presence.start();
+  await clock.settle();
+  t.like([...etcd.leases.values()], [{ ttl: 30 }]);
+  await clock.outcome(presence.close());
+});
