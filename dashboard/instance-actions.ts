@@ -19,7 +19,7 @@ import {
 } from '../common/api/generated/messages.ts';
 import type { Service } from '../common/api/generated/service.ts';
 import { ApiError, Status } from '../common/api/status.ts';
-import { drainProgress } from '../registry/catalog/drain-progress.ts';
+import { confirmationSpreadMs, drainProgress } from '../registry/catalog/drain-progress.ts';
 import { noteOperation } from '../registry/model/change-note.ts';
 import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../registry/model/drained-instances.ts';
 import { formatInstance } from '../registry/model/instance.ts';
@@ -121,7 +121,7 @@ function deletionOf({ key }: KeyValue): RequestOp {
 async function markOf({ service, call }: ActionAccess, action: InstanceAction): Promise<RequestOp> {
   const key = Buffer.from(drainedKey(action.service, action.slot));
   const lease = (await service.leaseGrant(LeaseGrantRequest.create({ ttl: drainedTtlSeconds }), call())).id;
-  const value = Buffer.from(formatDrainedMark(action.nowMs));
+  const value = Buffer.from(formatDrainedMark(action.nowMs, await confirmationSpreadMs(service, [action], call())));
   return RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) });
 }
 

@@ -59,7 +59,8 @@ export class HostRegistry {
   /** The datacenters and services that are followed for good. */
   readonly #kept = new Set<string>();
   /** What the keeper and the record for drains have been told. */
-  #told: { readonly hasKeeper?: boolean; readonly drains?: string } = {};
+  #toldKeeper: boolean | undefined;
+  #toldPosition: { readonly followed: string; readonly marks: readonly number[] } = { followed: '0', marks: [0] };
   #isReading = false;
   #leaving: Promise<unknown> | undefined;
 
@@ -178,12 +179,28 @@ export class HostRegistry {
     this.resolver.update();
     this.#tell();
     if (!catalog.hasLoaded(catalog.layouts[0]!)) return;
-    const told = this.#told;
-    const hasKeeper = catalog.silent?.hasKeeper ?? true;
-    const drains = [this.home, ...this.datacenters.remotes.values()].map((each) => each.positionVersion).join();
-    this.#told = { hasKeeper, drains };
-    if (hasKeeper !== told.hasKeeper) this.#keeper.see(hasKeeper);
-    if (drains !== (told.drains ?? '0')) this.#presence.changed();
+    // Without holds, the catalog does not show the keeper's key.
+    const hasKeeper = catalog.silent?.hasKeeper;
+    if (hasKeeper !== undefined && hasKeeper !== this.#toldKeeper) {
+      this.#toldKeeper = hasKeeper;
+      this.#keeper.see(hasKeeper);
+    }
+    this.#confirmDrains();
+  }
+
+  /** Many readers see a mark at the same time, but not a change of what this process follows. */
+  #confirmDrains(): void {
+    const all = [this.home, ...this.datacenters.remotes.values()];
+    const told = this.#toldPosition;
+    const marks = all.map(({ catalog }) => catalog.drains.version);
+    const followed = all.map(({ positionVersion }, i) => positionVersion - marks[i]!).join();
+    this.#toldPosition = { followed, marks };
+    if (followed !== told.followed) {
+      this.#presence.changed();
+      return;
+    }
+    const spreads = all.filter((_, i) => marks[i] !== told.marks[i]).map(({ catalog }) => catalog.drains.spreadMs);
+    if (spreads.length > 0) this.#presence.marked(Math.min(...spreads));
   }
 
   #tell(): void {

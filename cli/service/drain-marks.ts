@@ -7,6 +7,7 @@ import {
   RangeRequest,
   RequestOp,
 } from '../../common/api/generated/messages.ts';
+import { confirmationSpreadMs } from '../../registry/catalog/drain-progress.ts';
 import {
   drainedKey,
   drainedNodesPrefix,
@@ -38,7 +39,8 @@ export async function markDrained(
   { isDrained, command }: MarkChange,
 ): Promise<number> {
   const { client, clock } = session;
-  const value = Buffer.from(formatDrainedMark(clock.wallMs()));
+  const spreadMs = isDrained ? await orExit(confirmationSpreadMs(client, instances, session.call())) : 0;
+  const value = Buffer.from(formatDrainedMark(clock.wallMs(), spreadMs));
   const grant = LeaseGrantRequest.create({ ttl: drainedTtlSeconds });
   const lease = isDrained ? (await orExit(client.leaseGrant(grant, session.call()))).id : 0n;
   const operations = instances.map(({ service, slot }) => {

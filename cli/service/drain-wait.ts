@@ -15,6 +15,9 @@ import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { RemoteDrain } from './remote-drains.ts';
 
 const pollMs = 200;
+const pollMaxMs = 2_000;
+/** Each look reads the records of all readers, so the pause grows to this many times its duration. */
+const pausesPerLook = 4;
 /** The first line of progress comes after this time, and others only for a change. */
 const reportMs = 1_000;
 const namesMax = 5;
@@ -43,6 +46,7 @@ async function poll(
   let confirmedAtMs: number | undefined;
   let reported = { text: '', atMs: beganMs };
   for (;;) {
+    const askedMs = clock.monotonicMs();
     const progress = await read();
     const { missing, ttlSeconds } = progress;
     const nowMs = clock.monotonicMs();
@@ -60,7 +64,8 @@ async function poll(
       out.complain(text);
       reported = { text, atMs: nowMs };
     }
-    await new Promise<void>((resolve) => clock.after(pollMs, resolve));
+    const pauseMs = Math.max(pollMs, Math.min(pollMaxMs, pausesPerLook * (nowMs - askedMs)));
+    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
   }
 }
 

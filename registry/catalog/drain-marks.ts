@@ -2,7 +2,7 @@
 // Pure.
 
 import type { KeyValue } from '../../common/api/generated/messages.ts';
-import { drained, drainedNodesPrefix, drainedPrefix, keyOfDrained } from '../model/drained-instances.ts';
+import { drained, drainedNodesPrefix, drainedPrefix, keyOfDrained, spreadOfMark } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import { hasPrefix, parseKey } from '../model/key-layout.ts';
 
@@ -12,6 +12,8 @@ type Target = { readonly key: string } | { readonly node: string };
 export class DrainMarks {
   /** Increases when the mark of an instance is set or taken back. */
   version = 0;
+  /** The time over which readers spread their confirmations of the last such change. */
+  spreadMs = 0;
   readonly #prefix: string;
   readonly #ofInstances: Buffer;
   readonly #ofNodes: Buffer;
@@ -42,6 +44,7 @@ export class DrainMarks {
     const target = this.targetOf(mark.key);
     if (target === undefined) return;
     const [marks, name] = 'key' in target ? [this.#instances, target.key] : [this.#nodes, target.node];
+    if ('key' in target) this.spreadMs = spreadOfMark((isSet ? mark : marks.get(name))?.value);
     if (isSet) marks.set(name, mark);
     else marks.delete(name);
     if ('key' in target) this.version++;

@@ -6,6 +6,7 @@
 import type { Call } from '../../common/api/call.ts';
 import { RangeRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import {
@@ -15,6 +16,11 @@ import {
   type ReadPosition,
   readersPrefix,
 } from './reader-presence.ts';
+
+/** So many readers may confirm at the same time. */
+const promptReadersMax = 100;
+/** The others write 2,000 confirmations a second. */
+const msPerReader = 0.5;
 
 export interface DrainProgress {
   /** How many have confirmed it. */
@@ -44,6 +50,26 @@ export interface RemoteReaders {
 }
 
 type Reader = ReadPosition & Pick<ReaderRecord, 'name' | 'ttlSeconds'>;
+
+/** Over which time the readers of these instances should spread their confirmations of a drain. */
+export async function confirmationSpreadMs(
+  service: Pick<Service, 'range'>,
+  instances: Drain['instances'],
+  call: Call,
+): Promise<number> {
+  try {
+    const { kvs } = await service.range(RangeRequest.create(prefixRange(readersPrefix())), call);
+    const names = [...new Set(instances.map((instance) => instance.service))];
+    const readers = kvs
+      .flatMap(({ value }) => parseReaderRecord(value) ?? [])
+      .filter(({ follows }) => follows === undefined || names.some((name) => Object.hasOwn(follows, name)));
+    return Math.ceil(Math.max(0, readers.length - promptReadersMax) * msPerReader);
+  } catch (error) {
+    // A user who may set marks is not refused for that.
+    if (!isDenied(error)) throw error;
+    return 0;
+  }
+}
 
 /** How far the readers of our own cluster are, or those of `remote`. */
 export async function drainProgress(

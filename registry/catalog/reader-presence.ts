@@ -1,8 +1,9 @@
 // Tells operators that a DNS responder or proxy follows the registry, and up to which revision. So
 // `service drain` knows who must drop an instance, and when they have. The key belongs to a lease
 // and is outside the range that readers watch. It is written at the start, and when a mark of a
-// drained instance changes, so a thousand readers cost next to nothing. A proxy also lists what it
-// still has open at such instances, and writes again when that changes, until nothing is left.
+// drained instance changes, at a random moment within the time that the mark names. A proxy also
+// lists what it still has open at such instances, and writes again when that changes, until nothing
+// is left.
 
 import { isApiError } from '../../common/api/errors.ts';
 import { DeleteRangeRequest, PutRequest } from '../../common/api/generated/messages.ts';
@@ -20,6 +21,8 @@ const leaseTtlSeconds = 30;
 const retryPauses = { minMs: 200, maxMs: 10_000 } as const;
 const callTimeoutMs = 3_000;
 const recountMs = 500;
+/** Half of the time for which `service drain` waits by default. */
+const spreadMaxMs = 15_000;
 /** Instances in one record. Those with requests come first. */
 const openMax = 1_000;
 
@@ -146,6 +149,9 @@ export class ReaderPresence {
   /** The key of the last put. */
   #key: Buffer | undefined;
   #writing: Promise<unknown> | undefined;
+  /** Runs until this reader's turn to confirm a mark. */
+  #turn: Timer | undefined;
+  #spreadMs = 0;
   #isWriting = false;
   #isWanted = false;
   /** Until a failed write is repeated, or the open traffic is counted again. */
@@ -187,8 +193,19 @@ export class ReaderPresence {
     });
   }
 
+  /** A mark has changed, and its readers confirm that within `spreadMs`. */
+  marked(spreadMs: number): void {
+    const { clock, random } = this.#options;
+    this.#spreadMs = Math.min(spreadMaxMs, spreadMs);
+    if (spreadMs === 0) this.changed();
+    else if (this.#state === 'started')
+      this.#turn ??= clock.after(random.next() * this.#spreadMs, () => this.changed());
+  }
+
   /** Somebody waits for a change that the answers now contain. */
   changed(): void {
+    this.#turn?.cancel();
+    this.#turn = undefined;
     this.#isWanted = true;
     if (!this.#isWriting) this.#writing = this.#write();
   }
@@ -197,6 +214,7 @@ export class ReaderPresence {
   async close(): Promise<void> {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
+    this.#turn?.cancel();
     this.#retry?.cancel();
     await (this.#lease?.revoke(callTimeoutMs) ?? this.#delete()).catch(() => {}); // otherwise, it expires
   }
@@ -214,8 +232,8 @@ export class ReaderPresence {
   }
 
   #recount(written: string): void {
-    this.#retry = this.#options.clock.every(recountMs, () => {
-      if (openText(this.#options.state()) !== written) this.changed();
+    this.#retry = this.#options.clock.every(Math.max(recountMs, this.#spreadMs), () => {
+      if (this.#turn === undefined && openText(this.#options.state()) !== written) this.changed();
     });
   }
 

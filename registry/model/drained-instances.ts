@@ -32,9 +32,17 @@ export function drainedNodesPrefix(prefix: string = defaultPrefix): string {
 /** A mark that everybody has forgotten ends after 30 days. */
 export const drainedTtlSeconds = 30 * 86_400;
 
-/** The value of a mark: when it was set, in ms since the epoch. */
-export function formatDrainedMark(sinceMs: number): string {
-  return JSON.stringify({ since: sinceMs });
+/**
+ * The value of a mark: when it was set, in ms since the epoch, and over which time its readers
+ * spread their confirmations.
+ */
+export function formatDrainedMark(sinceMs: number, spreadMs = 0): string {
+  return JSON.stringify({ since: sinceMs, ...(spreadMs > 0 && { spreadMs }) });
+}
+
+/** 0 for the marks of releases before 0.3. */
+export function spreadOfMark(value: Buffer | undefined): number {
+  return Number(/"spreadMs":(\d{1,9})/.exec(value?.toString() ?? '')?.[1] ?? 0);
 }
 
 export function drained(instance: Instance, value: Buffer): Instance {

@@ -1,9 +1,12 @@
 import test from 'ava';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { confirmationSpreadMs } from '../../../registry/catalog/drain-progress.ts';
 import { type OpenTraffic, parseReaderRecord } from '../../../registry/catalog/reader-presence.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
+import { formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -88,4 +91,31 @@ test('a reader writes its open traffic only when that changes, and stops when no
   t.deepEqual(writes, [0, 1, 0, 1, 0]);
   await close();
   t.is(clock.pendingTimers, 0);
+});
+
+test('a mark with a spread drains at once, and is confirmed and taken back within that time', async (t) => {
+  const { clock, etcd, statuses, start, close } = reading();
+  etcd.put(web, '10.0.0.1:80');
+  await start();
+  for (const [change, status] of [
+    [() => etcd.put(mark, formatDrainedMark(5, 5_000)), 'draining'],
+    [() => etcd.delete(mark), 'passing'],
+  ] as const) {
+    const revision = change();
+    await clock.runFor(1);
+    t.deepEqual([statuses(), etcd.revision], [[status], revision]);
+    await clock.runFor(5_000);
+    t.is(etcd.revision, revision + 1);
+  }
+  await close();
+  t.is(clock.pendingTimers, 0);
+});
+
+test('only the readers of the drained service count for the spread, and a few need none', async (t) => {
+  const etcd = new ModelEtcd();
+  const record = (i: number) => JSON.stringify({ name: `r${i}`, revision: 1, follows: i < 5 ? { db: 0 } : { web: 0 } });
+  etcd.putAll(Array.from({ length: 105 }, (_, i) => [`/rollcall/answering/a${i}`, record(i)] as const));
+  etcd.putAll(Array.from({ length: 100 }, (_, i) => [`/rollcall/answering/b${i}`, record(i + 5)] as const));
+  const spreadOf = (service: string) => confirmationSpreadMs(etcd.service, [{ service, slot: '1' }], outgoingCall());
+  t.deepEqual([await spreadOf('db'), await spreadOf('web')], [0, 50]);
 });
