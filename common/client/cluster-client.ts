@@ -28,7 +28,8 @@ import type { MemberNews } from './member-news.ts';
 import type { OpenSockets } from './open-sockets.ts';
 import { isProxyLoop, proxyPathName } from './proxy-path.ts';
 
-import { isRepeatable, mayRetry, movedAway } from './retry-policy.ts';
+import { RetryBudget } from './retry-budget.ts';
+import { isRead, isRepeatable, mayRetry, movedAway } from './retry-policy.ts';
 import type { Credentials } from './token-keeper.ts';
 import { UpstreamStream } from './upstream-stream.ts';
 import { WatchConnections, type WatchProof } from './watch-connections.ts';
@@ -42,6 +43,8 @@ const attemptsMax = 10;
 const movesMax = 2;
 const retryMinMs = 25;
 const retryMaxMs = 1_000;
+/** After "too many requests", pauses are this many times as long. */
+const overloadFactor = 8;
 
 const connectTimeoutDefaultMs = 2_000;
 const keepAliveDefaultMs = 10_000;
@@ -263,9 +266,10 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }
   const metadataOf = (call: Call): ReadonlyMap<string, string> =>
     options.metadata === undefined ? call.metadata : new Map([...options.metadata, ...call.metadata]);
 
+  const budget = new RetryBudget(options.clock);
   const unary = (method: Method, request: unknown, call: Call): Promise<unknown> =>
     new UnaryAttempts(
-      { pool, guard, clock: options.clock, random: options.random, connectTimeoutMs, leader },
+      { pool, guard, clock: options.clock, random: options.random, connectTimeoutMs, leader, budget },
       method,
       call,
     ).run(request, metadataOf(call));
@@ -323,6 +327,7 @@ interface UnaryContext {
   readonly random: Random;
   readonly connectTimeoutMs: number;
   readonly leader: LeaderRoute | undefined;
+  readonly budget: RetryBudget;
 }
 
 /** One unary call with its retries, from the first attempt to the response. */
@@ -353,7 +358,7 @@ class UnaryAttempts {
       } catch (error) {
         if (attempt === attemptsMax || !this.#mayRetry(error, request)) throw error;
         backoff ??= createBackoff({ minMs: retryMinMs, maxMs: retryMaxMs, random: this.#context.random });
-        const pauseMs = backoff.nextMs();
+        const pauseMs = backoff.nextMs() * (isApiError(error, 'tooManyRequests') ? overloadFactor : 1);
         if (pauseMs >= this.#leftMs()) throw error;
         await this.#pause(pauseMs);
       }
@@ -391,6 +396,7 @@ class UnaryAttempts {
     try {
       const response = await client.unary(this.#method, request, this.#callOptions(metadata));
       if (awaited !== undefined) endpoint.silence.ended(awaited, true);
+      this.#context.budget.succeeded();
       if (client === endpoint.inspected) this.#refuseForeign(response as StatusResponse);
       this.#context.leader?.note(this.#method.name as MethodName, response);
       return response;
@@ -420,6 +426,9 @@ class UnaryAttempts {
 
   #mayRetry(error: unknown, request: unknown): boolean {
     if (this.#call.cancelled || this.#connectionFailed) return false;
+    if (isApiError(error, 'tooManyRequests')) {
+      return isRead(this.#method.name as MethodName, request) && this.#context.budget.take();
+    }
     const others = this.#context.pool.endpoints.length > 1;
     return mayRetry(error, { repeatable: this.#isRepeatable(request), others });
   }

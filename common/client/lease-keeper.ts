@@ -11,6 +11,7 @@ import {
   LeaseRevokeRequest,
 } from '../api/generated/messages.ts';
 import type { Service } from '../api/generated/service.ts';
+import { ApiError, Status } from '../api/status.ts';
 import type { Logger } from '../log.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
@@ -29,6 +30,8 @@ export type LeaseLostReason = 'expired' | 'deadline';
 const grantTimeoutMs = 5_000;
 const grantRetryMinMs = 100;
 const grantRetryMaxMs = 2_000;
+/** A grant is a write. If the cluster refuses it for lack of room, pauses are this many times as long. */
+const overloadFactor = 8;
 const revokeTimeoutDefaultMs = 5_000;
 /**
  * If a keepalive is unanswered after a sixth of the TTL, its stream is dropped, which leaves a
@@ -155,7 +158,8 @@ class SingleLeaseKeeper implements LeaseKeeper {
     // Do not request an id forever that another client holds (one in 2^63).
     if (isApiError(error, 'leaseExists')) this.#wantFreshId();
     this.#options.onTrouble?.(error);
-    this.#grantTimer = this.#options.clock.after(this.#backoff.nextMs(), () => this.grant());
+    const pauseMs = this.#backoff.nextMs() * (isOverload(error) ? overloadFactor : 1);
+    this.#grantTimer = this.#options.clock.after(pauseMs, () => this.grant());
   }
 
   #granted(id: bigint, ttlSeconds: number, sentMs: number): void {
@@ -294,6 +298,10 @@ class SingleLeaseKeeper implements LeaseKeeper {
     this.#stopKeepingAlive();
     this.#stream.close();
   }
+}
+
+function isOverload(error: Error): boolean {
+  return error instanceof ApiError && error.status === Status.RESOURCE_EXHAUSTED;
 }
 
 /** A positive 63-bit id; 0 would let the server choose. */

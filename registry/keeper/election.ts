@@ -1,7 +1,7 @@
 // Elects one process among all agents, DNS nodes and proxies: the one that has the keeper's key. A
-// thousand candidates cost the cluster next to nothing. While there is a keeper, each of them reads
-// one key a minute. A process that follows the registry learns of a vacancy from its watch (`see`).
-// Then every candidate waits for a random moment, and the first to write the key wins.
+// process that follows the registry learns of a vacancy from its watch (`see`); the others read one
+// key a minute. Then every candidate waits for a random moment, and the first to write the key wins.
+// The slower the cluster answers, the longer the waits, so that only a few campaign at once.
 
 import { isApiError } from '../../common/api/errors.ts';
 import * as m from '../../common/api/generated/messages.ts';
@@ -25,6 +25,11 @@ const lookPeriodMs = 60_000;
 const headStartMaxMs = 400;
 /** The number of candidates for which the waits are made. */
 const crowd = 10_000;
+/**
+ * The waits spread over this many times the duration of a read. A campaign takes about three such
+ * durations until the others see it, and meanwhile the number of campaigns grows sevenfold.
+ */
+const readsPerHeadStart = 14;
 const retryMs = 2_000;
 const callTimeoutMs = 3_000;
 
@@ -67,6 +72,10 @@ export class Election {
   #isDenied = false;
   /** The key has been there for longer than its lease lasts without its holder. */
   #hasSeenKeeper = false;
+  /** Whether the key exists, as a watch shows; undefined without one. */
+  #isShown: boolean | undefined;
+  /** Counts the planned looks, so that the result of an outdated one is ignored. */
+  #looks = 0;
   /** Operators have been warned that nobody else is the keeper either. */
   #hasWarned = false;
   #closed = false;
@@ -88,13 +97,22 @@ export class Election {
 
   start(): void {
     this.#isStarted = true;
-    this.#lookAfter(this.#headStartMs());
+    if (this.#isShown !== true) this.#lookAfter(this.#headStartMs());
   }
 
   /** What a watch of the registry shows: whether the key exists. */
   see(exists: boolean): void {
-    if (!this.#isStarted || this.#closed || this.#lease !== undefined || this.#isDenied) return;
-    this.#lookAfter(exists ? this.#periodMs() : this.#headStartMs());
+    this.#isShown = exists;
+    if (!this.#isStarted || this.#closed || this.#isDenied) return;
+    if (this.#lease !== undefined) {
+      // Without a lease, this process cannot have written the key.
+      if (exists && this.#lease.leaseId === undefined) this.#giveUp();
+    } else if (exists) {
+      this.#stopLooking();
+      this.#backoff.reset();
+    } else {
+      this.#lookAfter(this.#headStartMs());
+    }
   }
 
   /** Resigns, so that another process can take over at once. */
@@ -111,36 +129,50 @@ export class Election {
    * The number of candidates whose wait has ended grows exponentially. So in a fleet of any size,
    * few have begun when the first one has won, and the others see that in their watch.
    */
-  #headStartMs(): number {
-    return (headStartMaxMs * Math.log1p(this.#options.random.next() * crowd)) / Math.log1p(crowd);
+  #headStartMs(maxMs = headStartMaxMs): number {
+    return (maxMs * Math.log1p(this.#options.random.next() * crowd)) / Math.log1p(crowd);
   }
 
   #periodMs(): number {
     return lookPeriodMs * (0.5 + this.#options.random.next());
   }
 
-  #lookAfter(delayMs: number): void {
+  #stopLooking(): void {
+    this.#looks++;
     this.#timer?.cancel();
-    this.#timer = this.#options.clock.after(delayMs, () => void this.#look());
   }
 
-  async #look(): Promise<void> {
+  /** `hasWaited`: the last look found a vacancy, and this process has let the others go first. */
+  #lookAfter(delayMs: number, hasWaited = false): void {
+    this.#stopLooking();
+    this.#timer = this.#options.clock.after(delayMs, () => void this.#look(hasWaited));
+  }
+
+  async #look(hasWaited: boolean): Promise<void> {
+    const { clock, service } = this.#options;
+    const look = this.#looks;
+    const askedMs = clock.monotonicMs();
     try {
-      const request = m.RangeRequest.create({ key: this.#key, keysOnly: true });
-      const { kvs } = await this.#options.service.range(request, call());
-      if (this.#closed || this.#lease !== undefined) return;
-      this.#backoff.reset();
-      if (kvs.length > 0) {
-        this.#hasWarned = false;
-        // The keeper may have been this process before a crash.
-        this.#lookAfter(this.#hasSeenKeeper ? this.#periodMs() : leaseTtlSeconds * 1500 + this.#headStartMs());
-        this.#hasSeenKeeper = true;
-      } else this.#campaign();
+      const { kvs } = await service.range(m.RangeRequest.create({ key: this.#key, keysOnly: true }), call());
+      if (this.#closed || look !== this.#looks) return;
+      const spreadMs = readsPerHeadStart * (clock.monotonicMs() - askedMs);
+      if (kvs.length > 0) this.#foundKeeper();
+      else if (hasWaited || spreadMs <= headStartMaxMs) this.#campaign();
+      else this.#lookAfter(this.#headStartMs(spreadMs), true);
     } catch (error) {
       // Other parts of this process warn that the cluster is unavailable.
       this.#options.log.debug('cannot find out whether the registry has a keeper', { error: messageOf(error) });
-      if (!this.#closed) this.#lookAfter(this.#backoff.nextMs());
+      if (!this.#closed && look === this.#looks) this.#lookAfter(this.#backoff.nextMs());
     }
+  }
+
+  #foundKeeper(): void {
+    this.#backoff.reset();
+    this.#hasWarned = false;
+    if (this.#isShown === true && !this.#isDenied) return;
+    // The keeper may have been this process before a crash.
+    this.#lookAfter(this.#hasSeenKeeper ? this.#periodMs() : leaseTtlSeconds * 1500 + this.#headStartMs());
+    this.#hasSeenKeeper = true;
   }
 
   #campaign(): void {
@@ -171,6 +203,7 @@ export class Election {
         return;
       }
       this.#isDenied = false;
+      this.#backoff.reset();
       const caughtUp = put(key, JSON.stringify(record), leaseId);
       this.#term = new ElectedTerm(service, this.#createdAt(header?.revision ?? 0), caughtUp);
       log.info('this process is now the keeper of the registry');
@@ -207,7 +240,7 @@ export class Election {
     const lease = this.#lease;
     this.#end();
     void lease?.revoke(callTimeoutMs).catch(() => {}); // otherwise, it expires
-    if (!this.#closed) this.#lookAfter(this.#isDenied ? this.#periodMs() : retryMs);
+    if (!this.#closed) this.#lookAfter(this.#isDenied ? this.#periodMs() : retryMs / 2 + this.#backoff.nextMs() / 2);
   }
 
   #end(): void {

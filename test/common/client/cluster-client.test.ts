@@ -337,3 +337,21 @@ test('a closed client fails what waits, leaves no timer and connects no more', a
   t.is(network.attempts.length, 1);
   t.is(clock.pendingTimers, 0);
 });
+
+test('reads are repeated after "too many requests" while the budget lasts, and writes never', async (t) => {
+  const { clock, network, put, range } = connected('a:1');
+  let [sent, refusals] = [0, 1];
+  network.answer = async (endpoint) => {
+    sent++;
+    if (refusals-- > 0) throw apiError('tooManyRequests');
+    return endpoint;
+  };
+  const first = outcome(range());
+  await clock.runFor(20_000);
+  t.deepEqual([first.text, sent], ['a:1', 2]);
+  [sent, refusals] = [0, Number.POSITIVE_INFINITY];
+  const calls = [put(), ...Array.from({ length: 100 }, () => range())].map(outcome);
+  await clock.runFor(5_000);
+  t.is(sent, 101 + 10);
+  t.true(calls.every(({ text }) => text === 'failed: etcdserver: too many requests'));
+});

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { apiError } from '../../../common/api/errors.ts';
+import type { Service } from '../../../common/api/generated/service.ts';
 import { type Logger, silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
@@ -184,4 +185,36 @@ test('a follow-up that fails delays no decision, and the next keeper makes up fo
   t.deepEqual(seen, [], 'nothing is decided twice');
   t.false('/rollcall/registry/backlog' in etcd.values);
   await clock.outcome(second.close());
+});
+
+for (const latencyMs of [100, 1_000]) {
+  test(`if calls take ${latencyMs} ms, only a few of a thousand candidates campaign`, async (t) => {
+    const { clock, etcd, candidate } = cluster();
+    const delay = () => new Promise<void>((resolve) => clock.after(latencyMs, resolve));
+    const slow: Service = {
+      ...etcd.service,
+      range: (request, call) => delay().then(() => etcd.service.range(request, call)),
+      txn: (request, call) => delay().then(() => etcd.service.txn(request, call)),
+      leaseGrant: (request, call) => delay().then(() => etcd.service.leaseGrant(request, call)),
+    };
+    const keepers = Array.from({ length: 1_000 }, () => candidate(slow));
+    await clock.runFor(20 * latencyMs);
+    t.is(keepers.filter((keeper) => keeper.isKeeper).length, 1);
+    const campaigns = etcd.calls.filter((call) => call === 'leaseGrant').length;
+    t.true(campaigns <= 30, `${campaigns} campaigns`);
+  });
+}
+
+test('a candidate whose watch shows a keeper reads nothing, and takes over soon after a vacancy', async (t) => {
+  const { clock, etcd, candidate } = cluster();
+  etcd.put(keeperKey(), '{}');
+  const keeper = candidate();
+  keeper.see(true);
+  await clock.runFor(600_000);
+  t.deepEqual(etcd.calls, []);
+  etcd.delete(keeperKey());
+  keeper.see(false);
+  await clock.runFor(400);
+  t.true(keeper.isKeeper);
+  await clock.outcome(keeper.close());
 });
