@@ -77,6 +77,7 @@ export async function serve(
     client: service,
     metrics,
     registry,
+    news,
     isStarting,
   }: Omit<SharedParts, 'client' | 'upstream'> & { readonly client: Service },
   values: DnsValues,
@@ -106,7 +107,7 @@ export async function serve(
   };
   const unfollow = registry.onChange(follow);
   follow();
-  const members = memberFeed({ service, bootstrap, clock, log });
+  const members = memberFeed({ service, bootstrap, clock, log, news });
   const view = {
     zone,
     bootstrap,

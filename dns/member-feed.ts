@@ -2,12 +2,15 @@
 
 import type { Service } from '../common/api/generated/service.ts';
 import { MemberFollower } from '../common/client/member-follower.ts';
+import { type MemberNews, memberListText } from '../common/client/member-news.ts';
 import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { BootstrapNames } from './bootstrap.ts';
 
 const periodMs = 30_000;
+/** While the keeper announces the same list. */
+const announcedPeriodMs = 300_000;
 /**
  * Used after a failure, and while a member has not published its client URLs, because clients look
  * for a new cluster at once.
@@ -19,18 +22,20 @@ export interface MemberFeedOptions {
   readonly bootstrap: BootstrapNames;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly news?: MemberNews | undefined;
 }
 
-export function memberFeed({ service, bootstrap, clock, log }: MemberFeedOptions): MemberFollower {
+export function memberFeed({ service, bootstrap, clock, log, news }: MemberFeedOptions): MemberFollower {
   let problem = '';
-  return new MemberFollower({
+  const follower = new MemberFollower({
     service,
     clock,
     linearizable: false,
     onList({ members }) {
       bootstrap.setMembers(members);
       problem = '';
-      return members.some(({ clientUrls }) => clientUrls.length === 0) ? retryMs : periodMs;
+      if (members.some(({ clientUrls }) => clientUrls.length === 0)) return retryMs;
+      return news?.text === memberListText(members) ? announcedPeriodMs : periodMs;
     },
     onFailure(error) {
       if (messageOf(error) !== problem) log.warn('cannot read the member list', { error: messageOf(error) });
@@ -38,4 +43,6 @@ export function memberFeed({ service, bootstrap, clock, log }: MemberFeedOptions
       return retryMs;
     },
   });
+  news?.onChange(() => follower.readIn(periodMs));
+  return follower;
 }

@@ -30,6 +30,8 @@ export interface SharedParts {
   readonly client: ClusterClient;
   readonly registry: HostRegistry;
   readonly metrics: MetricsRegistry;
+  /** What the keeper says the member list is. */
+  readonly news?: MemberNews;
   /** Whether another role of this process does not listen yet. */
   readonly isStarting: () => boolean;
 }
@@ -83,7 +85,7 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     closers.add(registerProcessMetrics(metrics, clock));
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
-    const parts = { upstream, isUpstreamSeparate: needsSecond, client, registry, metrics, isStarting };
+    const parts = { upstream, isUpstreamSeparate: needsSecond, client, registry, metrics, news, isStarting };
     for (const role of prepared) running.push(await role.start(parts));
     if (usesRegistry) {
       registry.campaign();

@@ -7,12 +7,15 @@ import { RangeRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { isRead } from '../../common/client/retry-policy.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { formatKey, formatRefusal, type NewerKeyFormat } from './key-format.ts';
 
 /** A call after this time reads the format again, without waiting for it. */
 const knownForMs = 10_000;
+/** A read does no harm, so it accepts an answer that is this much older. */
+const readLeewayMs = 40_000;
 /** The same for a user who may not read the key: each attempt is a line in the audit log. */
 const deniedForMs = 600_000;
 const timeoutMs = 5_000;
@@ -28,10 +31,10 @@ export interface FormatGuardOptions {
 export function withFormatGuard<Client extends Service>(client: Client, options: FormatGuardOptions): Client {
   const guard = new FormatGuard(client, options);
   const guarded: Pick<Service, 'range' | 'put' | 'deleteRange' | 'txn'> = {
-    range: (request, call) => guard.run(call, () => client.range(request, call)),
+    range: (request, call) => guard.run(call, () => client.range(request, call), readLeewayMs),
     put: (request, call) => guard.run(call, () => client.put(request, call)),
     deleteRange: (request, call) => guard.run(call, () => client.deleteRange(request, call)),
-    txn: (request, call) => guard.run(call, () => client.txn(request, call)),
+    txn: (request, call) => guard.run(call, () => client.txn(request, call), isRead('txn', request) ? readLeewayMs : 0),
   };
   // Descriptors keep the getters of the client alive.
   return Object.assign(Object.defineProperties({}, Object.getOwnPropertyDescriptors(client)) as Client, guarded);
@@ -49,13 +52,13 @@ class FormatGuard {
     this.#options = options;
   }
 
-  run<T>(call: Call, send: () => MaybePromise<T>): MaybePromise<T> {
+  run<T>(call: Call, send: () => MaybePromise<T>, leewayMs = 0): MaybePromise<T> {
     // Each of these calls asks with its own deadline, and fails as it would have failed anyway.
     if (this.#dueMs === undefined || this.#refusal !== undefined) {
       return this.#read(call).then(() => (this.#refusal === undefined ? send() : Promise.reject(this.#refusal)));
     }
     const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs >= this.#dueMs) {
+    if (nowMs >= this.#dueMs + leewayMs) {
       this.#dueMs = nowMs + knownForMs;
       // Other calls report that the cluster is unavailable.
       this.#read(outgoingCall({ timeoutMs })).catch(() => {});

@@ -255,6 +255,7 @@ test('a key under the lease of a restored snapshot is registered again soon afte
   await clock.runFor(1_000);
   cluster.etcd.grant(99n, 18);
   cluster.etcd.put('/a', '1', 99n);
+  cluster.etcd.cut();
   await clock.runFor(17_000);
   t.is(registrar.stateOf('/a'), 'yielded');
   await clock.runFor(2_500);

@@ -412,7 +412,7 @@ test('a watcher that is far behind is served although others keep starting at ol
   const node = await TestNode.open(fromStore);
   for (let i = 0; i < 40; i++) await Promise.all(Array.from({ length: 100 }, () => node.put('a', 'v')));
   await node.clock.settle();
-  node.gates.hold('scan');
+  node.gates.hold('getMany');
   const streams = [node.watch('a', { startRevision: 1 })];
   const seen = (stream = streams[0]!): number => stream.received.flatMap(({ events }) => events).length;
   for (let step = 0; step < 12 && seen() < 4000; step++) {
@@ -420,10 +420,14 @@ test('a watcher that is far behind is served although others keep starting at ol
     // One more watcher for each step of reading: a server that always starts from the lowest
     // revision would never get past the first step.
     streams.push(node.watch('a', { startRevision: 1 }));
-    node.gates.letOne('scan');
+    // A step has 32 reads.
+    for (let read = 0; read < 32 && node.gates.waiting('getMany') > 0; read++) {
+      node.gates.letOne('getMany');
+      await node.clock.settle();
+    }
   }
   t.is(seen(), 4000);
-  node.gates.open('scan');
+  node.gates.open('getMany');
   await node.clock.settle();
   t.is(node.node.watches.unsyncedCount, 0);
   for (const stream of streams) t.is(seen(stream), 4000);
