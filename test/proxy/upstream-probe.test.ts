@@ -45,3 +45,20 @@ test('a restarted proxy waits for its cluster, but not for ever', async (t) => {
   t.is(await reachedMs(2_500), 3_000);
   t.is(await reachedMs(1_000_000), 5_000);
 });
+
+test('beside other roles, the status is read only for health checks, which share it for a while', async (t) => {
+  const clock = new SimulatedClock();
+  let reads = 0;
+  const status = async (): Promise<StatusResponse> => {
+    reads++;
+    return StatusResponse.create({ errors: ['memberID:1 alarm:NOSPACE'] });
+  };
+  const probe = new UpstreamProbe({ status } as unknown as ClusterClient, clock, { isOnDemand: true });
+  await clock.runFor(60_000);
+  t.is(reads, 0);
+  await Promise.all([probe.refresh(), probe.refresh()]);
+  t.deepEqual([reads, probe.alarms()], [1, ['NOSPACE']]);
+  await clock.runFor(10_000);
+  await probe.refresh();
+  t.is(reads, 2);
+});
