@@ -1,9 +1,13 @@
-// When the next audit is due. registrar.ts runs it, as part of a pass.
+// When the next audit is due, and whether it also looks for stray keys. registrar.ts runs it, as
+// part of a pass.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { auditPeriodMs, promptAuditMs } from './audit.ts';
 import type { Publications } from './reconcile.ts';
+
+/** A write that was given up may still be on its way during the first of these audits. */
+const sweepsAfterTrouble = 3;
 
 export interface AuditScheduleOptions {
   readonly clock: Clock;
@@ -16,6 +20,7 @@ export class AuditSchedule {
   readonly #options: AuditScheduleOptions;
   #timer: Timer | undefined;
   #dueAtMs = Number.POSITIVE_INFINITY;
+  #sweepsOwed = 0;
   #isClosed = false;
 
   constructor(options: AuditScheduleOptions) {
@@ -28,9 +33,22 @@ export class AuditSchedule {
     if (this.#timer === undefined) this.#dueIn(auditPeriodMs(published, leaseTtlSeconds, random));
   }
 
-  /** Damage is likely, so the next audit comes within a lease TTL. */
+  /** Whether the lease may have keys that this process has deleted. */
+  get wantsSweep(): boolean {
+    return this.#sweepsOwed > 0;
+  }
+
+  swept(): void {
+    this.#sweepsOwed--;
+  }
+
+  /**
+   * A call has failed. It may take effect later, or the cluster may have been restored from a
+   * snapshot. So the next audit comes within a lease TTL.
+   */
   hasten(): void {
     const { clock, leaseTtlSeconds, random } = this.#options;
+    this.#sweepsOwed = sweepsAfterTrouble;
     const delayMs = promptAuditMs(leaseTtlSeconds) * (0.5 + random.next() / 2);
     if (clock.monotonicMs() + delayMs < this.#dueAtMs) this.#dueIn(delayMs);
   }

@@ -29,6 +29,8 @@ export interface PublishedKeysOptions extends SharedRecordsOptions {
   readonly holder?: LeaseHolder;
   readonly retired: RetiredLeases;
   readonly written: WrittenChanges;
+  /** A write has failed, but may still take effect, also after later ones. */
+  readonly onDoubt: () => void;
   readonly counters: { puts: number; deletes: number; audits: number; repairs: number };
 }
 
@@ -117,13 +119,22 @@ export class PublishedKeys {
     // be found and removed.
     this.#known.set(key, { kind: 'held', ...record, ...unknownValue, leaseId, putAtMs });
     const outcome = record.isShared
-      ? await this.#shared.put(key, record, leaseId)
-      : { ...(await putRecord(service, { key, value: record.value, leaseId })), record };
+      ? await this.#write(this.#shared.put(key, record, leaseId))
+      : { ...(await this.#write(putRecord(service, { key, value: record.value, leaseId }))), record };
     counters.puts++;
     const { clusterId, modRevision } = outcome;
     this.#known.set(key, { kind: 'held', ...outcome.record, leaseId, modRevision, putAtMs });
     retired.clusterIs(clusterId);
     return outcome;
+  }
+
+  async #write<Result>(call: Promise<Result>): Promise<Result> {
+    try {
+      return await call;
+    } catch (error) {
+      if (!isApiError(error, 'permissionDenied')) this.#options.onDoubt();
+      throw error;
+    }
   }
 
   #logClaim({ key, leaseId }: Put, { value }: DesiredRecord, { previousLeaseId, previousValue }: PutOutcome): void {
@@ -138,7 +149,7 @@ export class PublishedKeys {
 
   async delete(key: string, leaseId: bigint): Promise<void> {
     const { counters, log, service, written } = this.#options;
-    written.at(await deleteOwned(service, key, { leaseId, note: this.#noteFor(key) }), key);
+    written.at(await this.#write(deleteOwned(service, key, { leaseId, note: this.#noteFor(key) })), key);
     this.#reasons.delete(key);
     counters.deletes++;
     this.forget([key]);
@@ -184,18 +195,19 @@ export class PublishedKeys {
   }
 
   /**
-   * Deletes the keys under this lease that are neither known nor wanted. A snapshot brings back
-   * what was removed after it, and the lease, which this process would then keep alive for ever.
+   * Deletes the keys under this lease that are neither known nor wanted, which this process would
+   * keep alive for ever. A put that arrives after the deletion of its key leaves one, and so does a
+   * restored snapshot.
    */
-  async deleteRestored(leaseId: bigint, isWanted: (key: string) => boolean): Promise<void> {
+  async deleteStrays(leaseId: bigint, isWanted: (key: string) => boolean): Promise<void> {
     const { log, service } = this.#options;
     const keys = await keysOfLease(service, leaseId);
-    const restored = keys.filter((key) => !this.#known.has(key) && !isWanted(key) && !isReaderRecord(key));
-    if (restored.length === 0) return;
-    log.warn('the cluster has old registrations again, from a snapshot; removing them', {
-      count: restored.length,
-      keys: restored.slice(0, keysLoggedMax).join(' '),
+    const strays = keys.filter((key) => !this.#known.has(key) && !isWanted(key) && !isReaderRecord(key));
+    if (strays.length === 0) return;
+    log.warn('the cluster has old registrations again, from a snapshot or a late write; removing them', {
+      count: strays.length,
+      keys: strays.slice(0, keysLoggedMax).join(' '),
     });
-    for (const key of restored) await this.delete(key, leaseId);
+    for (const key of strays) await this.delete(key, leaseId);
   }
 }

@@ -93,14 +93,14 @@ export class Registrar {
   #leaseId: bigint | undefined;
   /** The lease that was granted last; undefined if this process may not write its record. */
   #recordedLease: OwnLease | undefined;
+  /** The last lease whose record has reached the cluster. */
+  #announcedLeaseId: bigint | undefined;
   /** The records are about to be put for the first time, or again after their lease expired. */
   #awaitsRoom = false;
   /** From which of its leases on this process says that they are complete, counted from 1. */
   #firstCompleteLease = Number.POSITIVE_INFINITY;
   #auditDue = false;
-  /** The connection was lost, so the cluster may have been restored from a snapshot. */
-  #mayBeRestored = false;
-  /** Leases that have ended may be back for the same reason. */
+  /** The connection was lost, so a restored snapshot may have brought back leases that have ended. */
   #looksForFormer = true;
   #stopped = false;
   /** The next delayed put, and its time on the monotonic clock. */
@@ -120,6 +120,7 @@ export class Registrar {
       written: this.#written,
       counters: this.counters,
       onChanged: () => this.#wantAudit(),
+      onDoubt: () => this.#audits.hasten(),
     });
     this.#loop = new PassLoop({
       clock,
@@ -142,7 +143,6 @@ export class Registrar {
       onGranted: (leaseId, ttlSeconds) => this.#granted(leaseId, ttlSeconds),
       onLost: () => this.#lost(),
       onTrouble: (error) => {
-        this.#mayBeRestored = true;
         this.#audits.hasten();
         this.#looksForFormer = true;
         this.#loop.trouble('a problem with the lease; retrying', error.message);
@@ -354,10 +354,11 @@ export class Registrar {
     if (leaseKey !== undefined && plan.puts.includes(leaseKey)) {
       await this.#putLeaseRecord(leaseKey, leaseId).catch((error: unknown) => (failure ??= error));
     }
+    const mayPut = this.#wantedRecords.leaseKey === undefined || this.#announcedLeaseId === leaseId;
     const calls = [
       ...plan.deletes.map((key) => () => this.#published.delete(key, leaseId)),
       ...plan.puts
-        .filter((key) => key !== leaseKey)
+        .filter((key) => mayPut && key !== leaseKey)
         .map((key) => async () => {
           if (!(await this.#put(key, leaseId))) return;
           for (const older of plan.replaced.get(key) ?? []) await this.#published.delete(older, leaseId);
@@ -365,7 +366,7 @@ export class Registrar {
     ];
     await runBounded(calls, callsRunningMax).finally(() => this.#options.onDenied?.(this.#published.denied(desired)));
     // If there is a new lease by now, one of these is the old one, which still has the records.
-    if (this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
+    if (mayPut && this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
     if (failure !== undefined) throw failure;
     this.#sayIfComplete();
     this.#audits.plan(this.#published.all);
@@ -410,7 +411,11 @@ export class Registrar {
 
   async #putLeaseRecord(key: string, leaseId: bigint): Promise<void> {
     const record = this.#wantedRecords.all?.get(key);
-    if (record === undefined || (await this.#published.putLeaseRecord({ key, record, leaseId }))) return;
+    if (record === undefined) return;
+    if (await this.#published.putLeaseRecord({ key, record, leaseId })) {
+      this.#announcedLeaseId = leaseId;
+      return;
+    }
     this.#recordedLease = undefined;
     this.#describeLease();
   }
@@ -436,9 +441,9 @@ export class Registrar {
     // The audit has forgotten damaged keys. They are put again, and must not be missing in between.
     const isWanted = (key: string): boolean => this.#wantedRecords.all?.has(key) === true;
     // Without a lease, this is left to the audit that follows when the lease turns out to exist.
-    if (this.#mayBeRestored && this.#leaseId !== undefined) {
-      await this.#published.deleteRestored(this.#leaseId, isWanted);
-      this.#mayBeRestored = false;
+    if (this.#audits.wantsSweep && this.#leaseId !== undefined) {
+      await this.#published.deleteStrays(this.#leaseId, isWanted);
+      this.#audits.swept();
     }
     // The next one comes sooner.
     if (isYielding) this.#audits.cancel();

@@ -18,6 +18,8 @@ export class DistantCluster {
   readonly refusedKeys = new Set<string>();
   /** Puts are carried out, but their answers are lost. */
   losesAnswers = false;
+  /** Puts of these keys fail on their way. */
+  losesPut: (key: string) => boolean = () => false;
   /** Refuses larger transactions, like a cluster with a lower --max-txn-ops. */
   refusesTransactions = false;
   /** Simulated time that a call takes, by its line in `calls`. */
@@ -35,6 +37,7 @@ export class DistantCluster {
       put: (request, call) =>
         this.#answer(`put ${request.key}`, async () => {
           if (this.refusedKeys.has(request.key.toString())) throw apiError('permissionDenied');
+          if (this.losesPut(request.key.toString())) throw new TransportError('connection lost', false);
           const response = await service.put(request, call);
           if (this.losesAnswers) throw new TransportError('connection lost', false);
           return response;

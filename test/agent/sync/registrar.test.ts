@@ -282,7 +282,40 @@ test('what a restored snapshot brings back under the lease of this process is re
   await clock.runFor(20_000);
   t.deepEqual(cluster.contents(), ['/a=1']);
   t.is(registrar.leaseId, leaseId);
-  t.regex(warnings.join(), /old registrations again, from a snapshot; removing them: \/old/);
+  t.regex(warnings.join(), /old registrations again, from a snapshot or a late write; removing them: \/old/);
+});
+
+for (const lateMs of [1_000, 100_000]) {
+  test(`a put that was given up and arrives ${lateMs} ms after the deletion of its key is removed`, async (t) => {
+    const { clock, cluster, start } = world();
+    const registrar = start();
+    cluster.losesAnswers = true;
+    registrar.setDesired(records({ '/a': '1' }));
+    await clock.runFor(100);
+    cluster.losesAnswers = false;
+    registrar.setDesired(records({ '/b': '1' }));
+    await clock.runFor(lateMs);
+    t.deepEqual(cluster.contents(), ['/b=1']);
+    await cluster.etcd.service.put(
+      PutRequest.create({ key: Buffer.from('/a'), value: Buffer.from('1'), lease: registrar.leaseId! }),
+      outgoingCall(),
+    );
+    await clock.runFor(lateMs === 1_000 ? 15_000 : 66_000);
+    t.deepEqual(cluster.contents(), ['/b=1']);
+  });
+}
+
+test('no instance is put while the record of the lease does not reach the cluster', async (t) => {
+  const { clock, cluster, start } = world();
+  cluster.losesPut = (key) => key.includes('host-a');
+  const registrar = start(undefined, { node: 'host-a', name: 'agent', dropExpired: false });
+  registrar.setDesired(records({ '/a': '1' }));
+  await clock.runFor(5_000);
+  t.deepEqual(cluster.contents(), []);
+  cluster.losesPut = () => false;
+  await clock.runFor(10_500);
+  t.true(cluster.contents().includes('/a=1'));
+  await stopped(clock, registrar);
 });
 
 test('a key that was changed under our lease during an outage is put again without being deleted', async (t) => {
