@@ -2,19 +2,28 @@
 // compaction, which is also what the quota counts. `allocated` is what the store occupies,
 // including deleted rows whose space has not been reclaimed yet. It is never less than `inUse`.
 
+import type { Clock } from '../../common/runtime/clock.ts';
+import { TokenBucket } from '../../common/wire/http2/token-bucket.ts';
 import type { RowStore } from '../storage/row-store.ts';
 import type { Quota } from './quota.ts';
 
 /** Approximate size of members, alarms and single values, which the quota does not count. */
 export const fixedRowsBytes = 4_096;
 
+/** Every client asks for the status when it connects, and a measurement can take a millisecond. */
+const measurements = { burst: 100, perSecond: 10 } as const;
+
 export class StoreSizes {
   readonly #rows: RowStore;
   readonly #quota: Quota;
+  readonly #clock: Clock;
+  readonly #budget: TokenBucket;
   #last = 0;
   #measuring = false;
 
-  constructor(rows: RowStore, quota: Quota) {
+  constructor(rows: RowStore, quota: Quota, clock: Clock) {
+    this.#clock = clock;
+    this.#budget = new TokenBucket(measurements, clock.monotonicMs());
     this.#rows = rows;
     this.#quota = quota;
   }
@@ -24,7 +33,7 @@ export class StoreSizes {
   }
 
   async allocated(): Promise<number> {
-    this.#last = await this.#rows.store.approximateBytes();
+    if (this.#budget.take(this.#clock.monotonicMs())) this.#last = await this.#rows.store.approximateBytes();
     return Math.max(this.inUse, this.#last);
   }
 

@@ -81,7 +81,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
   const userOf = (call: Call): string | undefined => callers.userOf(call);
   const clients = new Clients({ limits: options.clientLimits, userOf, clock, log });
   const quota = nodeQuota(parts);
-  const sizes = new StoreSizes(rows, quota);
+  const sizes = new StoreSizes(rows, quota, clock);
   const snapshotFiles = new SnapshotService({ rows, openSpool, scrubbed: () => compactor.scrub(), log });
   const leaderRequirement = new LeaderRequirement({ hasLeader: () => raft.leader !== 0n, clock, electionMs });
   const headers = new Headers({ ...identity, term: () => raft.currentTerm, revision: () => store.currentRevision });
