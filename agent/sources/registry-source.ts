@@ -15,7 +15,7 @@ import { recoveredEntries, restore } from '../state/restore.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';
 import type { AgentMemory } from '../sync/agent-memory.ts';
-import { heldInstances, inheritedInstances, type LastAgent, previousInstances } from '../sync/previous-records.ts';
+import { HeldInstances, inheritedInstances, type LastAgent, previousInstances } from '../sync/previous-records.ts';
 import type { FileSource } from './file-source.ts';
 
 const retryMs = 500;
@@ -66,7 +66,8 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<Re
     hasFound ||= instances !== undefined && instances.length > 0;
     return instances ?? [];
   };
-  const findHeld = (): Promise<readonly Instance[]> => find(() => heldInstances(service, last.node));
+  const holds = new HeldInstances(service, last.node);
+  const findHeld = (): Promise<readonly Instance[]> => find(() => holds.read());
   files.recallOwners(facts.owners ?? {});
   const changed = await store.recall(facts.unsaved);
   const isDamaged = store.mayLack(last.leaseIds !== undefined);

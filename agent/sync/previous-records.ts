@@ -35,18 +35,37 @@ export async function previousInstances(service: Service, { leaseIds, node }: La
   return instances;
 }
 
-/** Those that the keeper holds. */
-export async function heldInstances(service: Service, node: string): Promise<readonly Instance[]> {
-  const found: Instance[] = [];
-  const read: ReadPage = (request) => service.range(request, outgoingCall({ timeoutMs }));
-  await eachKey(read, prefixRange(heldPrefix()), ({ key, value }) => {
-    const instanceKey = keyOfHeld(key.toString());
-    const held = parseHeldRecord(value);
-    if (instanceKey === undefined || held?.holder !== agentHolder) return;
-    const parsed = parseInstance(instanceKey, held.value);
-    if ('instance' in parsed && parsed.instance.node === node) found.push({ ...parsed.instance, hold: held });
-  });
-  return found;
+/**
+ * The instances of a node that the keeper holds. They are filed by service, so it takes the keys of
+ * all holds to find them. Each later search gets only the keys that are newer.
+ */
+export class HeldInstances {
+  readonly #service: Service;
+  readonly #node: string;
+  #searchedRevision = 0;
+  readonly #keys = new Set<string>();
+
+  constructor(service: Service, node: string) {
+    this.#service = service;
+    this.#node = node;
+  }
+
+  async read(): Promise<readonly Instance[]> {
+    const minModRevision = this.#searchedRevision;
+    const read: ReadPage = (request) =>
+      this.#service.range({ ...request, minModRevision }, outgoingCall({ timeoutMs }));
+    this.#searchedRevision = await eachKey(read, { ...prefixRange(heldPrefix()), keysOnly: true }, ({ key }) => {
+      if (key.includes(`/${this.#node}~`)) this.#keys.add(key.toString());
+    });
+    const stored = await readKeys(this.#service, [...this.#keys]);
+    return [...stored].flatMap(([key, { value }]) => {
+      const instanceKey = keyOfHeld(key);
+      const held = parseHeldRecord(value);
+      if (instanceKey === undefined || held?.holder !== agentHolder) return [];
+      const parsed = parseInstance(instanceKey, held.value);
+      return 'instance' in parsed && parsed.instance.node === this.#node ? { ...parsed.instance, hold: held } : [];
+    });
+  }
 }
 
 export interface Successor {
