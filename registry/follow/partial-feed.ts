@@ -97,6 +97,9 @@ export class PartialFeed {
     }
     const label = need.isFailed === true ? labelOfService(need.service) : key;
     const names = this.#partial?.names;
+    const isFallback = need.isFallback === true;
+    // Otherwise the outage of a fallback would turn every mistyped name into an error.
+    if (isFallback && this.#partial?.isLoaded === true && !this.#isLost) this.#partial.directory.keepHashes();
     const isPresent = catalog.service(label) !== undefined;
     if (isPresent || need.exists === true || subscriptions.wasUsed(label) || (names?.namesOf(label).length ?? 0) > 0) {
       subscriptions.use(need, key);
@@ -105,7 +108,6 @@ export class PartialFeed {
     if (coverage.has(key)) return !isPresent && this.#partial?.isReading(label) && !this.#isLost ? 'reads' : 'has';
     if (names === undefined || !this.#partial!.isLoaded || subscriptions.wasUsed(key)) return missing;
     const { directory } = this.#partial!;
-    const isFallback = need.isFallback === true;
     if (isFallback && directory.hasAll && directory.namesOf(label)?.length === 0) return 'has';
     if (subscriptions.has(key)) return missing;
     if (this.#isLost) return isFallback && directory.hasAll && directory.mayExist(label) === false ? 'has' : missing;
@@ -214,7 +216,7 @@ export class PartialFeed {
     const ended = this.#isLost ? [] : subscriptions.sweep();
     if (ended.length > 0)
       this.#anyPartial?.drop(ended, (service) => topicsOf(service).some((it) => subscriptions.has(keyOfTopic(it))));
-    this.#partial?.directory.sweep();
+    if (!this.#isLost) this.#partial?.directory.sweep();
     // Those that found no room before.
     for (const topic of ended.length > 0 ? subscriptions.topics() : []) this.#follow(topic);
     if (mode === 'auto' && coverage.isWhole) {

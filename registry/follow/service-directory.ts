@@ -1,7 +1,7 @@
 // What the keeper says about services, as far as a partial reader needs it. It watches the keeper's
 // key, and the record of each label in use (model/service-labels.ts). It reads the hashes of all labels
-// only while unknown names are too many to look up. It follows the list of all names only if nobody
-// writes labels: under a keeper of version 0.2, or before the first keeper.
+// only while unknown names are too many to look up, or if it serves as a fallback. It follows the list
+// of all names only if nobody writes labels: under a keeper of version 0.2, or before the first keeper.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
@@ -106,10 +106,16 @@ export class ServiceDirectory {
   mayExist(label: string): boolean | undefined {
     if (this.#allNames !== undefined) return this.#allNames.byLabel.has(label);
     this.#hashes ??= this.#followHashes();
-    this.#hashes.usedAtMs = this.#options.clock.monotonicMs();
+    this.#hashes.usedAtMs = Math.max(this.#hashes.usedAtMs, this.#options.clock.monotonicMs());
     if (this.#hashes.mirror.revision === 0) return undefined;
     const { bucket, hash } = hashOfLabel(label);
     return bucketHas(this.#hashes.buckets.get(bucket) ?? '', hash);
+  }
+
+  /** From now on, `mayExist` has an answer also during an outage. */
+  keepHashes(): void {
+    this.#hashes ??= this.#followHashes();
+    this.#hashes.usedAtMs = Number.POSITIVE_INFINITY;
   }
 
   /** Takes the changes of the keeper's key and of the marks. Call it also for an empty snapshot. */

@@ -75,7 +75,8 @@ test('the role of a node covers no key of a node whose name begins with its own'
   t.like(await run('auth', 'setup', '--dir', directory), { exitCode: 0 });
   t.like(await run('auth', 'setup', '--dir', directory, '--agent=db1.west', '--keeper=db1.west'), { exitCode: 0 });
   const keys = (await run('get', '--prefix', '--keys-only', '/rollcall/')).stdout.split('\n');
-  const ofEast = keys.filter((key) => key.includes('db1.east'));
+  // The keeper writes the hints for reverse DNS.
+  const ofEast = keys.filter((key) => key.includes('db1.east') && !key.includes('/registry/addresses/'));
   t.true(ofEast.length >= 3);
   await run('auth', 'enable');
   const writes = async (node: string, key: string): Promise<boolean> => {

@@ -224,14 +224,15 @@ test('a distant datacenter is not taken for a busy one', async (t) => {
   t.deepEqual(await world.ask('web.service.dc2'), [21]);
 });
 
-test('a reverse lookup of a public address reads nothing', async (t) => {
+test('no reverse lookup loads the registry', async (t) => {
   const world = await ThreeSites.started('used', (each) => each.put(11));
   world.reverse('8.8.8.8', RecordType.PTR);
   await world.clock.runFor(2_000);
   t.false(world.registry.isWhole);
   world.reverse('10.0.0.1', RecordType.PTR);
-  await world.clock.runFor(2_000);
+  await world.clock.runFor(100);
   t.true('answers' in world.reverse('10.0.0.1', RecordType.PTR));
+  t.false(world.registry.isWhole);
 });
 
 test('a drain waits for the hosts of another datacenter that use the service, and for their requests', async (t) => {

@@ -77,7 +77,7 @@ test('the defaults are etcd’s, except for the directory’s name and an hour o
     listenMetrics: [],
     callTimes: true,
     concurrentStreamsMax: undefined,
-    connectionsMax: 10_000,
+    connectionsMax: 30_000,
     advertisePeerUrls: ['http://localhost:2380'],
     bootstrap: {
       source: { kind: 'static', members: new Map([['a', ['http://localhost:2380']]]) },
