@@ -4,7 +4,7 @@ import { type Finding, ok, warning } from './finding.ts';
 
 /** About a tenth of what a member can do. Below it, no client is worth naming. */
 const notableCostPerSecond = 5_000;
-const busiestPattern = /^rollcall_busiest_client_share\{client="(.*)",peer="(.*)"\} (\S+)$/m;
+const busiestPattern = /^rollcall_busiest_client_share\{client="((?:[^"\\\n]|\\.)*)",peer="([^"\n]*)"\} (\S+)$/m;
 
 export interface MemberMetrics {
   readonly member: string;
