@@ -13,6 +13,7 @@ export const suites = {
     /^(ui|proxy\/http\/differential)\/.*\.integration\./,
     /^contract\/(?!core\.)/,
     /^regular-expressions\./,
+    /^(upgrade\/interface|bin\/command-line|access\/routes|docs\/deploys)\./,
   ],
   main: [/./],
 };
