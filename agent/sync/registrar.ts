@@ -14,12 +14,12 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
-import { nodesPrefix } from '../../registry/model/key-layout.ts';
 import { sayGoodbye } from '../../registry/model/lease-announcement.ts';
 import { AuditSchedule } from './audit-schedule.ts';
 import type { DesiredRecords, RecordChanges } from './desired-records.ts';
 import { type LeaseJournal, noLeaseJournal } from './lease-journal.ts';
-import { type LeaseHolder, type OwnLease, ownLeaseRecord } from './own-lease-record.ts';
+import { LeaseRecordWriter } from './lease-record-writer.ts';
+import type { LeaseHolder } from './own-lease-record.ts';
 import { PassLoop } from './pass-loop.ts';
 import { agentLeases } from './previous-records.ts';
 import { PublishedKeys } from './published-keys.ts';
@@ -87,18 +87,13 @@ export class Registrar {
   readonly #keeper: LeaseKeeper;
   readonly #retired: RetiredLeases;
   readonly #published: PublishedKeys;
+  readonly #leaseRecord: LeaseRecordWriter;
   readonly #pace: Pace;
   readonly #audits: AuditSchedule;
   readonly #wantedRecords = new WantedRecords();
   #leaseId: bigint | undefined;
-  /** The lease that was granted last; undefined if this process may not write its record. */
-  #recordedLease: OwnLease | undefined;
-  /** The last lease whose record has reached the cluster. */
-  #announcedLeaseId: bigint | undefined;
   /** The records are about to be put for the first time, or again after their lease expired. */
   #awaitsRoom = false;
-  /** From which of its leases on this process says that they are complete, counted from 1. */
-  #firstCompleteLease = Number.POSITIVE_INFINITY;
   #auditDue = false;
   /** The connection was lost, so a restored snapshot may have brought back leases that have ended. */
   #looksForFormer = true;
@@ -121,6 +116,11 @@ export class Registrar {
       counters: this.counters,
       onChanged: () => this.#wantAudit(),
       onDoubt: () => this.#audits.hasten(),
+    });
+    this.#leaseRecord = new LeaseRecordWriter({
+      holder: options.holder,
+      wanted: this.#wantedRecords,
+      published: this.#published,
     });
     this.#loop = new PassLoop({
       clock,
@@ -186,7 +186,7 @@ export class Registrar {
    * the first lease of this process says nothing, which saves a write.
    */
   complete({ replacesPredecessor }: { readonly replacesPredecessor: boolean }): void {
-    this.#firstCompleteLease = replacesPredecessor ? 1 : 2;
+    this.#leaseRecord.completeFrom(replacesPredecessor ? 1 : 2);
     this.#loop.want();
   }
 
@@ -265,8 +265,7 @@ export class Registrar {
       log.info('the lease still exists', fields);
     } else {
       log.info('lease granted', fields);
-      this.#recordedLease = { leaseId, ttlSeconds, since: clock.wallMs() };
-      this.#describeLease();
+      this.#leaseRecord.granted({ leaseId, ttlSeconds, since: clock.wallMs() });
       this.counters.leasesGranted++;
       // The records of the last process must be moved before its leases expire.
       this.#awaitsRoom = this.#retired.current !== undefined || this.#retired.all().size === 0;
@@ -289,13 +288,6 @@ export class Registrar {
     const { clock, service } = this.#options;
     const others = [...this.#retired.all()].filter((id) => id !== leaseId);
     void renewLeases(service, others, { clock, timeoutMs: renewTimeoutMs });
-  }
-
-  /** The address of the host is found after the lease is granted, and may change. */
-  #describeLease(): void {
-    const { holder } = this.#options;
-    const lease = this.#recordedLease;
-    this.#wantedRecords.setLeaseRecord(holder && lease && ownLeaseRecord(holder, lease));
   }
 
   /** The keeper has already logged the loss. */
@@ -333,7 +325,7 @@ export class Registrar {
     }
     this.#awaitsRoom = false;
     const scope = this.#wantedRecords.takeScope();
-    if (scope === undefined) this.#describeLease();
+    if (scope === undefined) this.#leaseRecord.refresh();
     if (this.#looksForFormer) await this.#findFormer();
     const auditFailure = this.#auditDue ? await this.#audit().catch((error: unknown) => error) : undefined;
     this.#auditDue ||= auditFailure !== undefined;
@@ -349,12 +341,10 @@ export class Registrar {
     this.#lookAgainIn(plan.nextDueMs, scope === undefined);
     const leaseKey = this.#wantedRecords.leaseKey;
     let failure = auditFailure;
-    // First, so that nobody ever sees an instance whose lease has no holder: it would be dropped as
-    // soon as its lease expires, and the journal could not say who registered it.
     if (leaseKey !== undefined && plan.puts.includes(leaseKey)) {
-      await this.#putLeaseRecord(leaseKey, leaseId).catch((error: unknown) => (failure ??= error));
+      await this.#leaseRecord.put(leaseKey, leaseId).catch((error: unknown) => (failure ??= error));
     }
-    const mayPut = this.#wantedRecords.leaseKey === undefined || this.#announcedLeaseId === leaseId;
+    const mayPut = this.#leaseRecord.allowsPuts(leaseId);
     const calls = [
       ...plan.deletes.map((key) => () => this.#published.delete(key, leaseId)),
       ...plan.puts
@@ -368,21 +358,8 @@ export class Registrar {
     // If there is a new lease by now, one of these is the old one, which still has the records.
     if (mayPut && this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
     if (failure !== undefined) throw failure;
-    this.#sayIfComplete();
+    if (this.#leaseRecord.checkComplete((key) => this.stateOf(key) === 'registered')) this.#wantAll();
     this.#audits.plan(this.#published.all);
-  }
-
-  /** The next pass writes the record of the lease again. */
-  #sayIfComplete(): void {
-    const lease = this.#recordedLease;
-    const { all, leaseKey } = this.#wantedRecords;
-    if (lease === undefined || leaseKey === undefined || lease.isComplete) return;
-    if (this.counters.leasesGranted < this.#firstCompleteLease) return;
-    // A namesake may keep the record of the node for ever.
-    const isDone = (key: string): boolean => key.startsWith(nodesPrefix()) || this.stateOf(key) === 'registered';
-    if (![...(all?.keys() ?? [])].every(isDone)) return;
-    this.#recordedLease = { ...lease, isComplete: true };
-    this.#wantAll();
   }
 
   /** `isForAll`: no other record is waiting for its delayed put. */
@@ -407,17 +384,6 @@ export class Registrar {
     if (record === undefined) return false;
     await this.#published.put({ key, record, leaseId });
     return true;
-  }
-
-  async #putLeaseRecord(key: string, leaseId: bigint): Promise<void> {
-    const record = this.#wantedRecords.all?.get(key);
-    if (record === undefined) return;
-    if (await this.#published.putLeaseRecord({ key, record, leaseId })) {
-      this.#announcedLeaseId = leaseId;
-      return;
-    }
-    this.#recordedLease = undefined;
-    this.#describeLease();
   }
 
   /** A snapshot brings back leases that have ended, with the registrations of that time. */
