@@ -30,6 +30,8 @@ const crowd = 10_000;
  * durations until the others see it, and meanwhile the number of campaigns grows sevenfold.
  */
 const readsPerHeadStart = 14;
+/** A longer wait is interrupted by another read, because the cluster may have recovered. */
+const waitMaxMs = 10_000;
 const retryMs = 2_000;
 const callTimeoutMs = 3_000;
 
@@ -59,6 +61,15 @@ export interface ElectionOptions {
   readonly onElected: (term: Term) => void;
   /** The term is over: another process may have been elected. */
   readonly onLost: () => void;
+}
+
+/** A vacancy in a slow cluster, in which this process lets others go first. */
+interface Turn {
+  readonly sinceMs: number;
+  /** How much of the spread it waits, from 0 to 1. */
+  readonly share: number;
+  /** It has waited for as long as the last read demanded. */
+  readonly isDue: boolean;
 }
 
 export class Election {
@@ -142,13 +153,12 @@ export class Election {
     this.#timer?.cancel();
   }
 
-  /** `hasWaited`: the last look found a vacancy, and this process has let the others go first. */
-  #lookAfter(delayMs: number, hasWaited = false): void {
+  #lookAfter(delayMs: number, turn?: Turn): void {
     this.#stopLooking();
-    this.#timer = this.#options.clock.after(delayMs, () => void this.#look(hasWaited));
+    this.#timer = this.#options.clock.after(delayMs, () => void this.#look(turn));
   }
 
-  async #look(hasWaited: boolean): Promise<void> {
+  async #look(turn: Turn | undefined): Promise<void> {
     const { clock, service } = this.#options;
     const look = this.#looks;
     const askedMs = clock.monotonicMs();
@@ -157,13 +167,22 @@ export class Election {
       if (this.#closed || look !== this.#looks) return;
       const spreadMs = readsPerHeadStart * (clock.monotonicMs() - askedMs);
       if (kvs.length > 0) this.#foundKeeper();
-      else if (hasWaited || spreadMs <= headStartMaxMs) this.#campaign();
-      else this.#lookAfter(this.#headStartMs(spreadMs), true);
+      else if (turn?.isDue === true || spreadMs <= headStartMaxMs) this.#campaign();
+      else this.#awaitTurn(spreadMs, turn);
     } catch (error) {
       // Other parts of this process warn that the cluster is unavailable.
       this.#options.log.debug('cannot find out whether the registry has a keeper', { error: messageOf(error) });
       if (!this.#closed && look === this.#looks) this.#lookAfter(this.#backoff.nextMs());
     }
+  }
+
+  #awaitTurn(spreadMs: number, turn: Turn | undefined): void {
+    const { clock, random } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const { share, sinceMs } = turn ?? { share: this.#headStartMs(1), sinceMs: nowMs };
+    const leftMs = Math.max(0, sinceMs + share * spreadMs - nowMs);
+    const isDue = leftMs <= waitMaxMs;
+    this.#lookAfter(isDue ? leftMs : (waitMaxMs * (1 + random.next())) / 2, { share, sinceMs, isDue });
   }
 
   #foundKeeper(): void {

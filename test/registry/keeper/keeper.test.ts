@@ -205,6 +205,19 @@ for (const latencyMs of [100, 1_000]) {
   });
 }
 
+test('one slow read does not keep a candidate waiting after the cluster has recovered', async (t) => {
+  const { clock, etcd, candidate } = cluster();
+  const delays = [2_900];
+  const delay = () => new Promise<void>((resolve) => clock.after(delays.shift() ?? 1, resolve));
+  const keeper = candidate({
+    ...etcd.service,
+    range: (request, call) => delay().then(() => etcd.service.range(request, call)),
+  });
+  await clock.runFor(14_000);
+  t.true(keeper.isKeeper);
+  await clock.outcome(keeper.close());
+});
+
 test('a candidate whose watch shows a keeper reads nothing, and takes over soon after a vacancy', async (t) => {
   const { clock, etcd, candidate } = cluster();
   etcd.put(keeperKey(), '{}');
