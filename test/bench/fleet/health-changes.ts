@@ -67,7 +67,7 @@ export class HealthChanges {
     const begunMs = machineMs();
     for (let i = 0; i < forSeconds * changesPerSecond; i++) {
       const dueMs = begunMs + (i * 1000) / changesPerSecond;
-      while (machineMs() < dueMs) await pause(dueMs - machineMs());
+      while (machineMs() < dueMs) await pause(Math.max(0, dueMs - machineMs()));
       const pool = this.#pools[i % changesPerSecond === 0 ? 'common' : i % observedEvery === 0 ? 'observed' : 'other'];
       for (let tries = 0; tries < pool.instances.length; tries++) {
         const instance = pool.instances[pool.at++ % pool.instances.length]!;
