@@ -54,6 +54,8 @@ export class Healing {
       expiryMsMax,
     );
     await this.until('all members have applied the same', () => this.isSettled(), healMsMax);
+    // Real members refuse the connections of a removed one, so it ends even if it sends them nothing.
+    for (const member of cluster.members.values()) if (cluster.truth.removed.has(member.id)) member.learnOfRemoval();
     await this.until(
       'watchers have been told everything',
       () => watchers.every(({ isUpToDate }) => isUpToDate),

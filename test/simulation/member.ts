@@ -272,7 +272,7 @@ export class SimMember implements Station {
   }
 
   /** Same as the transport's `removedFromCluster`: the process ends and is not restarted. */
-  private learnOfRemoval(): void {
+  learnOfRemoval(): void {
     if (this.isGone) return;
     this.isGone = true;
     this.around.timeline.after(removalNoticeMs, () => this.end('kill'));
