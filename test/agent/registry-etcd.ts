@@ -13,9 +13,11 @@ import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import { journalPrefix } from '../../registry/journal/journal-batch.ts';
+import { addressesPrefix } from '../../registry/model/address-hints.ts';
 import { notesPrefix } from '../../registry/model/change-note.ts';
-import { progressKey } from '../../registry/model/keeper-keys.ts';
+import { indexedKey, progressKey } from '../../registry/model/keeper-keys.ts';
 import { parseInstance } from '../../registry/model/key-layout.ts';
+import { labelHashesPrefix, labelsPrefix } from '../../registry/model/service-labels.ts';
 import { namesPrefix } from '../../registry/model/service-names.ts';
 import { Etcd } from '../harness/etcd.ts';
 import type { Scope } from '../harness/rollcall.ts';
@@ -48,7 +50,8 @@ export class RegistryEtcd extends Etcd {
    * All that agents have registered. The journal, notes, and what the keeper wrote outlive them.
    */
   async registered(): Promise<Readonly<Record<string, string>>> {
-    const lasting = [journalPrefix(), notesPrefix(), progressKey(), namesPrefix()];
+    const indexes = [namesPrefix(), labelsPrefix(), labelHashesPrefix(), addressesPrefix('/rollcall/'), indexedKey('')];
+    const lasting = [journalPrefix(), notesPrefix(), progressKey(), ...indexes];
     const keys = Object.entries(await this.keys('/rollcall/'));
     return Object.fromEntries(keys.filter(([key]) => !lasting.some((prefix) => key.startsWith(prefix))));
   }
