@@ -14,10 +14,15 @@ export const isQuick = process.env.ROLLCALL_TEST_QUICK !== undefined;
 export const isRoot = process.getuid?.() === 0;
 
 export function isInstalled(program: string): boolean {
-  if (isQuick) return false;
-  return (process.env.PATH ?? '').split(delimiter).some((directory) => {
+  return !isQuick && pathOf(program) !== undefined;
+}
+
+/** Where a shell would find the program. */
+export function pathOf(program: string): string | undefined {
+  const paths = (process.env.PATH ?? '').split(delimiter).map((directory) => join(directory, program));
+  return paths.find((path) => {
     try {
-      accessSync(join(directory, program), constants.X_OK);
+      accessSync(path, constants.X_OK);
       return true;
     } catch {
       return false;
