@@ -57,6 +57,7 @@ let passed = 0;
 let skipped = 0;
 // Repeated at the end: what CI keeps of a long output may begin after them.
 const failed = [];
+const reasons = [];
 for await (const line of createInterface({ input: child.stdout })) {
   // Ava's marks: passed, skipped, failed, and not ended. It has others for terminals without Unicode.
   const [, mark = '', title] = /^ {2}([✔√✘×◌]|\( \)|- \[skip\]) (?:\[fail\]: )?(.*)/.exec(line) ?? [];
@@ -67,6 +68,7 @@ for await (const line of createInterface({ input: child.stdout })) {
     if (!title.endsWith('(only in the full run)')) console.log(line);
   } else {
     if (mark !== '') failed.push(title);
+    else if (failed.length > 0 && /^ +message: /.test(line) && reasons.length < 20) reasons.push(line.slice(0, 300));
     console.log(line);
   }
 }
@@ -75,8 +77,9 @@ await removeLeftovers();
 if (signal !== null) failed.push(`ava was ended by ${signal}: not all tests have run`);
 if (code !== 0 && failed.length === 0) failed.push('an error outside any test, such as an unhandled rejection');
 if (passed + skipped + failed.length === 0) failed.push('no test has run');
+const summary = [...failed.map((name) => `failed: ${name}`), ...reasons];
 if (countsFile)
-  appendFileSync(countsFile, `${passed} ${failed.length}\n${failed.map((name) => `0 0 failed: ${name}\n`).join('')}`);
+  appendFileSync(countsFile, `${passed} ${failed.length}\n${summary.map((line) => `0 0 ${line}\n`).join('')}`);
 const slowest = linesOf(times)
   .map((line) => [Number.parseInt(line, 10), line.slice(line.indexOf(' ') + 1)])
   .sort(([one], [other]) => other - one)
@@ -85,7 +88,7 @@ if (slowest.length > 1) {
   console.log('slowest files, in seconds:');
   for (const [ms, file] of slowest) console.log(`${(ms / 1000).toFixed(1).padStart(6)} ${file}`);
 }
-for (const name of failed) console.log(`failed: ${name}`);
+for (const line of summary) console.log(line);
 console.log(`${passed} passed, ${failed.length} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);
 process.exitCode = failed.length > 0 ? 1 : 0;
 
