@@ -125,6 +125,8 @@ export class ChangeStream {
         const fields = { revision: this.#received, compactRevision };
         log.warn('the keeper of the registry missed changes: the history is compacted', fields);
         this.#followsGap = true;
+        // A restored backup may have the keeper's key as it was before the keeper had caught up.
+        this.#isCatchingUp = true;
         this.#received = Math.max(this.#received, compactRevision);
         this.#watchLater();
         void this.#work();
@@ -225,8 +227,8 @@ export class ChangeStream {
     const followed = this.#followed();
     const hasCaughtUp = this.#isCatchingUp && decided >= term.revision;
     const writes = [...progressWrites({ decided, followed }, prefix), ...(hasCaughtUp ? [term.caughtUp] : [])];
-    await untilDone(this.#options, 'to save its progress', () => term.write(writes));
     if (hasCaughtUp) this.#isCatchingUp = false;
+    await untilDone(this.#options, 'to save its progress', () => term.write(writes));
     this.#saved = decided;
     this.#unsavedEvents = 0;
     // The next save removes the backlog.

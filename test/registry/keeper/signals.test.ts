@@ -24,6 +24,17 @@ test('a keeper is catching up at first, also without changes and after a compact
   }
 });
 
+test('a keeper says again that it has caught up if a restored backup has its key from before that', async (t) => {
+  const store = await KeptStore.start(t);
+  const { key, lease } = store.etcd.rows.get('/rollcall/registry/keeper')!;
+  store.etcd.cut();
+  store.etcd.put(key.toString(), keeperValuesAfter(store, 0)[0]!.toString(), lease);
+  const restored = store.etcd.put('other', '');
+  store.etcd.compact(restored);
+  await store.clock.runFor(2_000);
+  t.deepEqual(keeperValuesAfter(store, restored).map(isCatchingUp), [false]);
+});
+
 test('a new keeper writes the hold before it has caught up, and keeps the name', async (t) => {
   const store = await KeptStore.start(t);
   const lease = store.lease('a');
