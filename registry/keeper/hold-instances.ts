@@ -10,6 +10,7 @@ import { parseInstance } from '../model/key-layout.ts';
 import { expiries, type RegistryChange } from '../model/registry-change.ts';
 import { claimedAmong } from './claimed-addresses.ts';
 import type { Term } from './election.ts';
+import { readFormerKeys } from './former-keys.ts';
 import { longestTtl, lossesToHold } from './hold-decision.ts';
 import { Holds } from './holds.ts';
 import type { TaskOptions, TermContext } from './keeper-calls.ts';
@@ -93,6 +94,7 @@ class Holding {
     if (isFresh || hasReturnedAgent) this.#dropUnwanted();
     // Among the changes that the last keeper has seen, those that return may still look new.
     if (revision < term.revision) return;
+    await readFormerKeys(this.#succession, this.#context);
     const { claimed, succeeded } = this.#succession.takeEnded();
     void this.#holds.drop(claimed, 'another instance is registered at its address');
     void this.#holds.drop(succeeded, 'another instance has taken its place');
@@ -127,6 +129,8 @@ class Holding {
       service: subject.service,
       before: instance,
       after: this.#parse(after),
+      revision,
+      isExpiry: lease !== undefined,
       unseenRevision,
     });
     if (lease === undefined || before === undefined || instance === undefined) return undefined;

@@ -1,12 +1,14 @@
 // Decides which holds end because of what others register. Pure. A hold ends if another
 // registration claims its address, or if successors have taken its place. An instance that went
-// silent in the same outage and returns does neither: it only takes its own place again.
+// silent in the same outage and returns does neither: it only takes its own place again. Nor is one
+// a successor that was serving already, and has only restarted or moved to another address.
 //
 // Worked example: web-1, web-2 and web-3 are held. web-1 returns -> two are missing. web-4 begins
 // to serve -> nothing says which of the two it replaces. web-5 begins to serve -> both holds end.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
 import type { Instance } from '../model/instance.ts';
+import { identityOfKey } from '../model/instance-slot.ts';
 
 /** More are forgotten, the oldest first, or not counted. */
 const rememberedMax = 50_000;
@@ -24,8 +26,17 @@ export interface InstanceChange {
   readonly service: string;
   readonly before: Instance | undefined;
   readonly after: Instance | undefined;
+  readonly revision: number;
+  readonly isExpiry: boolean;
   /** When the key was created, if that was before the first change that this keeper has seen. */
   readonly unseenRevision: number | undefined;
+}
+
+/** A key that was created at this revision, perhaps for an instance that had another key until then. */
+export interface NewKey {
+  readonly key: string;
+  readonly instance: Instance;
+  readonly revision: number;
 }
 
 /** The tags of an instance that serves; undefined if it does not. */
@@ -45,13 +56,17 @@ interface Departure {
 /** An instance that has changed while its service has holds. */
 interface Arrival {
   readonly roleBefore: Role;
+  /** Undefined if its key is older than the holds. */
+  readonly createRevision: number | undefined;
   readonly instance: Instance;
 }
 
-/** Keys are always those of instances. */
 interface HeldService {
+  /** By the key of the instance. */
   readonly holds: Map<string, Silent>;
   readonly arrivals: Map<string, Arrival>;
+  /** By identity (model/instance-slot.ts): the role that it had under an earlier key. */
+  readonly formerRoles: Map<string, Role>;
 }
 
 export class Succession {
@@ -94,7 +109,8 @@ export class Succession {
 
   hold(key: string, silent: Silent): void {
     const { service } = silent.instance;
-    if (!this.#services.has(service)) this.#services.set(service, { holds: new Map(), arrivals: new Map() });
+    if (!this.#services.has(service))
+      this.#services.set(service, { holds: new Map(), arrivals: new Map(), formerRoles: new Map() });
     this.#services.get(service)!.holds.set(key, silent);
     const place = placeOf(silent.instance);
     if (place !== undefined) this.#holdsAt.set(place, (this.#holdsAt.get(place) ?? new Map()).set(key, silent));
@@ -119,17 +135,40 @@ export class Succession {
 
   /** Needed only while there are holds. */
   see(change: InstanceChange): void {
-    const { key, service, before, after } = change;
+    const { key, service, before, after, revision, isExpiry } = change;
     const place = after && placeOf(after);
     if (place === undefined) this.#occupants.delete(key);
     else if (this.#holdsAt.has(place) && place !== (before && placeOf(before))) this.#occupants.set(key, place);
     const held = this.#services.get(service);
     if (held === undefined) return;
-    const { roleBefore } = held.arrivals.get(key) ?? { roleBefore: this.#roleBefore(change, held) };
+    const first = held.arrivals.get(key) ?? {
+      roleBefore: this.#roleBefore(change, held),
+      createRevision: before === undefined ? revision : undefined,
+    };
     held.arrivals.delete(key);
+    if (after === undefined && !isExpiry) rememberFormer(held, key, first.roleBefore);
     if (after === undefined || held.arrivals.size >= rememberedMax) return;
-    held.arrivals.set(key, { roleBefore, instance: after });
+    held.arrivals.set(key, { ...first, instance: after });
     this.#changed.add(held);
+  }
+
+  /** The keys that would end holds. Call `wasBefore` for each, and then `takeEnded`. */
+  newKeys(): readonly NewKey[] {
+    return [...this.#changed]
+      .filter((held) => this.#succeeded(held).length > 0)
+      .flatMap(({ arrivals, formerRoles }) =>
+        [...arrivals].flatMap(([key, { createRevision: revision, instance }]) => {
+          const identity = identityOfKey(key);
+          const isOpen = identity !== undefined && !formerRoles.has(identity) && !this.#departures.has(key);
+          return isOpen && revision !== undefined ? [{ key, instance, revision }] : [];
+        }),
+      );
+  }
+
+  /** `former`: the same instance under the key that it had when the new one was created, if any. */
+  wasBefore({ key, instance }: NewKey, former: Instance | undefined): void {
+    const held = this.#services.get(instance.service);
+    if (held !== undefined) rememberFormer(held, key, former && this.#ownRoleOf(former));
   }
 
   /** `isServing` may have other results now. */
@@ -177,14 +216,15 @@ export class Succession {
     return instance.status === 'passing' ? instance.tags : this.#roleOf(instance);
   }
 
-  #succeeded({ holds, arrivals }: HeldService): string[] {
+  #succeeded({ holds, arrivals, formerRoles }: HeldService): string[] {
     let beginning = Number.POSITIVE_INFINITY;
     for (const { heardRevision } of holds.values()) beginning = Math.min(beginning, heardRevision);
     const newcomers = [...arrivals].flatMap(([key, { instance, roleBefore }]) => {
       const departure = this.#departures.get(key);
       const before =
         roleBefore ?? (departure !== undefined && departure.revision > beginning ? departure.ownRole : undefined);
-      return this.#isServing(instance) && !covers(before, instance.tags) ? [{ instance, before }] : [];
+      const former = formerRoles.get(identityOfKey(key) ?? key);
+      return this.#isServing(instance) && !covers(before, instance.tags) ? [{ instance, before, former }] : [];
     });
     if (newcomers.length === 0 || holds.size === 0) return [];
     const { service } = newcomers[0]!.instance;
@@ -195,17 +235,17 @@ export class Succession {
       if (departure.service !== service || role === undefined || !isMissing) continue;
       missing.set(nameOf(role), (missing.get(nameOf(role)) ?? 0) + 1);
     }
-    const successors = new Map<string, readonly Instance[]>();
+    const successors = new Map<string, typeof newcomers>();
     return [...holds].flatMap(([key, { instance: held }]) => {
       const role = nameOf(held.tags);
       const found =
         successors.get(role) ??
-        newcomers
-          .filter(({ instance, before }) => covers(instance.tags, held.tags) && !covers(before, held.tags))
-          .map(({ instance }) => instance);
+        newcomers.filter(({ instance, before }) => covers(instance.tags, held.tags) && !covers(before, held.tags));
       successors.set(role, found);
-      const hasMoved = held.node !== '' && found.some(({ id, node }) => id === held.id && node === held.node);
-      return hasMoved || found.length >= (missing.get(role) ?? 1) ? [key] : [];
+      const hasMoved =
+        held.node !== '' && found.some(({ instance }) => instance.id === held.id && instance.node === held.node);
+      const added = found.filter(({ former }) => !covers(former, held.tags));
+      return hasMoved || added.length >= (missing.get(role) ?? 1) ? [key] : [];
     });
   }
 }
@@ -214,6 +254,12 @@ export class Succession {
 export function placeOf({ address, port, protocol }: Instance): string | undefined {
   if (port === 0) return undefined;
   return `${protocol === 'udp' ? 'udp' : 'tcp'} ${addressOctets(address)?.toString('hex') ?? address.toLowerCase()} ${port}`;
+}
+
+function rememberFormer({ formerRoles }: HeldService, key: string, role: Role): void {
+  const identity = identityOfKey(key);
+  if (identity !== undefined && !formerRoles.has(identity) && formerRoles.size < rememberedMax)
+    formerRoles.set(identity, role);
 }
 
 /** Whether clients that ask for any of these tags, or for none, get an instance with this role. */

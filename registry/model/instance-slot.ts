@@ -35,6 +35,15 @@ export function instancePrefix(service: string, node: string): string {
   return `${servicePrefix(service)}${node}~`;
 }
 
+/**
+ * The part of a key that stays when its instance changes address or port: `…/web/host-a~web-1~`.
+ * Undefined for slots of another form.
+ */
+export function identityOfKey(key: string): string | undefined {
+  const slot = key.slice(key.lastIndexOf('/') + 1);
+  return nodeOfSlot(slot) === undefined ? undefined : key.slice(0, key.lastIndexOf('~') + 1);
+}
+
 /** `host-a~web-1~0r5k2x9d` -> `host-a`; undefined for slots of another form. */
 export function nodeOfSlot(slot: string): string | undefined {
   return /^([^~]+)~.*~/.exec(slot)?.[1];

@@ -116,6 +116,24 @@ test('an instance that moves to another port ends its own hold only', async (t) 
   t.deepEqual(await web(world), [2, 9]);
 });
 
+test('a serving instance that changes its port, or restarts, is no successor', async (t) => {
+  const world = await fleet(t, {}, {}, {});
+  world.silence(1, 2);
+  t.deepEqual(await web(world, 20_000), [1, 2, 3]);
+  world.agent(2);
+  const moved = (port: number): string => `/rollcall/services/web/host-3~web~${port}`;
+  const put = (port: number) => world.etcd.put(moved(port), JSON.stringify({ address: '10.0.0.1', port }), 3n);
+  put(8);
+  t.deepEqual(await web(world), [1, 2, 3, 8]);
+  world.etcd.delete(world.keyOf(3));
+  world.etcd.delete(moved(8));
+  t.deepEqual(await web(world), [1, 2]);
+  put(9);
+  t.deepEqual(await web(world), [1, 2, 9]);
+  world.agent(4);
+  t.deepEqual(await web(world), [2, 4, 9]);
+});
+
 test('agents that return from an outage end no other holds, in any order and under any keeper', async (t) => {
   const step = fc.record({ isRestarted: fc.boolean(), hasNewKeeper: fc.boolean() });
   const steps = fc.array(step, { minLength: 2, maxLength: 2 });

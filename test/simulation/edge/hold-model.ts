@@ -19,7 +19,7 @@ interface Expiry {
   readonly wasServing: boolean;
   isDecided: boolean;
   isBack: boolean;
-  /** Instances that have begun to pass since, other than those that return from the same outage. */
+  /** Instances that have begun to pass since, other than those that return from the same outage or move. */
   readonly successors: Set<Subject>;
 }
 
@@ -59,9 +59,10 @@ export class HoldModel {
     }
     if (own !== undefined) own.isBack = true;
     if (!this.#passes(after) || this.#passes(before)) return;
-    for (const [, expiry] of this.#missing(subject.service)) {
+    const hasMoved = this.#subjects.some((it) => it !== subject && it.offer === subject.offer && this.isPassing(it));
+    for (const [missing, expiry] of this.#missing(subject.service)) {
       const isReturn = own?.wasServing === true && own.atMs >= expiry.atMs - togetherMs;
-      if (!isReturn) expiry.successors.add(subject);
+      if (!isReturn && (!hasMoved || missing.offer === subject.offer)) expiry.successors.add(subject);
     }
   }
 
