@@ -15,11 +15,13 @@ import { requireLeader } from './watch-stream.ts';
 /** A cluster that answers within this time has room. */
 const promptMs = 250;
 /**
- * That time grows by this share of the time waited, so that a distant or slow cluster is used as
- * well: by a second in 50 s, but by no more than the quickest answer took.
+ * That time grows by a share of the time waited, so that a distant or slow cluster is used as well,
+ * but by no more than the quickest answer took. After 40 s it grows much more slowly: a large fleet waits
+ * for minutes, and would otherwise fill the queues until its calls time out.
  */
-const patienceShare = 0.02;
-const pauses = { minMs: 200, maxMs: 10_000 } as const;
+const patience = { firstShare: 0.02, firstMsMax: 750, laterShare: 0.001 } as const;
+/** After a long wait the pauses grow, because the reads of so many hosts are a load themselves. */
+const pauses = { minMs: 200, usualMaxMs: 10_000, maxMs: 30_000, shareOfWait: 0.2 } as const;
 /** Work that follows a prompt answer this soon needs no other. */
 const validMs = 1_000;
 const timeoutMs = 5_000;
@@ -70,10 +72,12 @@ export class Pace {
       await this.#read(key);
       const tookMs = clock.monotonicMs() - sentMs;
       quickestMs = Math.min(quickestMs, tookMs);
-      const excusedMs = Math.min(quickestMs, distanceMsMax + (sentMs - begunMs) * patienceShare);
+      const waitedMs = sentMs - begunMs;
+      const excusedMs = Math.min(quickestMs, distanceMsMax + patienceMs(waitedMs));
       if (this.#isClosed || tookMs <= promptMs + excusedMs) break;
       // All reads in a long queue are answered together. The longer it was, the more hosts must spread.
-      const pauseMs = backoffMs(attempts, { ...pauses, random }) + 2 * tookMs * random.next();
+      const maxMs = Math.min(pauses.maxMs, Math.max(pauses.usualMaxMs, waitedMs * pauses.shareOfWait));
+      const pauseMs = backoffMs(attempts, { minMs: pauses.minMs, maxMs, random }) + 2 * tookMs * random.next();
       await new Promise<void>((end) => {
         this.#pause = { timer: clock.after(pauseMs, end), end };
       });
@@ -91,4 +95,8 @@ export class Pace {
       if (!isDenied(error)) throw error;
     }
   }
+}
+
+function patienceMs(waitedMs: number): number {
+  return Math.min(waitedMs * patience.firstShare, patience.firstMsMax + waitedMs * patience.laterShare);
 }

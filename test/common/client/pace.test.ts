@@ -36,6 +36,19 @@ test('a cluster that is always slow is used after a while', async (t) => {
   t.true(hasRoom);
 });
 
+test('a host that has waited for minutes still does not join a long queue, and asks less often', async (t) => {
+  const { calls, clock, pace } = paced(takes(2_000));
+  let hasRoom = false;
+  void pace.room(key).then(() => (hasRoom = true));
+  await clock.runFor(150_000);
+  calls.reads = 0;
+  await clock.runFor(150_000);
+  t.false(hasRoom);
+  t.true(calls.reads < 10, `${calls.reads} reads`);
+  await clock.runFor(900_000);
+  t.true(hasRoom);
+});
+
 test('an outage is reported, a denied read counts as an answer, and closing ends the wait', async (t) => {
   await t.throwsAsync(paced(() => Promise.reject(apiError('noLeader'))).pace.room(key));
   await paced(() => Promise.reject(apiError('permissionDenied'))).pace.room(key);
