@@ -1,55 +1,40 @@
 // A `Service` over the network: sends every call of the method table over gRPC to one of several
-// endpoints. This file decides how long a call waits for a connection and how often it is tried;
-// retry-policy.ts decides whether it may be retried, and endpoint-pool.ts where it goes.
+// endpoints. This file puts the client together: unary-attempts.ts and upstream-stream.ts carry
+// the calls, and endpoint-pool.ts decides where they go.
 
 import type { Call, Outbound } from '../api/call.ts';
-import { apiError, deadlineExceeded, isApiError } from '../api/errors.ts';
-import type { StatusResponse } from '../api/generated/messages.ts';
 import { type MethodName, methods, type Service } from '../api/generated/service.ts';
 import type { Method } from '../api/method.ts';
-import { ApiError, Status } from '../api/status.ts';
 import type { Logger } from '../log.ts';
+import { atMost } from '../runtime/at-most.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
 import { type ClientTls, defaultClientTls } from '../tls/client-tls.ts';
-import type { CallOptions } from '../wire/grpc/client.ts';
-import { TransportError } from '../wire/grpc/transport-error.ts';
 import { authenticatedCalls } from './authenticated-calls.ts';
-import { type Backoff, createBackoff } from './backoff.ts';
-import { CancelSignal } from './cancel-signal.ts';
 import { ClusterGuard } from './cluster-guard.ts';
 import { type ClusterMemory, ClusterTracker, type EndpointDiscovery } from './cluster-tracker.ts';
 import { type Dial, tcpDial } from './dial.ts';
-import { type Endpoint, EndpointRefusal, type EndpointState } from './endpoint.ts';
+import type { EndpointState } from './endpoint.ts';
 import { parseEndpoint, parseEndpoints } from './endpoint-address.ts';
-import { type Connection, EndpointPool } from './endpoint-pool.ts';
+import { EndpointPool } from './endpoint-pool.ts';
 import { LeaderRoute } from './leader-route.ts';
 import type { MemberNews } from './member-news.ts';
 import type { OpenSockets } from './open-sockets.ts';
-import { isProxyLoop, proxyPathName } from './proxy-path.ts';
-
+import { outgoingCall } from './outgoing-call.ts';
+import { proxyPathName } from './proxy-path.ts';
 import { RetryBudget } from './retry-budget.ts';
-import { isRead, isRepeatable, mayRetry, movedAway } from './retry-policy.ts';
+import { isRepeatable } from './retry-policy.ts';
 import type { Credentials } from './token-keeper.ts';
+import { afterFailure, UnaryAttempts } from './unary-attempts.ts';
 import { UpstreamStream } from './upstream-stream.ts';
 import { WatchConnections, type WatchProof } from './watch-connections.ts';
-
-/**
- * How often a call is tried, including the first attempt. With the pauses below, that covers an
- * election of about six seconds.
- */
-const attemptsMax = 10;
-/** How often a call leaves a member that keeps it waiting. In a busy cluster, all of them do. */
-const movesMax = 2;
-const retryMinMs = 25;
-const retryMaxMs = 1_000;
-/** After "too many requests", pauses are this many times as long. */
-const overloadFactor = 8;
 
 const connectTimeoutDefaultMs = 2_000;
 const keepAliveDefaultMs = 10_000;
 const keepAliveTimeoutDefaultMs = 5_000;
 const failureWaitDefaultMs = 5_000;
+/** Long enough to leave a silent member. */
+const proofMsMax = 3_000;
 
 export interface ClientOptions {
   /**
@@ -267,12 +252,23 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }
     options.metadata === undefined ? call.metadata : new Map([...options.metadata, ...call.metadata]);
 
   const budget = new RetryBudget(options.clock);
-  const unary = (method: Method, request: unknown, call: Call): Promise<unknown> =>
-    new UnaryAttempts(
-      { pool, guard, clock: options.clock, random: options.random, connectTimeoutMs, leader, budget },
-      method,
-      call,
-    ).run(request, metadataOf(call));
+  const context = { pool, guard, clock: options.clock, random: options.random, connectTimeoutMs, leader, budget };
+  /** Shared, so that the writes that wait for it keep their order. */
+  let proof: Promise<unknown> | undefined;
+  const prove = (): Promise<unknown> =>
+    new UnaryAttempts(context, methods.status as Method, outgoingCall({ timeoutMs: proofMsMax }))
+      .run({}, options.metadata ?? new Map())
+      .catch(() => {}) // the write reports what is wrong
+      .then(() => (proof = undefined));
+  const unary = (method: Method, request: unknown, call: Call): Promise<unknown> => {
+    const attempts = new UnaryAttempts(context, method, call);
+    // A write cannot leave a silent member, so it does not go to one that may have died unnoticed.
+    const mustWait = (proof !== undefined || pool.isUnproven) && !isRepeatable(method.name as MethodName, request);
+    if (!mustWait) return attempts.run(request, metadataOf(call));
+    proof ??= prove();
+    const waitMs = Math.min(proofMsMax, call.timeoutMs ?? proofMsMax);
+    return atMost(options.clock, waitMs, proof).then(() => attempts.run(request, metadataOf(call)));
+  };
 
   const stream = (method: Method, call: Call, out: Outbound<unknown>): UpstreamStream => {
     const upstream = new UpstreamStream({
@@ -299,157 +295,4 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }
   // The table has every method of `Service` with its types (`satisfies` in service.ts), but a loop
   // cannot express that.
   return Object.fromEntries(calls) as Service;
-}
-
-/** Moves on from an endpoint that cannot serve, and returns the error for the caller. */
-function afterFailure(pool: EndpointPool, endpoint: Endpoint, error: Error): Error {
-  if (isProxyLoop(error) && endpoint.state === 'ready') {
-    endpoint.refuse(new EndpointRefusal(error.message));
-    return new TransportError(error.message, true);
-  }
-  // No need to handle a lost connection here: its endpoint fails anyway.
-  const isLost = error instanceof TransportError && !error.notSent;
-  const cannotServe = error instanceof ApiError && error.status === Status.UNAVAILABLE && !isLost;
-  if (cannotServe || isApiError(error, 'notSupportedForLearner')) pool.moveOn(endpoint);
-  return error;
-}
-
-/** Whether the error came from the member. */
-function isAnswer(error: unknown): boolean {
-  if (!(error instanceof ApiError) || error instanceof TransportError) return false;
-  return error.status !== Status.CANCELLED && error.status !== Status.DEADLINE_EXCEEDED;
-}
-
-interface UnaryContext {
-  readonly pool: EndpointPool;
-  readonly guard: ClusterGuard;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly connectTimeoutMs: number;
-  readonly leader: LeaderRoute | undefined;
-  readonly budget: RetryBudget;
-}
-
-/** One unary call with its retries, from the first attempt to the response. */
-class UnaryAttempts {
-  readonly #context: UnaryContext;
-  readonly #method: Method;
-  readonly #call: Call;
-  readonly #deadlineMs: number | undefined;
-  /** Ends the current attempt. */
-  #signal = new CancelSignal();
-  #moves = 0;
-  /** No endpoint became available within the time allowed. */
-  #connectionFailed = false;
-
-  constructor(context: UnaryContext, method: Method, call: Call) {
-    this.#context = context;
-    this.#method = method;
-    this.#call = call;
-    this.#deadlineMs = call.timeoutMs === undefined ? undefined : context.clock.monotonicMs() + call.timeoutMs;
-    call.onCancel(() => this.#signal.abort());
-  }
-
-  async run(request: unknown, metadata: ReadonlyMap<string, string>): Promise<unknown> {
-    let backoff: Backoff | undefined;
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.#attempt(request, metadata);
-      } catch (error) {
-        if (attempt === attemptsMax || !this.#mayRetry(error, request)) throw error;
-        backoff ??= createBackoff({ minMs: retryMinMs, maxMs: retryMaxMs, random: this.#context.random });
-        const pauseMs = backoff.nextMs() * (isApiError(error, 'tooManyRequests') ? overloadFactor : 1);
-        if (pauseMs >= this.#leftMs()) throw error;
-        await this.#pause(pauseMs);
-      }
-    }
-  }
-
-  #attempt(request: unknown, metadata: ReadonlyMap<string, string>): Promise<unknown> {
-    const leftMs = this.#leftMs();
-    if (leftMs <= 0) throw deadlineExceeded();
-    // A proxy forwards this call for a client that is inspecting it. If the response had to wait
-    // for inspections, a loop would never be detected.
-    const takesInspected = this.#method.name === 'status' && metadata.has(proxyPathName);
-    const direct = this.#context.leader?.connectionFor(this.#method.name as MethodName, request);
-    if (direct !== undefined) return this.#send(direct, request, metadata);
-    return new Promise((resolve, reject) => {
-      this.#context.pool.acquire(Math.min(leftMs, this.#context.connectTimeoutMs), {
-        takesInspected,
-        acquired: (connection) => {
-          if (this.#call.cancelled) reject(apiError('requestCancelled'));
-          else this.#send(connection, request, metadata).then(resolve, reject);
-        },
-        unavailable: (error) => {
-          this.#connectionFailed = true;
-          reject(error);
-        },
-      });
-    });
-  }
-
-  async #send({ client, endpoint }: Connection, request: unknown, metadata: ReadonlyMap<string, string>) {
-    const moves = this.#moves;
-    const hasOthers = this.#context.pool.endpoints.length > 1;
-    const isMovable = hasOthers && moves < movesMax && this.#isRepeatable(request);
-    const awaited = hasOthers ? endpoint.silence.sent(isMovable ? () => this.#move() : undefined) : undefined;
-    try {
-      const response = await client.unary(this.#method, request, this.#callOptions(metadata));
-      if (awaited !== undefined) endpoint.silence.ended(awaited, true);
-      this.#context.budget.succeeded();
-      if (client === endpoint.inspected) this.#refuseForeign(response as StatusResponse);
-      this.#context.leader?.note(this.#method.name as MethodName, response);
-      return response;
-    } catch (error) {
-      if (awaited !== undefined) endpoint.silence.ended(awaited, isAnswer(error));
-      if (this.#moves > moves) throw movedAway();
-      if (error instanceof ApiError && error.status === Status.UNAVAILABLE) this.#context.leader?.forget();
-      throw afterFailure(this.#context.pool, endpoint, error as Error);
-    }
-  }
-
-  #move(): void {
-    const signal = this.#signal;
-    this.#moves++;
-    this.#signal = new CancelSignal();
-    signal.abort();
-  }
-
-  #isRepeatable(request: unknown): boolean {
-    return this.#call.isRepeatable === true || isRepeatable(this.#method.name as MethodName, request);
-  }
-
-  #refuseForeign({ header }: StatusResponse): void {
-    if (this.#context.guard.isOwn(header?.clusterId ?? 0n)) return;
-    throw new TransportError('no endpoint of the cluster is available', false);
-  }
-
-  #mayRetry(error: unknown, request: unknown): boolean {
-    if (this.#call.cancelled || this.#connectionFailed) return false;
-    if (isApiError(error, 'tooManyRequests')) {
-      return isRead(this.#method.name as MethodName, request) && this.#context.budget.take();
-    }
-    const others = this.#context.pool.endpoints.length > 1;
-    return mayRetry(error, { repeatable: this.#isRepeatable(request), others });
-  }
-
-  #callOptions(metadata: ReadonlyMap<string, string>): CallOptions {
-    const signal = this.#signal.asAbortSignal();
-    return this.#deadlineMs === undefined ? { metadata, signal } : { metadata, signal, timeoutMs: this.#leftMs() };
-  }
-
-  #leftMs(): number {
-    if (this.#deadlineMs === undefined) return Number.POSITIVE_INFINITY;
-    return this.#deadlineMs - this.#context.clock.monotonicMs();
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#context.clock.after(ms, resolve);
-      this.#call.onCancel(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
-  }
 }

@@ -117,6 +117,11 @@ export class EndpointPool {
     return this.endpoints[this.#current];
   }
 
+  /** The member in use may have died unnoticed, and there are others. */
+  get isUnproven(): boolean {
+    return this.endpoints.length > 1 && this.inUse?.state === 'ready' && this.inUse.silence.isUnproven;
+  }
+
   #first(count: number): number {
     return this.#options.inOrder || count === 0 ? 0 : this.#options.random.below(count);
   }

@@ -12,6 +12,8 @@ const overdueMaxMs = 4_000;
 /** How long the member has for its answer. While calls stay overdue: twice the time of its last. */
 const answerMinMs = 1_000;
 const answerMaxMs = 5_000;
+/** An answer proves the member for this long. It outlasts the pause between an agent's keepalives. */
+const provenMs = 6_000;
 
 /** A request that has been sent. */
 export interface AwaitedAnswer {
@@ -40,6 +42,8 @@ export class SilenceCheck {
   readonly #awaited = new Set<AwaitedAnswer>();
   /** The first request after the last answer. It counts even if its caller has given up. */
   #unansweredSinceMs = Number.POSITIVE_INFINITY;
+  /** Infinity until the first answer: a new connection has just been inspected. */
+  #answeredAtMs = Number.POSITIVE_INFINITY;
   #lacksLeader = false;
   #overdueMs = overdueMinMs;
   #answerMs = answerMinMs;
@@ -55,6 +59,11 @@ export class SilenceCheck {
     return this.isSilent || this.#lacksLeader;
   }
 
+  /** The member has answered nothing for a while. */
+  get isUnproven(): boolean {
+    return this.#options.clock.monotonicMs() > this.#answeredAtMs + provenMs;
+  }
+
   sent(move: AwaitedAnswer['move']): AwaitedAnswer {
     const awaited = { sentMs: this.#options.clock.monotonicMs(), move };
     this.#awaited.add(awaited);
@@ -66,7 +75,9 @@ export class SilenceCheck {
   /** `isAnswered` is false if the request was cancelled, timed out, or lost its connection. */
   ended(awaited: AwaitedAnswer, isAnswered: boolean): void {
     this.#awaited.delete(awaited);
-    if (isAnswered) this.#unansweredSinceMs = Number.POSITIVE_INFINITY;
+    if (!isAnswered) return;
+    this.#unansweredSinceMs = Number.POSITIVE_INFINITY;
+    this.#answeredAtMs = this.#options.clock.monotonicMs();
   }
 
   /** Another member is ready for the requests that may be repeated. */

@@ -23,7 +23,7 @@ const silenceDefaultMs = 10_000;
 /** How long a stream may be silent after a create request before it counts as dead. */
 const answerMs = 5_000;
 /** Keepalives may be `silenceDefaultMs` apart, and the answer to the next one takes a moment. */
-const proofMs = 11_000;
+const proofGraceMs = 1_000;
 /** Keepalives prove the member, but not the stream. So that is probed after this many silences. */
 const provenSilencesMax = 9;
 /** A shorter loss is a change to another member, which must be quick. */
@@ -299,14 +299,23 @@ export class WatchStream {
   #probeUnlessProven(): void {
     const untilMaxMs = this.#silentSinceMs + provenSilencesMax * this.#silenceMs - this.#clock.monotonicMs();
     const leftMs = Math.min(this.#provenForMs(), untilMaxMs);
-    if (leftMs > 0) this.#armTimer(leftMs);
-    else this.#probe();
+    if (leftMs > 0) {
+      this.#armTimer(leftMs);
+      return;
+    }
+    const lateMs = this.#clock.monotonicMs() - this.#silentSinceMs - this.#silenceMs;
+    this.#probe();
+    // The wait for a keepalive must not make a dead member last longer than it would without any.
+    if (this.#unconfirmed.size === 0) return;
+    const graceMs = Math.min(lateMs, proofGraceMs);
+    this.#silentSinceMs -= graceMs;
+    this.#armTimer(answerMs - graceMs);
   }
 
   /** For how much longer the last keepalive on the same connection proves the member. */
   #provenForMs(): number {
     const provenAtMs = this.#isProxied ? undefined : this.#service.watchesProvenAtMs?.();
-    return provenAtMs === undefined ? 0 : provenAtMs + proofMs - this.#clock.monotonicMs();
+    return provenAtMs === undefined ? 0 : provenAtMs + silenceDefaultMs + proofGraceMs - this.#clock.monotonicMs();
   }
 
   /**

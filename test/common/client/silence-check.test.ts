@@ -63,6 +63,16 @@ test('a write stays with its member, unless its caller allows a repeat', async (
   t.deepEqual(sent, ['put a:1', 'put a:1', 'put b:1']);
 });
 
+test('writes after a quiet time avoid a member that has gone silent meanwhile', async (t) => {
+  const { clock, sent, put, freeze } = await connected();
+  freeze('a:1');
+  await clock.runFor(7_000);
+  const startMs = clock.monotonicMs();
+  t.deepEqual(await clock.outcome(Promise.all([put(), put()])), ['b:1', 'b:1']);
+  t.true(clock.monotonicMs() - startMs < 3_000);
+  t.deepEqual(sent, ['put b:1', 'put b:1']);
+});
+
 test('a read passes two silent members', async (t) => {
   const { clock, network, range, freeze } = await connected();
   freeze('a:1');

@@ -140,5 +140,5 @@ test('while keepalives prove the member, a stream asks once a minute, and withou
   provenAtMs = clock.monotonicMs();
   stream!.silent = true;
   await clock.runFor(20_000);
-  t.deepEqual(losses, [16_000]);
+  t.deepEqual(losses, [15_000]);
 });

@@ -1,0 +1,187 @@
+// One unary call of a client: how long it waits for a connection, how often it is tried, and when it
+// leaves a member that keeps it waiting. retry-policy.ts decides whether it may be sent again.
+
+import type { Call } from '../api/call.ts';
+import { apiError, deadlineExceeded, isApiError } from '../api/errors.ts';
+import type { StatusResponse } from '../api/generated/messages.ts';
+import type { MethodName } from '../api/generated/service.ts';
+import type { Method } from '../api/method.ts';
+import { ApiError, Status } from '../api/status.ts';
+import type { Clock } from '../runtime/clock.ts';
+import type { Random } from '../runtime/random.ts';
+import type { CallOptions } from '../wire/grpc/client.ts';
+import { TransportError } from '../wire/grpc/transport-error.ts';
+import { type Backoff, createBackoff } from './backoff.ts';
+import { CancelSignal } from './cancel-signal.ts';
+import type { ClusterGuard } from './cluster-guard.ts';
+import { type Endpoint, EndpointRefusal } from './endpoint.ts';
+import type { Connection, EndpointPool } from './endpoint-pool.ts';
+import type { LeaderRoute } from './leader-route.ts';
+import { isProxyLoop, proxyPathName } from './proxy-path.ts';
+import type { RetryBudget } from './retry-budget.ts';
+import { isRead, isRepeatable, mayRetry, movedAway } from './retry-policy.ts';
+
+/**
+ * How often a call is tried, including the first attempt. With the pauses below, that covers an
+ * election of about six seconds.
+ */
+const attemptsMax = 10;
+/** How often a call leaves a member that keeps it waiting. In a busy cluster, all of them do. */
+const movesMax = 2;
+const retryMinMs = 25;
+const retryMaxMs = 1_000;
+/** After "too many requests", pauses are this many times as long. */
+const overloadFactor = 8;
+
+/** Moves on from an endpoint that cannot serve, and returns the error for the caller. */
+export function afterFailure(pool: EndpointPool, endpoint: Endpoint, error: Error): Error {
+  if (isProxyLoop(error) && endpoint.state === 'ready') {
+    endpoint.refuse(new EndpointRefusal(error.message));
+    return new TransportError(error.message, true);
+  }
+  // No need to handle a lost connection here: its endpoint fails anyway.
+  const isLost = error instanceof TransportError && !error.notSent;
+  const cannotServe = error instanceof ApiError && error.status === Status.UNAVAILABLE && !isLost;
+  if (cannotServe || isApiError(error, 'notSupportedForLearner')) pool.moveOn(endpoint);
+  return error;
+}
+
+/** Whether the error came from the member. */
+function isAnswer(error: unknown): boolean {
+  if (!(error instanceof ApiError) || error instanceof TransportError) return false;
+  return error.status !== Status.CANCELLED && error.status !== Status.DEADLINE_EXCEEDED;
+}
+
+export interface UnaryContext {
+  readonly pool: EndpointPool;
+  readonly guard: ClusterGuard;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly connectTimeoutMs: number;
+  readonly leader: LeaderRoute | undefined;
+  readonly budget: RetryBudget;
+}
+
+/** One unary call with its retries, from the first attempt to the response. */
+export class UnaryAttempts {
+  readonly #context: UnaryContext;
+  readonly #method: Method;
+  readonly #call: Call;
+  readonly #deadlineMs: number | undefined;
+  /** Ends the current attempt. */
+  #signal = new CancelSignal();
+  #moves = 0;
+  /** No endpoint became available within the time allowed. */
+  #connectionFailed = false;
+
+  constructor(context: UnaryContext, method: Method, call: Call) {
+    this.#context = context;
+    this.#method = method;
+    this.#call = call;
+    this.#deadlineMs = call.timeoutMs === undefined ? undefined : context.clock.monotonicMs() + call.timeoutMs;
+    call.onCancel(() => this.#signal.abort());
+  }
+
+  async run(request: unknown, metadata: ReadonlyMap<string, string>): Promise<unknown> {
+    let backoff: Backoff | undefined;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#attempt(request, metadata);
+      } catch (error) {
+        if (attempt === attemptsMax || !this.#mayRetry(error, request)) throw error;
+        backoff ??= createBackoff({ minMs: retryMinMs, maxMs: retryMaxMs, random: this.#context.random });
+        const pauseMs = backoff.nextMs() * (isApiError(error, 'tooManyRequests') ? overloadFactor : 1);
+        if (pauseMs >= this.#leftMs()) throw error;
+        await this.#pause(pauseMs);
+      }
+    }
+  }
+
+  #attempt(request: unknown, metadata: ReadonlyMap<string, string>): Promise<unknown> {
+    const leftMs = this.#leftMs();
+    if (leftMs <= 0) throw deadlineExceeded();
+    // A proxy forwards this call for a client that is inspecting it. If the response had to wait
+    // for inspections, a loop would never be detected.
+    const takesInspected = this.#method.name === 'status' && metadata.has(proxyPathName);
+    const direct = this.#context.leader?.connectionFor(this.#method.name as MethodName, request);
+    if (direct !== undefined) return this.#send(direct, request, metadata);
+    return new Promise((resolve, reject) => {
+      this.#context.pool.acquire(Math.min(leftMs, this.#context.connectTimeoutMs), {
+        takesInspected,
+        acquired: (connection) => {
+          if (this.#call.cancelled) reject(apiError('requestCancelled'));
+          else this.#send(connection, request, metadata).then(resolve, reject);
+        },
+        unavailable: (error) => {
+          this.#connectionFailed = true;
+          reject(error);
+        },
+      });
+    });
+  }
+
+  async #send({ client, endpoint }: Connection, request: unknown, metadata: ReadonlyMap<string, string>) {
+    const moves = this.#moves;
+    const hasOthers = this.#context.pool.endpoints.length > 1;
+    const isMovable = hasOthers && moves < movesMax && this.#isRepeatable(request);
+    const awaited = hasOthers ? endpoint.silence.sent(isMovable ? () => this.#move() : undefined) : undefined;
+    try {
+      const response = await client.unary(this.#method, request, this.#callOptions(metadata));
+      if (awaited !== undefined) endpoint.silence.ended(awaited, true);
+      this.#context.budget.succeeded();
+      if (client === endpoint.inspected) this.#refuseForeign(response as StatusResponse);
+      this.#context.leader?.note(this.#method.name as MethodName, response);
+      return response;
+    } catch (error) {
+      if (awaited !== undefined) endpoint.silence.ended(awaited, isAnswer(error));
+      if (this.#moves > moves) throw movedAway();
+      if (error instanceof ApiError && error.status === Status.UNAVAILABLE) this.#context.leader?.forget();
+      throw afterFailure(this.#context.pool, endpoint, error as Error);
+    }
+  }
+
+  #move(): void {
+    const signal = this.#signal;
+    this.#moves++;
+    this.#signal = new CancelSignal();
+    signal.abort();
+  }
+
+  #isRepeatable(request: unknown): boolean {
+    return this.#call.isRepeatable === true || isRepeatable(this.#method.name as MethodName, request);
+  }
+
+  #refuseForeign({ header }: StatusResponse): void {
+    if (this.#context.guard.isOwn(header?.clusterId ?? 0n)) return;
+    throw new TransportError('no endpoint of the cluster is available', false);
+  }
+
+  #mayRetry(error: unknown, request: unknown): boolean {
+    if (this.#call.cancelled || this.#connectionFailed) return false;
+    if (isApiError(error, 'tooManyRequests')) {
+      return isRead(this.#method.name as MethodName, request) && this.#context.budget.take();
+    }
+    const others = this.#context.pool.endpoints.length > 1;
+    return mayRetry(error, { repeatable: this.#isRepeatable(request), others });
+  }
+
+  #callOptions(metadata: ReadonlyMap<string, string>): CallOptions {
+    const signal = this.#signal.asAbortSignal();
+    return this.#deadlineMs === undefined ? { metadata, signal } : { metadata, signal, timeoutMs: this.#leftMs() };
+  }
+
+  #leftMs(): number {
+    if (this.#deadlineMs === undefined) return Number.POSITIVE_INFINITY;
+    return this.#deadlineMs - this.#context.clock.monotonicMs();
+  }
+
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#context.clock.after(ms, resolve);
+      this.#call.onCancel(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+}
