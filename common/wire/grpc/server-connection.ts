@@ -13,6 +13,7 @@ import { certificateName } from '../../tls/client-certificate.ts';
 import { ByteBudget } from '../byte-budget.ts';
 import { type ConnectionEvents, Http2Connection } from '../http2/connection.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
+import type { InputTurns } from '../http2/input-turns.ts';
 import type { Http2Limits } from '../http2/limits.ts';
 import { type Http2Stream, type StreamReceiver, silentReceiver } from '../http2/stream.ts';
 import { Http2Transport, type TransportTimes } from '../http2/transport.ts';
@@ -63,8 +64,7 @@ export interface ServerConnectionParts {
   readonly gathered: ByteBudget;
   readonly unsent: ByteBudget;
   readonly intake: IntakeBudgets;
-  /** The turns in which large chunks of input are processed. */
-  readonly inputTurns: SharedTurns;
+  readonly inputTurns: InputTurns;
   readonly refusal: ((head: RequestHead) => ApiError | undefined) | undefined;
   readonly largeAnswers: LargeAnswers;
   /** The turns in which long responses are encoded. */

@@ -11,6 +11,7 @@ import type { Clock, Timer } from '../../runtime/clock.ts';
 import { SharedTurns } from '../../runtime/shared-turns.ts';
 import { ByteBudget } from '../byte-budget.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
+import { InputTurns } from '../http2/input-turns.ts';
 import { type Http2Limits, serverLimits } from '../http2/limits.ts';
 import type { TransportTimes } from '../http2/transport.ts';
 import { longShapeOf } from '../protobuf/long-messages.ts';
@@ -153,7 +154,7 @@ class Server implements GrpcServer {
       gathered: new ByteBudget(options.gatherBytesTotalMax ?? totalBytesMaxDefault),
       unsent: new ByteBudget(options.unsentBytesTotalMax ?? totalBytesMaxDefault),
       intake: intakeBudgets(),
-      inputTurns: new SharedTurns(options.clock),
+      inputTurns: new InputTurns(options.clock),
       refusal: options.refusal,
       largeAnswers: options.largeAnswers ?? new LargeAnswers(),
       turns: new SharedTurns(options.clock),

@@ -4,10 +4,10 @@
 
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../runtime/clock.ts';
-import type { SharedTurns } from '../../runtime/shared-turns.ts';
 import { UnreadOutput, unreadSweeps } from '../unread-output.ts';
 import type { Http2Connection } from './connection.ts';
 import { ErrorCode } from './error-code.ts';
+import type { InputTurns } from './input-turns.ts';
 
 export interface TransportTimes {
   /** Time limit from the start until the peer's SETTINGS arrive. */
@@ -30,8 +30,6 @@ export const closedByPeer = 'connection closed by peer';
 
 /** How long a closing connection waits for the peer to read the last bytes and close its side. */
 const lingerMs = 1000;
-/** A larger chunk may have hundreds of requests, so it takes turns with those of other sockets. */
-const smallChunkBytes = 16 * 1024;
 
 export class Http2Transport {
   readonly #connection: Http2Connection;
@@ -47,14 +45,14 @@ export class Http2Transport {
   /** The socket is not read while a chunk waits for its turn, or while the receiver has too much. */
   #awaitsTurn = false;
   #isPaused = false;
-  readonly #turns: SharedTurns | undefined;
+  readonly #turns: InputTurns | undefined;
   readonly #output: UnreadOutput;
   readonly #flushTask = (): void => {
     this.#flushScheduled = false;
     this.flush();
   };
 
-  constructor(connection: Http2Connection, socket: Duplex, clock: Clock, times: TransportTimes, turns?: SharedTurns) {
+  constructor(connection: Http2Connection, socket: Duplex, clock: Clock, times: TransportTimes, turns?: InputTurns) {
     this.#turns = turns;
     this.#connection = connection;
     this.#socket = socket;
@@ -129,13 +127,14 @@ export class Http2Transport {
   }
 
   #readInTurn(chunk: Buffer): void {
-    if (this.#turns === undefined || chunk.length <= smallChunkBytes || this.#turns.hasRoom()) {
+    const turns = this.#turns?.forChunk(chunk.length);
+    if (turns === undefined || turns.hasRoom()) {
       this.#read(chunk);
       return;
     }
     this.#awaitsTurn = true;
     this.#socket.pause();
-    this.#turns.runLater(() => {
+    turns.runLater(() => {
       this.#awaitsTurn = false;
       this.#read(chunk);
       if (!this.#isPaused) this.#socket.resume();
@@ -202,6 +201,11 @@ export class Http2Transport {
 
   #checkSilence(): void {
     const { keepAliveMs, keepAliveTimeoutMs, keepAliveWithoutStreams } = this.#times;
+    // A chunk that waits for its turn is a sign of life.
+    if (this.#awaitsTurn) {
+      this.#watchSilence(keepAliveMs);
+      return;
+    }
     if (this.#pinged) {
       this.#connection.transportLost(`no answer to a keepalive PING for ${keepAliveTimeoutMs} ms`);
       this.#socket.destroy();
