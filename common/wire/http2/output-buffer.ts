@@ -4,13 +4,17 @@
 
 const chunkBytesMin = 4 * 1024;
 const chunkBytesMax = 64 * 1024;
+/** A turn with less output gives up a large chunk, which thousands of idle connections would keep. */
+const quietBytes = 256;
 
 /** Larger payloads are passed to the socket as they are instead of being copied. */
 export const copyBytesMax = 8 * 1024;
 
+const noChunk = Buffer.alloc(0);
+
 export class OutputBuffer {
   /** The chunk in which `reserve` has made room. Valid until the next call of any method. */
-  chunk: Buffer = Buffer.alloc(0);
+  chunk: Buffer = noChunk;
   /** Bytes written but not taken yet. */
   bytes = 0;
   #start = 0;
@@ -48,8 +52,17 @@ export class OutputBuffer {
   /** Returns the pending bytes as a list of buffers, and removes them; empty if there are none. */
   take(): Buffer[] {
     this.#closeRun();
+    if (this.bytes > 0 && this.bytes < quietBytes) this.#shrink();
     this.bytes = 0;
     return this.#full.splice(0);
+  }
+
+  #shrink(): void {
+    this.#chunkBytes = chunkBytesMin / 2;
+    if (this.chunk.length <= chunkBytesMin) return;
+    this.chunk = noChunk;
+    this.#start = 0;
+    this.#end = 0;
   }
 
   #closeRun(): void {
