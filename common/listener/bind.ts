@@ -10,6 +10,9 @@ import { systemAddresses } from '../host/system-lookup.ts';
 import { dropKept, openKept, type SocketPlace } from './kept-sockets.ts';
 import { markPort } from './port-marks.ts';
 
+/** Connections that wait to be accepted. Node's 511 overflow when a fleet connects at once. */
+const backlog = 4_096;
+
 export interface BindOptions extends HostPort {
   /** The port gives no rights to local clients, so users may register it as a service. */
   readonly mayBeInstance?: boolean | undefined;
@@ -53,7 +56,7 @@ function listenKept(server: Server, place: ListenOptions, kept: SocketPlace): Pr
 function listening(server: Server, place: ListenOptions | { readonly fd: number }): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    server.listen(place, () => {
+    server.listen({ ...place, backlog }, () => {
       server.off('error', reject);
       resolve();
     });

@@ -10,8 +10,11 @@ import type { Quota } from './quota.ts';
 /** Approximate size of members, alarms and single values, which the quota does not count. */
 export const fixedRowsBytes = 4_096;
 
-/** Every client asks for the status when it connects, and a measurement can take a millisecond. */
-const measurements = { burst: 100, perSecond: 10 } as const;
+/**
+ * Every client asks for the status when it connects. A measurement takes RocksDB's lock, and so blocks
+ * the event loop while a compaction holds that on a busy machine.
+ */
+const measurements = { burst: 100, perSecond: 1 } as const;
 
 export class StoreSizes {
   readonly #rows: RowStore;
