@@ -30,7 +30,7 @@ const realHosts = 5;
  */
 const seconds = { recording: 60, idle: 20, changes: 20, afterKill: 20 };
 const quickSeconds: typeof seconds = { recording: 5, idle: 2, changes: 3, afterKill: 3 };
-const startsWithinMs = 300_000;
+const startMsMax = { least: 300_000, perHost: 90 };
 const settlesWithinMs = 30_000;
 const pollMs = 250;
 const progressEveryMs = 10_000;
@@ -79,7 +79,8 @@ async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promi
     const start = (i: number) => RealHost.start(layout.identity(light.size + i), access, port, cleanup);
     scene.real.push(...(await Promise.all(Array.from({ length: realHosts }, (_, i) => start(i)))));
     light.start({ script, access, hosts: layout.hosts, spreadMs });
-    const problem = await until(startsWithinMs + spreadMs, () => unstarted(scene));
+    const withinMs = Math.max(startMsMax.least, layout.hosts * startMsMax.perHost) + spreadMs;
+    const problem = await until(withinMs, () => unstarted(scene));
     figures.record(`${title}: light clients that are registered and read`, units.count, light.ready);
     if (problem === undefined) figures.record(`${title}: time`, units.seconds, (machineMs() - begunMs) / 1000);
     return problem;
