@@ -53,6 +53,13 @@ export const errorTable = {
     message: 'rollcall: the request was carried out, but its answer is too large to be sent',
     retryable: false,
   },
+  /** Our own addition: etcd carries out such a transaction, however long that takes. */
+  tooMuchWork: {
+    status: Status.INVALID_ARGUMENT,
+    message:
+      'rollcall: the ranges of the transaction have too many keys together; split it, or read them outside of it',
+    retryable: false,
+  },
   tooManyRequests: row(Status.RESOURCE_EXHAUSTED, 'too many requests', true),
   leaseNotFound: row(Status.NOT_FOUND, 'requested lease not found'),
   memberNotFound: row(Status.NOT_FOUND, 'member not found'),

@@ -49,7 +49,7 @@ export function readRange(store: MvccStore, request: RangeRequest): MaybePromise
   const revision = request.revision > 0 ? request.revision : now;
   const range = keyRange(request.key, request.rangeEnd);
   const plain = !isFiltered(request) && isKeyOrder(request);
-  const limitFirst = plain || (!isFiltered(request) && request.sortOrder === RangeRequestSortOrder.NONE);
+  const limitFirst = isLimitFirst(request);
   const kept = request.countOnly
     ? 0
     : limitFirst && request.limit > 0
@@ -201,11 +201,16 @@ export function isKeyOrder(request: RangeRequest): boolean {
   return request.sortTarget === RangeRequestSortTarget.KEY && request.sortOrder !== RangeRequestSortOrder.DESCEND;
 }
 
+/** Whether the limit applies in key order, so that the other keys are only counted. */
+export function isLimitFirst(request: RangeRequest): boolean {
+  return !isFiltered(request) && (isKeyOrder(request) || request.sortOrder === RangeRequestSortOrder.NONE);
+}
+
 function needsRow(candidate: Candidate, request: RangeRequest): boolean {
   return candidate.row !== null && (candidate.kv === placeholder || !request.keysOnly);
 }
 
-function passesFilters(kv: Pick<KeyValue, 'createRevision' | 'modRevision'>, request: RangeRequest): boolean {
+export function passesFilters(kv: Pick<KeyValue, 'createRevision' | 'modRevision'>, request: RangeRequest): boolean {
   return (
     (request.maxModRevision === 0 || kv.modRevision <= request.maxModRevision) &&
     (request.minModRevision === 0 || kv.modRevision >= request.minModRevision) &&
@@ -217,12 +222,16 @@ function passesFilters(kv: Pick<KeyValue, 'createRevision' | 'modRevision'>, req
 function filterSortLimit(candidates: Candidate[], request: RangeRequest): Candidate[] {
   let chosen = candidates.filter((candidate) => passesFilters(candidate.kv, request));
   if (!isKeyOrder(request)) {
-    const compare = comparator(request.sortTarget);
-    const sign = request.sortOrder === RangeRequestSortOrder.DESCEND ? -1 : 1;
-    chosen.sort((a, b) => sign * compare(a.kv, b.kv));
+    const compare = orderOf(request);
+    chosen.sort((a, b) => compare(a.kv, b.kv));
   }
   if (request.limit > 0) chosen = chosen.slice(0, request.limit);
   return chosen;
+}
+
+export function orderOf({ sortOrder, sortTarget }: RangeRequest): (a: KeyValue, b: KeyValue) => number {
+  const compare = comparator(sortTarget);
+  return sortOrder === RangeRequestSortOrder.DESCEND ? (a, b) => compare(b, a) : compare;
 }
 
 function comparator(target: number): (a: KeyValue, b: KeyValue) => number {

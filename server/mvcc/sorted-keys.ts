@@ -90,6 +90,18 @@ export class SortedKeys {
     }
   }
 
+  /** The number of records that `visit` would see, without looking at each. */
+  count({ start, end, single }: KeyRange): number {
+    if (single) return this.get(start) === undefined ? 0 : 1;
+    if (this.#blocks.length === 0 || (end !== null && end <= start)) return 0;
+    const first = Math.max(0, this.#blockFor(start));
+    const last = end === null ? this.#blocks.length - 1 : Math.max(0, this.#blockFor(end));
+    let count =
+      (end === null ? this.#blocks[last]!.length : this.#lowerBound(last, end)) - this.#lowerBound(first, start);
+    for (let index = first; index < last; index++) count += this.#blocks[index]!.length;
+    return count;
+  }
+
   /**
    * The records of one block from `key` on, for walks that yield between blocks; empty at the end.
    */

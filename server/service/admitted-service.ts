@@ -14,7 +14,7 @@ import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { ClientShares } from './client-shares.ts';
 import { decorated } from './decorated-service.ts';
 
-/** A range is counted up to here: it then takes the whole window anyway. */
+/** A larger range takes the whole window anyway. */
 const countedKeysMax = 4_096;
 /** The log names the busiest client when this many calls wait, but not too often. */
 const crowdedCalls = 200;
@@ -56,11 +56,7 @@ export function admittedService(service: Service, options: AdmittedOptions): Ser
 
 function sizesOf({ lessor, store }: AdmittedOptions): Sizes {
   return {
-    keysIn({ key, rangeEnd }) {
-      let keys = 0;
-      store.keys.visit(keyRange(key, rangeEnd), () => ++keys < countedKeysMax);
-      return keys;
-    },
+    keysIn: ({ key, rangeEnd }) => Math.min(countedKeysMax, store.keys.count(keyRange(key, rangeEnd))),
     keysOfLease: (id) => lessor.lookup(id)?.keys.size ?? 0,
   };
 }

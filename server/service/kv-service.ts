@@ -40,6 +40,7 @@ import type { ReadTurns, SlicedWork } from './read-turns.ts';
 import { checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnly, isSerializable } from './request-checks.ts';
 import { isSliceable, readSliced } from './sliced-range.ts';
 import { readRanges } from './sliced-txn.ts';
+import { checkTxnWork } from './txn-work.ts';
 
 /**
  * How often a read-only transaction is tried until all values that it compares are in memory at the
@@ -116,7 +117,9 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
 
   txn(request: TxnRequest, call: Call): MaybePromise<TxnResponse> {
     checkTxn(request, this.#parts.txnOpsMax);
-    if (isReadOnly(request)) return this.#readTxn(request, call);
+    const onlyReads = isReadOnly(request);
+    checkTxnWork(this.#parts.store, request, onlyReads);
+    if (onlyReads) return this.#readTxn(request, call);
     const cost = txnCost(request);
     const write = (): Promise<TxnResponse> => this.#writeTxn(request, call);
     return cost > 0 ? this.#parts.quota.admit(cost, write) : write();

@@ -5,6 +5,7 @@
 import { type MaybePromise, when } from '../../common/api/call.ts';
 import { isApiError } from '../../common/api/errors.ts';
 import type { KeyValue, RangeRequest } from '../../common/api/generated/messages.ts';
+import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyOverheadBytes } from '../apply/ranges-fit.ts';
 import { keyRange } from '../mvcc/key-range.ts';
 import type { KeyRecord } from '../mvcc/key-record.ts';
@@ -13,6 +14,9 @@ import {
   checkReadRevision,
   isFiltered,
   isKeyOrder,
+  isLimitFirst,
+  orderOf,
+  passesFilters,
   type RangeResult,
   readRange,
   selectRecords,
@@ -20,6 +24,7 @@ import {
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { RangeChunks } from '../mvcc/range-chunks.ts';
 import type { SlicedWork } from './read-turns.ts';
+import { sortedAtOnceMax, sortInSlices } from './sliced-sort.ts';
 
 /** Whether the range may be large. */
 export function isSliceable({ rangeEnd, countOnly }: RangeRequest): boolean {
@@ -86,7 +91,11 @@ function readSelected(store: MvccStore, work: SlicedWork, request: RangeRequest)
   const revisionNow = store.readRevision;
   const revision = request.revision > 0 ? request.revision : revisionNow;
   const selection = selectRecords(store, request, revision);
-  if (selection === undefined) return readRange(store, request);
+  if (selection === undefined) {
+    const isSmall = store.keys.count(keyRange(request.key, request.rangeEnd)) <= sortedAtOnceMax;
+    const readsFew = isLimitFirst(request) && request.limit > 0;
+    return isSmall || readsFew ? readRange(store, request) : readSorted(store, work, request);
+  }
   store.counts.ranges++;
   const { records, count, matching } = selection;
   const result = (kvs: KeyValue[]): RangeResult => {
@@ -94,6 +103,16 @@ function readSelected(store: MvccStore, work: SlicedWork, request: RangeRequest)
   };
   const kvs = readRecords(records, work, { store, revision, keysOnly: request.keysOnly });
   return when(kvs, result);
+}
+
+/** For an order or a filter that needs the contents of all keys. */
+async function readSorted(store: MvccStore, work: SlicedWork, request: RangeRequest): Promise<RangeResult> {
+  const { keysOnly, limit } = request;
+  const all = await readInOrder(store, work, { ...request, limit: 0, keysOnly: false });
+  const matching = all.kvs.filter((kv) => passesFilters(kv, request));
+  const first = await sortInSlices(matching, { compare: orderOf(request), limit, pause: () => work.next(0) });
+  const kvs = keysOnly ? first.map((kv) => ({ ...kv, value: emptyBytes })) : first;
+  return { ...all, kvs, more: kvs.length < matching.length };
 }
 
 interface Reading {

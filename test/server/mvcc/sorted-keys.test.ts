@@ -55,6 +55,7 @@ test('few keys: all operations agree with a sorted array', (t) => {
       assert.deepEqual(visited(keys, { start, end: null, single: true }), plain.has(start) ? [start] : []);
       const inRange = sorted.filter((key) => key >= start && (end === null || key < end));
       assert.deepEqual(visited(keys, { start, end, single: false }), inRange);
+      assert.equal(keys.count({ start, end, single: false }), inRange.length);
       assert.deepEqual(
         walkedInBlocks(keys, start),
         sorted.filter((key) => key >= start),

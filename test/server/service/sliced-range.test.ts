@@ -4,6 +4,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import {
+  PutRequest,
   RangeRequest,
   RangeRequestSortOrder,
   RangeRequestSortTarget,
@@ -143,4 +144,32 @@ test('all ranges of a read-only transaction have the same revision, large or not
     [3001, 3003],
     [1, 3003],
   ]);
+});
+
+test('a sort by value takes many turns', async (t) => {
+  const node = await nodeWithKeys(4000);
+  let turns = 0;
+  const work = {
+    next: (bytes: number) =>
+      workOf(node)
+        .next(bytes)
+        .then(() => void turns++),
+  };
+  const order = { sortTarget: RangeRequestSortTarget.VALUE, sortOrder: RangeRequestSortOrder.DESCEND };
+  const reading = (async () => readSliced(node.node.store, work, { ...everything, ...order, limit: 1 }))();
+  t.is((await node.clock.outcome(reading)).kvs[0]!.value.toString(), 'value of 999');
+  t.true(turns >= 4, `${turns} turns`);
+});
+
+test('a transaction that writes is refused without effect if its ranges would stop the member', async (t) => {
+  const node = await nodeWithKeys(2000);
+  const order = { sortTarget: RangeRequestSortTarget.VALUE, sortOrder: RangeRequestSortOrder.DESCEND };
+  const sort = RequestOp.create({ requestRange: { ...everything, ...order, limit: 1 } });
+  const put = RequestOp.create({ requestPut: PutRequest.create({ key: Buffer.from('z') }) });
+  const sorts = Array.from({ length: 30 }, () => sort);
+  const { revision } = node;
+  await t.throwsAsync(async () => node.txn({ success: [put, ...sorts] }), { message: /too many keys together/ });
+  t.is(node.revision, revision);
+  t.is((await node.txn({ success: [put, sort, sort] })).responses.length, 3);
+  t.is((await node.txn({ success: sorts })).responses.length, 30);
 });
