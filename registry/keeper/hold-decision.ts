@@ -18,14 +18,19 @@ const evidenceMs = 3_000;
 
 export interface HoldQuestion {
   readonly lost: readonly Loss[];
+  /** The keys of all losses of the batch. Those that are registered again count as a prompt keeper saw them. */
+  readonly expiredKeys: ReadonlySet<string>;
   /** The losses before these within one lease time, by service. */
   readonly earlier: ReadonlyMap<string, readonly Loss[]>;
   /** The services of the instances that the last keeper has held, if that may have been as recently. */
   readonly inherited: readonly string[];
   readonly rules: ServingRules;
+  /** The keeper has seen all losses up to this revision. */
+  readonly revision: number;
 }
 
 interface Present {
+  readonly key: string;
   readonly instance: Instance;
   /** 0n if it has none. */
   readonly lease: bigint;
@@ -33,26 +38,36 @@ interface Present {
 
 /** The losses that the rule holds, earlier ones included. Never rejects. */
 export async function lossesToHold(question: HoldQuestion, context: TermContext): Promise<ReadonlySet<Loss>> {
-  const { earlier, inherited, lost, rules } = question;
+  const { earlier, expiredKeys, inherited, lost, revision, rules } = question;
   const evidence = new Evidence(context, evidenceMs);
   const leases = new LeaseWatch(context.service, evidence, longestTtl(lost));
   const heldBefore = new Map<string, number>();
   for (const name of inherited) heldBefore.set(name, (heldBefore.get(name) ?? 0) + 1);
   const decide = async (name: string, losses: readonly Loss[]): Promise<readonly Loss[]> => {
     // `Evidence` logs the cause.
-    const registered = await readPresent(name, evidence, context).catch(() => undefined);
-    if (registered === undefined) return losses;
+    const now = await readPresent({ name, revision: 0 }, evidence, context).catch(() => undefined);
+    if (now === undefined) return losses;
+    const registered = now.present;
     const gone = [...losses, ...(earlier.get(name) ?? [])];
     const passes = [...gone, ...registered].some(({ instance }) => rules.standingOf(instance) === 'always');
     const isReturned = ({ instance }: Loss | Present): boolean =>
       rules.standingOf(instance) === (passes ? 'always' : 'last');
     if (!losses.some(isReturned)) return [];
     const vanished = gone.filter(isReturned);
-    const present = registered.filter(isReturned);
-    const counts = { vanished: vanished.length + (heldBefore.get(name) ?? 0), present: present.length };
+    const present = registered.filter((it) => isReturned(it) && !expiredKeys.has(it.key));
+    const others = registered.filter(isReturned).length - present.length + (heldBefore.get(name) ?? 0);
+    const counts = { vanished: vanished.length + others, present: present.length };
     if (isHeld({ ...counts, fading: 0 })) return vanished;
     const fading = await leases.fadingAmong(present.map(({ lease }) => lease));
-    return isHeld({ ...counts, fading }) ? vanished : [];
+    if (isHeld({ ...counts, fading })) return vanished;
+    if (now.revision === revision) return [];
+    // What has expired since is neither among the losses nor present.
+    const then = await readPresent({ name, revision }, evidence, context).catch(() => undefined);
+    if (then === undefined) return vanished;
+    const keys = new Set(registered.map(({ key }) => key));
+    const missing = then.present.filter((it) => !keys.has(it.key) && isReturned(it));
+    const expired = await leases.fadingAmong(missing.map(({ lease }) => lease));
+    return isHeld({ ...counts, vanished: counts.vanished + expired, fading }) ? vanished : [];
   };
   const held = await Promise.all([...grouped(lost, serviceOf)].map(([name, losses]) => decide(name, losses)));
   evidence.close('cannot find out whether services have other instances: holding those that went silent');
@@ -63,15 +78,20 @@ export function longestTtl(losses: readonly Loss[]): number {
   return losses.reduce((longest, { lease }) => Math.max(longest, lease.ttlSeconds), 0);
 }
 
-async function readPresent(name: string, evidence: Evidence, { prefix, service }: TermContext): Promise<Present[]> {
+/** Revision 0 is the newest. */
+async function readPresent(
+  { name, revision }: { readonly name: string; readonly revision: number },
+  evidence: Evidence,
+  { prefix, service }: TermContext,
+): Promise<{ readonly present: readonly Present[]; readonly revision: number }> {
   const present: Present[] = [];
-  await eachKey(
+  const readAt = await eachKey(
     (request) => evidence.ask(() => service.range(request, keeperCall())),
-    prefixRange(servicePrefix(name, prefix)),
+    { ...prefixRange(servicePrefix(name, prefix)), revision },
     ({ key, lease, value }) => {
       const parsed = parseInstance(key, value, prefix);
-      if ('instance' in parsed) present.push({ instance: parsed.instance, lease });
+      if ('instance' in parsed) present.push({ key: key.toString(), instance: parsed.instance, lease });
     },
   );
-  return present;
+  return { present, revision: readAt };
 }

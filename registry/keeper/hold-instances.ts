@@ -86,10 +86,8 @@ class Holding {
     const hasReturnedAgent = this.#agents.see(events);
     this.#holds.see(batch);
     const leaseRecords = expiries(events, prefix);
-    const lost = changes
-      .flatMap((change) => this.#see(change, leaseRecords.get(change.revision)) ?? [])
-      .filter((loss) => this.#isOpen(loss, batch));
-    if (lost.length > 0) await this.#decide(lost, batch);
+    const losses = changes.flatMap((change) => this.#see(change, leaseRecords.get(change.revision)) ?? []);
+    await this.#decide(losses, batch);
     await this.#release(changes);
     if (isFresh || hasReturnedAgent) this.#dropUnwanted();
     // Among the changes that the last keeper has seen, those that return may still look new.
@@ -167,13 +165,17 @@ class Holding {
     await this.#holds.release([...returned]);
   }
 
-  async #decide(lost: readonly Loss[], batch: ChangeBatch): Promise<void> {
+  async #decide(losses: readonly Loss[], batch: ChangeBatch): Promise<void> {
+    const lost = losses.filter((loss) => this.#isOpen(loss, batch));
+    if (lost.length === 0) return;
+    const expiredKeys = new Set(losses.map(({ key }) => key));
     const earlier = this.#losses.byService(this.#context.clock.monotonicMs());
     for (const loss of lost) this.#losses.add(loss);
     const isNew = this.#context.clock.monotonicMs() < this.#beganMs + longestTtl(lost) * 1000;
     const keys = isNew ? this.#holds.keysWhere(({ expiredRevision }) => expiredRevision < this.#firstSeen) : [];
     const inherited = keys.map((key) => this.#holds.get(key)!.instance.service);
-    const wanted = await lossesToHold({ lost, earlier, inherited, rules: this.#rules }, this.#context);
+    const question = { lost, expiredKeys, earlier, inherited, rules: this.#rules, revision: batch.revision };
+    const wanted = await lossesToHold(question, this.#context);
     await this.#hold(
       lost.filter((loss) => wanted.has(loss)),
       batch,

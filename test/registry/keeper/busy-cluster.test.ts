@@ -61,6 +61,20 @@ test('few reads run at once, and only the one that was refused is sent again', a
   t.is(world.heldKeys.length, 150, 'web has other instances');
 });
 
+test('an instance that expires while the reads are refused counts among those that went silent', async (t) => {
+  const world = await fleet(t, 1, 3);
+  world.agent(2);
+  const { service } = world.etcd;
+  const { range } = service;
+  const isPresent = (host: number) => world.etcd.rows.has(world.keyOf(host));
+  service.range = (request, call) => (!isPresent(1) && isPresent(2) ? refuse() : range(request, call));
+  world.silence(1, 2);
+  world.answers.length = 0;
+  await world.clock.runFor(21_000);
+  t.deepEqual(world.web(), [1, 2, 3]);
+  t.deepEqual(world.answers, [3]);
+});
+
 test('progress does not pass an expiry before its hold is written', async (t) => {
   const world = await fleet(t, 1);
   const { service } = world.etcd;

@@ -96,3 +96,17 @@ test('a hold is not written late if its instance has come and gone meanwhile', a
   await store.clock.runFor(3_000);
   t.deepEqual(store.writesAfter(0, / held\//), []);
 });
+
+test('an instance that is back before a new keeper decides counts among those that went silent', async (t) => {
+  const store = await KeptStore.start(t);
+  const leases = [store.lease('a'), store.lease('b')] as const;
+  store.register('web/a', leases[0]);
+  store.register('web/b', leases[1]);
+  await store.settle();
+  await store.stopKeeper();
+  await store.expire(leases[0]);
+  await store.expire(leases[1]);
+  store.register('web/a', store.lease('a'));
+  await store.startKeeper();
+  t.deepEqual(store.below('held'), ['web/b']);
+});
