@@ -21,6 +21,8 @@ import type { FileSource } from './file-source.ts';
 const retryMs = 500;
 /** While the cluster answers other calls. */
 const attemptsMax = 5;
+/** An overload passes, so its refusals count for less. */
+const overloadWeight = 1 / 8;
 /** The keeper decides within ten seconds, or nobody does. */
 const heldPauseMs = 2_000;
 const heldRounds = 6;
@@ -143,7 +145,7 @@ async function answered<T>(options: RecoveryOptions, ask: () => Promise<T>): Pro
     try {
       return await ask();
     } catch (error) {
-      if (leaseId() !== undefined) attempts++;
+      if (leaseId() !== undefined) attempts += isApiError(error, 'tooManyRequests') ? overloadWeight : 1;
       if (attempts >= attemptsMax || isApiError(error, 'permissionDenied')) {
         log.warn('cannot learn from the registry what the last agent had registered', { error: messageOf(error) });
         return undefined;
