@@ -99,6 +99,13 @@ export class EdgeCore {
     return this.leader?.node?.store.currentRevision ?? 0;
   }
 
+  /** How long the lease of this key lasts at the leader; 0 if there is no leader, key or lease. */
+  leaseLeftMs(key: string): number {
+    const { leader } = this;
+    const lease = leader?.node?.lessor.lookup(this.store.keys.get(key)?.lease ?? 0n);
+    return lease === undefined ? 0 : lease.deadlineMs - leader!.process!.monotonicMs();
+  }
+
   async registry(): Promise<readonly KeyValue[]> {
     return (await this.leader!.node!.service.range(RangeRequest.create(registryRange()), call)).kvs;
   }

@@ -111,7 +111,13 @@ export class HoldModel {
     );
     // A new leader gives every lease its whole time again.
     const areRenewed = core.trouble.calmMs <= timeline.nowMs - atMs;
-    const fading = present.filter(({ host }) => !areRenewed && host.silence.sinceMs + leaseTtlMs <= atMs + togetherMs);
+    const fading = present.filter(
+      ({ host, keys }) =>
+        !areRenewed &&
+        host.silence.sinceMs + leaseTtlMs <= atMs + togetherMs &&
+        // A keepalive that the network has delayed may arrive after its sender went silent.
+        timeline.nowMs + core.leaseLeftMs(keys.instance) <= atMs + togetherMs + 1_000,
+    );
     return fading.length === present.length || 2 * (vanished.length + fading.length) > vanished.length + present.length;
   }
 
