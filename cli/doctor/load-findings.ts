@@ -2,8 +2,8 @@
 
 import { type Finding, ok, warning } from './finding.ts';
 
-/** About a tenth of what a member can do. Below it, no client is worth naming. */
-const notableCostPerSecond = 5_000;
+/** A few percent of what a member can do. Below it, no client is worth naming. */
+const notableCostPerSecond = 1_000;
 const busiestPattern = /^rollcall_busiest_client_share\{client="((?:[^"\\\n]|\\.)*)",peer="([^"\n]*)"\} (\S+)$/m;
 
 export interface MemberMetrics {
