@@ -245,6 +245,8 @@ export class PartialMirror implements Mirror {
       close: () => {
         mirror.close();
         this.#mirrors.delete(mirror);
+        // It may have been the last one that the others waited for. Its owner is not done yet.
+        if (mirror.state !== 'live') queueMicrotask(() => this.#review());
       },
     };
   }

@@ -327,3 +327,19 @@ test('a partial and a full reader settle on the same instances', async (t) => {
     t.deepEqual(has, wanted, `seed ${seed}`);
   }
 });
+
+test('a reader becomes live if the first keeper makes a read needless that it still waits for', async (t) => {
+  const world = new World();
+  const { service } = world.etcd;
+  const { range } = service;
+  const isOfNames = ({ key }: { key: Buffer }) => key.toString() === '/rollcall/registry/names/';
+  service.range = (request, call) => (isOfNames(request) ? new Promise(() => {}) : range(request, call));
+  world.put('web', 1);
+  const reader = world.reader('used');
+  await world.clock.runFor(1_000);
+  service.range = range;
+  world.keeper();
+  await world.clock.runFor(3_000);
+  t.is(reader.home.freshness, 'live');
+  t.deepEqual(await reader.ask('web'), [1]);
+});
