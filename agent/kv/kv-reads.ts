@@ -12,8 +12,8 @@ import {
 import type { Service } from '../../common/api/generated/service.ts';
 import { type OutgoingCall, outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { type KvEntry, readStoredValue } from '../../registry/model/kv-entry.ts';
 import { dataPrefix } from '../../registry/model/kv-layout.ts';
-import { type KvEntry, readStoredValue } from './kv-entry.ts';
 
 export const callTimeoutMs = 5000;
 /** Options for a write that may go to a second member if the first does not answer. */

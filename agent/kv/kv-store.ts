@@ -9,9 +9,9 @@ import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { type KvEntry, type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, delayKey, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
-import { type KvEntry, type LockHolder, storedValue } from './kv-entry.ts';
 import { callTimeoutMs, entryOf, type Reading, type Rows, readKeys, readTree } from './kv-reads.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
 import {

@@ -3,7 +3,7 @@
 // and all of them run, so that the client learns of every failure. A single PUT or DELETE is a
 // transaction of one.
 
-import { isSameContent, type KvContent, type KvEntry, type LockHolder } from './kv-entry.ts';
+import { isSameContent, type KvContent, type KvEntry, type LockHolder } from '../../registry/model/kv-entry.ts';
 
 export const kvVerbs = [
   ...(['set', 'cas', 'lock', 'unlock', 'delete', 'delete-cas', 'delete-tree'] as const),

@@ -17,9 +17,9 @@ import { inspectedContainer } from '../../agent/docker/inspected-container.ts';
 import { debuggerPorts, parseSocketTable } from '../../agent/exec/listening-sockets.ts';
 import { readBody } from '../../agent/external/external-nodes.ts';
 import { readExternalRegistration, readExternalRemoval } from '../../agent/external/read-external.ts';
-import { readStoredValue } from '../../agent/kv/kv-entry.ts';
 import { readSettings } from '../../agent/kv/session.ts';
 import { JsonError, parseExactJson } from '../../common/api/json-scanner.ts';
+import { readStoredValue } from '../../registry/model/kv-entry.ts';
 import { inspectResponse } from '../agent/docker/fake-engine.ts';
 import { type FuzzTarget, jsonTarget, textTarget } from './target.ts';
 

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import type { ConsulKv } from '../../../agent/kv/consul-kv.ts';
-import { readStoredValue } from '../../../agent/kv/kv-entry.ts';
 import { EventEventType } from '../../../common/api/generated/messages.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { readStoredValue } from '../../../registry/model/kv-entry.ts';
 import { dataPrefix, sessionsPrefix } from '../../../registry/model/kv-layout.ts';
 import { KvAgents } from './kv-agents.ts';
 

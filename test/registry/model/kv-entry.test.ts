@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type KvContent, readStoredValue, storedValue } from '../../../agent/kv/kv-entry.ts';
+import { type KvContent, readStoredValue, storedValue } from '../../../registry/model/kv-entry.ts';
 
 const plain = { flags: 0n, lockIndex: 0, holder: undefined };
 
