@@ -4,6 +4,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls';
+import { pemBlocks } from '../../common/x509/pem-blocks.ts';
 
 /** Where Linux distributions, the BSDs and macOS keep their bundle. */
 const usualFiles = [
@@ -17,7 +18,6 @@ const usualFiles = [
 const usualDirectories = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
 const filesMax = 2_000;
 const fileBytesMax = 16 * 1024 * 1024;
-const pemBlocks = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 let known: { readonly version: string; readonly context: SecureContext } | undefined;
 
@@ -57,5 +57,5 @@ function versionOf(path: string): string {
 
 function certificatesIn(path: string): readonly string[] {
   const stats = statSync(path);
-  return stats.isFile() && stats.size <= fileBytesMax ? (readFileSync(path, 'latin1').match(pemBlocks) ?? []) : [];
+  return stats.isFile() && stats.size <= fileBytesMax ? pemBlocks(readFileSync(path, 'latin1'), 'CERTIFICATE') : [];
 }

@@ -19,6 +19,11 @@ export function randomMark(random: Random): string {
     .padStart(markChars, '0');
 }
 
+/** 32 hexadecimal digits: 128 random bits. */
+export function newSecret(random: Random): string {
+  return [random.bits64(), random.bits64()].map((bits) => bits.toString(16).padStart(16, '0')).join('');
+}
+
 /**
  * Deterministic generator (sfc32, Chris Doty-Humphrey's PractRand): equal seeds give equal
  * sequences.

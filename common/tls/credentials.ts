@@ -14,6 +14,7 @@ import { StartError } from '../runtime/role.ts';
 import type { RevokedSerials } from '../x509/revocation-list.ts';
 import { expiryProblem } from './expiry.ts';
 import { certificatesOf, type FileSetting, keyOf, pairProblem, readAtStart, readLater, revokedIn } from './pem-file.ts';
+import { type Validity, validities } from './validity.ts';
 
 export interface CredentialFiles {
   /** A certificate and its key are given together or not at all. */
@@ -43,11 +44,25 @@ const dayMs = 86_400_000;
 const startReadsMax = 10;
 const startPauseMs = 50;
 
+export interface CertificateInUse extends FileSetting {
+  readonly validity: Validity;
+}
+
+/** Listeners and clients follow their credentials for as long as they use them. */
+const followed = new Set<Credentials>();
+
+/** The certificates and CAs of this whole process as they are loaded now, each setting once. */
+export function certificatesInUse(): CertificateInUse[] {
+  const all = [...followed].flatMap(({ certificates }) => certificates);
+  return [...new Map(all.map((certificate) => [nameOf(certificate), certificate])).values()];
+}
+
 export class Credentials {
   readonly #files: CredentialFiles;
   #contents: Contents;
   #pems: Pems;
   #revoked: RevokedSerials | undefined;
+  #certificates: readonly CertificateInUse[] | undefined;
   readonly #followers = new Set<() => void>();
   #timer: Timer | undefined;
   #isReading = false;
@@ -68,6 +83,13 @@ export class Credentials {
     return this.#pems;
   }
 
+  get certificates(): readonly CertificateInUse[] {
+    this.#certificates ??= Object.entries(validities(this.#pems)).flatMap(([kind, validity]) =>
+      validity === undefined ? [] : [{ ...this.#files[kind as 'cert' | 'ca']!, validity }],
+    );
+    return this.#certificates;
+  }
+
   /** Undefined without a revocation list. */
   get revoked(): RevokedSerials | undefined {
     return this.#revoked;
@@ -80,6 +102,7 @@ export class Credentials {
     // A function of its own for each follower, because two may pass the same one.
     const follower = (): void => changed();
     this.#followers.add(follower);
+    followed.add(this);
     this.#warnOfExpiry(environment);
     if (settingsOf(this.#files).length > 0) {
       this.#timer ??= environment.clock.every(pollMs, () => void this.look(environment));
@@ -87,6 +110,7 @@ export class Credentials {
     return () => {
       this.#followers.delete(follower);
       if (this.#followers.size > 0) return;
+      followed.delete(this);
       this.#timer?.cancel();
       this.#timer = undefined;
     };
@@ -120,6 +144,7 @@ export class Credentials {
     this.#contents = contents;
     this.#pems = pems;
     this.#revoked = revoked;
+    this.#certificates = undefined;
     this.#expiryLoggedAtMs = Number.NEGATIVE_INFINITY;
     log.info('reloaded certificates', {
       options: settingsOf(this.#files)

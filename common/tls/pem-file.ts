@@ -6,6 +6,7 @@ import { readUserBytes, readUserBytesLater } from '../files/user-file.ts';
 import { decodePem } from '../files/user-text.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { StartError } from '../runtime/role.ts';
+import { pemBlocks } from '../x509/pem-blocks.ts';
 import { type RevokedSerials, readRevocationList } from '../x509/revocation-list.ts';
 
 /** A file and the setting that names it. */
@@ -46,8 +47,8 @@ function problem({ flag, path }: FileSetting, what: string, cause?: unknown): St
 /** Returns the PEM text of one or more certificates after parsing each of them. */
 export function certificatesOf(bytes: Buffer, setting: FileSetting): string {
   const text = bytes.toString('latin1');
-  const certificates = text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g);
-  if (certificates === null) throw problem(setting, 'contains no PEM certificate');
+  const certificates = pemBlocks(text, 'CERTIFICATE');
+  if (certificates.length === 0) throw problem(setting, 'contains no PEM certificate');
   for (const [index, certificate] of certificates.entries()) {
     try {
       new X509Certificate(certificate);

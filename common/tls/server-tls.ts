@@ -2,7 +2,7 @@
 // accepts. Their names and meaning are those of etcd.
 
 import type { X509Certificate } from 'node:crypto';
-import type { TlsOptions } from 'node:tls';
+import type { TLSSocket, TlsOptions } from 'node:tls';
 import type { MaybePromise } from '../api/call.ts';
 import { UsageError } from '../runtime/role.ts';
 import { type AllowedNames, anyName } from './certificate-rules.ts';
@@ -33,7 +33,11 @@ export interface ListenerTlsValues {
   readonly objection?: CertificateObjection;
 }
 
-export type CertificateObjection = (certificate: X509Certificate, address: string) => MaybePromise<string | undefined>;
+export type CertificateObjection = (
+  certificate: X509Certificate,
+  address: string,
+  socket: TLSSocket,
+) => MaybePromise<string | undefined>;
 
 /** The TLS part of a listener's options. */
 export interface ServerTls {

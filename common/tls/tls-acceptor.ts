@@ -22,6 +22,11 @@ export interface TlsAcceptorOptions {
    * passed to `accept`.
    */
   readonly secured: (socket: TLSSocket, accepted: Socket) => void;
+  /**
+   * Takes over a connection without an acceptable certificate, which is otherwise refused. A client
+   * that shows a wrong one over HTTP/2 is refused in any case: the end of the connection tells it so.
+   */
+  readonly unverified?: ((socket: TLSSocket, accepted: Socket) => void) | undefined;
   /** How many handshakes may be in progress; another one replaces the oldest. Default 1,000. */
   readonly handshakesMax?: number;
   /** Default 10 s. */
@@ -50,7 +55,8 @@ export class TlsAcceptor {
     this.#log = new ThrottledLog(log, clock, lineRate);
     this.#handshakesMax = options.handshakesMax ?? handshakesMaxDefault;
     const handshakeTimeout = options.handshakeTimeoutMs ?? handshakeTimeoutDefaultMs;
-    this.#server = createServer({ ...tls.options, ...tls.credentials.pems, handshakeTimeout });
+    const lenient = options.unverified === undefined ? {} : { rejectUnauthorized: false };
+    this.#server = createServer({ ...tls.options, ...tls.credentials.pems, ...lenient, handshakeTimeout });
     // Also replaces the keys of session tickets, so that nobody resumes a session whose certificate
     // would not be accepted any more.
     this.#unfollow = tls.credentials.follow(options, () =>
@@ -104,17 +110,23 @@ export class TlsAcceptor {
     const certificate = objection === undefined ? undefined : socket.getPeerX509Certificate();
     if (objection === undefined || certificate === undefined) return undefined;
     // A dual-stack socket shows IPv4 addresses within IPv6 ones.
-    return objection(certificate, (accepted.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, ''));
+    return objection(certificate, (accepted.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, ''), socket);
   }
 
   #decided(socket: TLSSocket, accepted: Socket, objection: string | undefined): void {
-    if (objection !== undefined) {
+    const take = objection === undefined ? this.#options.secured : this.#takerOfUnverified(socket);
+    if (take === undefined) {
       this.#log.warn(`refused a client certificate: ${objection}`, { peer: this.#addresses.get(accepted) });
       socket.destroy();
       return;
     }
     this.#unfinished.delete(accepted);
-    if (!socket.destroyed) this.#options.secured(socket, accepted);
+    if (!socket.destroyed) take(socket, accepted);
+  }
+
+  #takerOfUnverified(socket: TLSSocket): TlsAcceptorOptions['unverified'] {
+    const isRefused = socket.alpnProtocol === 'h2' && socket.getPeerX509Certificate() !== undefined;
+    return isRefused ? undefined : this.#options.unverified;
   }
 
   /** A real client finishes within milliseconds, so the oldest is most likely not one. */

@@ -1,5 +1,5 @@
-// Writes X.509 certificates (RFC 5280), which Node can read but not create: for `rollcall cert` and
-// --auto-tls. Keys are on the curve P-256, which every TLS client supports.
+// Writes X.509 certificates (RFC 5280), which Node can read but not create: for joining,
+// `rollcall cert` and --auto-tls. Keys are on the curve P-256, which every TLS client supports.
 
 import {
   createHash,
@@ -75,29 +75,36 @@ const yes = Buffer.from([0xff]);
 /** Creates a key and its certificate. Without an issuer, the certificate signs itself. */
 export function issueCertificate(request: CertificateRequest, issuer?: Issuer): IssuedCertificate {
   const privateKey = request.key ?? generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
-  const publicKey = createPublicKey(privateKey);
-  const signer = issuer?.key ?? privateKey;
+  return {
+    certificate: certify(request, createPublicKey(privateKey), issuer ?? { key: privateKey }),
+    key: String(privateKey.export({ type: 'pkcs8', format: 'pem' })),
+  };
+}
+
+/** The certificate for a key that stays with its owner, in PEM. An issuer without one signs itself. */
+export function certify(
+  request: CertificateRequest,
+  publicKey: KeyObject,
+  issuer: Issuer | Pick<Issuer, 'key'>,
+): string {
+  const signer = issuer.key;
+  const issuerFields = 'certificate' in issuer ? fieldsOf(issuer.certificate) : undefined;
   const algorithm = signatureAlgorithm(signer);
   const subject = nameOf(request);
   const publicKeyInfo = publicKey.export({ type: 'spki', format: 'der' });
-  const authority =
-    issuer === undefined ? publicKeyInfo : issuer.certificate.publicKey.export({ type: 'spki', format: 'der' });
   const toBeSigned = sequence(
     // Version 3, counted from zero.
     explicit(0, integer(Buffer.from([2]))),
     integer(serialNumber()),
     algorithm,
-    issuer === undefined ? subject : subjectOf(issuer.certificate),
+    issuerFields?.subject ?? subject,
     sequence(time(request.fromMs), time(request.toMs)),
     subject,
     publicKeyInfo,
-    explicit(3, extensions(request, publicKeyInfo, authority)),
+    explicit(3, extensions(request, publicKeyInfo, issuerFields?.keyId ?? keyIdentifier(publicKeyInfo))),
   );
   const certificate = sequence(toBeSigned, algorithm, bitString(sign('sha256', toBeSigned, signer)));
-  return {
-    certificate: new X509Certificate(certificate).toString(),
-    key: String(privateKey.export({ type: 'pkcs8', format: 'pem' })),
-  };
+  return new X509Certificate(certificate).toString();
 }
 
 /** What an existing certificate may be used for; empty for an authority. */
@@ -126,22 +133,33 @@ function nameOf({ commonName, organization }: CertificateRequest): Buffer {
   return sequence(...part(oid.organization, organization), ...part(oid.commonName, commonName));
 }
 
-/** Octet by octet as in the certificate: verifiers compare the encoded names. */
-function subjectOf({ raw }: X509Certificate): Buffer {
+/** Octet by octet as in the certificate: verifiers compare the encoded names and identifiers. */
+function fieldsOf({ raw }: X509Certificate): { readonly subject: Buffer; readonly keyId: Buffer } {
   const [toBeSigned] = readValues(readValue(raw).value.content);
-  // version, serialNumber, signature, issuer, validity, subject
-  const subject = readValues(toBeSigned!.content)[5]!;
-  return der(subject.tag, subject.content);
+  // version, serialNumber, signature, issuer, validity, subject, subjectPublicKeyInfo, extensions
+  const [subject, publicKey, ...more] = readValues(toBeSigned!.content).slice(5);
+  const list = more
+    .filter((field) => field.tag === 0xa3)
+    .flatMap(({ content }) => readValues(readValue(content).value.content));
+  const type = objectIdentifier(oid.subjectKeyIdentifier);
+  const found = list.find(({ content }) => type.equals(content.subarray(0, type.length)));
+  return {
+    subject: der(subject!.tag, subject!.content),
+    keyId:
+      found === undefined
+        ? keyIdentifier(der(publicKey!.tag, publicKey!.content))
+        : readValue(readValues(found.content).at(-1)!.content).value.content,
+  };
 }
 
-function extensions(request: CertificateRequest, publicKey: Buffer, authority: Buffer): Buffer {
+function extensions(request: CertificateRequest, publicKey: Buffer, authorityKeyId: Buffer): Buffer {
   const isAuthority = request.usages.length === 0;
   const list = [
     extension(oid.basicConstraints, sequence(...(isAuthority ? [der(tag.boolean, yes)] : [])), true),
     // Bits from the left: 0 is digitalSignature, 5 keyCertSign, 6 cRLSign.
     extension(oid.keyUsage, isAuthority ? bitString(Buffer.from([0x06]), 1) : bitString(Buffer.from([0x80]), 7), true),
     extension(oid.subjectKeyIdentifier, der(tag.octetString, keyIdentifier(publicKey))),
-    extension(oid.authorityKeyIdentifier, sequence(der(0x80, keyIdentifier(authority)))),
+    extension(oid.authorityKeyIdentifier, sequence(der(0x80, authorityKeyId))),
   ];
   if (!isAuthority) {
     const usages = request.usages.map((usage) => objectIdentifier(oid[usage]));

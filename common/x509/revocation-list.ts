@@ -3,15 +3,15 @@
 // until its next update is due, a forgotten update would lock everybody out.
 
 import { type DerValue, readValue, readValues, tag } from './der.ts';
+import { derOfBlock, pemBlocks } from './pem-blocks.ts';
 
 /** Serial numbers as in `X509Certificate.serialNumber`: upper-case hexadecimal digits. */
 export type RevokedSerials = ReadonlySet<string>;
 
 /** `bytes`: one list in DER, or one or several in PEM. Throws if any of them is malformed. */
 export function readRevocationList(bytes: Buffer): RevokedSerials {
-  const text = bytes.toString('latin1');
-  const blocks = [...text.matchAll(/-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g)];
-  const lists = blocks.length === 0 ? [bytes] : blocks.map(([, base64]) => Buffer.from(base64!, 'base64'));
+  const blocks = pemBlocks(bytes.toString('latin1'), 'X509 CRL');
+  const lists = blocks.length === 0 ? [bytes] : blocks.map(derOfBlock);
   return new Set(lists.flatMap(serialsOf));
 }
 
