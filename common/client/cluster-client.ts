@@ -3,6 +3,7 @@
 // the calls, and endpoint-pool.ts decides where they go.
 
 import type { Call, Outbound } from '../api/call.ts';
+import type { Member } from '../api/generated/messages.ts';
 import { type MethodName, methods, type Service } from '../api/generated/service.ts';
 import type { Method } from '../api/method.ts';
 import type { Logger } from '../log.ts';
@@ -102,6 +103,8 @@ export interface ClusterClient extends Service, Partial<WatchProof> {
   /** The endpoints from the settings, normalized, in their original order. */
   readonly endpoints: readonly string[];
   endpointStatus(): readonly EndpointStatus[];
+  /** The member list that it has read last; empty unless it follows the members. */
+  listedMembers(): readonly Member[];
   /** Undefined until an endpoint has answered. */
   readonly clusterId: bigint | undefined;
   /**
@@ -205,6 +208,7 @@ export function createClient(options: ClientOptions): ClusterClient {
     ...service,
     watchesProvenAtMs: () => watches.watchesProvenAtMs(),
     endpoints: addresses.map(({ url }) => url),
+    listedMembers: () => tracker?.members ?? [],
     endpointStatus: () =>
       pool.endpoints.map(({ address, isLearned, state, error }) => ({
         endpoint: address.url,

@@ -2,7 +2,7 @@
 // addition those from the cluster's member list or from the last run. So the client still finds the
 // cluster after every member named in its settings was replaced.
 
-import type { MemberListResponse } from '../api/generated/messages.ts';
+import type { Member, MemberListResponse } from '../api/generated/messages.ts';
 import type { Service } from '../api/generated/service.ts';
 import type { Logger } from '../log.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
@@ -70,6 +70,7 @@ export interface ClusterTrackerOptions {
 }
 
 export class ClusterTracker {
+  members: readonly Member[] = [];
   readonly #options: ClusterTrackerOptions;
   readonly #follower: MemberFollower;
   readonly #lookupBackoff: Backoff;
@@ -129,6 +130,7 @@ export class ClusterTracker {
 
   #listed({ members }: MemberListResponse): void {
     const { pool, guard } = this.#options;
+    this.members = members;
     const endpoints = memberEndpoints(members, this.#configured);
     if (textOf(endpoints) !== textOf(this.#learned)) {
       this.#learnedBefore = this.#learned;

@@ -10,6 +10,7 @@ import { parseEndpoint } from './endpoint-address.ts';
 export interface ServerFacts {
   /** Wall-clock ms, with a resolution of a second. */
   readonly clockMs?: number;
+  readonly certificateStartsMs?: number;
   readonly certificateEndsMs?: number;
   /** Absent for Rollcall's own ports, which report a version of etcd too. */
   readonly etcdVersion?: string;
@@ -17,18 +18,22 @@ export interface ServerFacts {
   readonly release?: string;
 }
 
-const timeoutMs = 3_000;
+const usualTimeoutMs = 3_000;
 const answerBytesMax = 1024 * 1024;
 
 /** Never rejects: what is unknown is missing. */
-export async function serverFacts(endpoint: string, tls: ClientTls): Promise<ServerFacts> {
-  const { answer, certificateEndsMs } = await ask(endpoint, tls, { line: 'GET /version HTTP/1.1', isComplete });
+export async function serverFacts(
+  endpoint: string,
+  tls: ClientTls,
+  timeoutMs: number = usualTimeoutMs,
+): Promise<ServerFacts> {
+  const { answer, certificate } = await ask(endpoint, tls, { line: 'GET /version HTTP/1.1', isComplete, timeoutMs });
   const clockMs = Date.parse(/\r\ndate: ([^\r]+)\r\n/i.exec(answer)?.[1] ?? '');
   const release = /"rollcall":"([^"]+)"/.exec(answer)?.[1];
   const etcdVersion = release !== undefined ? undefined : /"etcdserver":"([^"]+)"/.exec(answer)?.[1];
   return {
     ...(Number.isNaN(clockMs) ? {} : { clockMs }),
-    ...(certificateEndsMs === undefined ? {} : { certificateEndsMs }),
+    ...certificate,
     ...(etcdVersion === undefined ? {} : { etcdVersion }),
     ...(release === undefined ? {} : { release }),
   };
@@ -43,20 +48,25 @@ export async function serverMetrics(endpoint: string, tls: ClientTls): Promise<s
 
 interface Question {
   readonly line: string;
+  readonly timeoutMs?: number;
   readonly isComplete: (answer: string) => boolean;
 }
 
 interface Reply {
   /** In latin1. */
   readonly answer: string;
-  readonly certificateEndsMs: number | undefined;
+  readonly certificate?: Pick<ServerFacts, 'certificateStartsMs' | 'certificateEndsMs'>;
 }
 
-function ask(endpoint: string, tls: ClientTls, { isComplete, line }: Question): Promise<Reply> {
-  return new Promise((resolve) => {
+function ask(
+  endpoint: string,
+  tls: ClientTls,
+  { isComplete, line, timeoutMs = usualTimeoutMs }: Question,
+): Promise<Reply> {
+  const reply = new Promise<Reply>((resolve) => {
     const { host, port, path, scheme, authority } = parseEndpoint(endpoint, tls.isAsked ? 'https' : 'http');
     const place = path === undefined ? { host, port } : { path };
-    let certificateEndsMs: number | undefined;
+    let certificate: NonNullable<Reply['certificate']> = {};
     let answer = '';
     const socket: Duplex =
       scheme === 'https'
@@ -65,11 +75,17 @@ function ask(endpoint: string, tls: ClientTls, { isComplete, line }: Question): 
     const finish = (): void => {
       clearTimeout(timer);
       socket.destroy();
-      resolve({ answer, certificateEndsMs });
+      resolve({ answer, certificate });
     };
     const timer = setTimeout(finish, timeoutMs);
     socket.once(scheme === 'https' ? 'secureConnect' : 'connect', () => {
-      if (scheme === 'https') certificateEndsMs = Date.parse((socket as TLSSocket).getPeerCertificate().valid_to);
+      if (scheme === 'https') {
+        const shown = (socket as TLSSocket).getPeerCertificate();
+        certificate = {
+          certificateStartsMs: Date.parse(shown.valid_from),
+          certificateEndsMs: Date.parse(shown.valid_to),
+        };
+      }
       socket.write(`${line}\r\nHost: ${authority}\r\nConnection: close\r\n\r\n`);
     });
     socket.on('data', (chunk: Buffer) => {
@@ -79,6 +95,8 @@ function ask(endpoint: string, tls: ClientTls, { isComplete, line }: Question): 
     socket.once('error', finish);
     socket.once('end', finish);
   });
+  // A member may advertise a URL that is no endpoint.
+  return reply.catch(() => ({ answer: '' }));
 }
 
 /** The body is one flat JSON object. That of an error is of no interest. */

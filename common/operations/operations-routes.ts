@@ -75,14 +75,18 @@ export function addOperationsRoutes(router: Routes, operations: Operations): voi
 }
 
 export function addMetricsRoutes(router: Routes, operations: Operations): void {
-  const { options } = operations;
-  router.all('/health', 'public', (context) => getOnly(context, () => health(context, operations)));
+  addHealthRoutes(router, operations);
   router.all('/metrics', 'public', (context) => {
     return getOnly(context, async () => {
       context.set('Content-Type', 'text/plain; version=0.0.4; charset=utf-8');
       context.body = await operations.metricsPage.text();
     });
   });
+}
+
+export function addHealthRoutes(router: Routes, operations: Operations): void {
+  const { options } = operations;
+  router.all('/health', 'public', (context) => getOnly(context, () => health(context, operations)));
   addCheckRoutes(router, operations, 'livez', livezChecks(options));
   addCheckRoutes(router, operations, 'readyz', readyzChecks(options));
 }

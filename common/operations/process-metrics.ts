@@ -1,10 +1,13 @@
 // The metrics that Prometheus users expect of every process
-// (prometheus.io/docs/instrumenting/writing_clientlibs, process metrics), and the delay of Node's
-// event loop. Reads from the operating system, so only composition roots register them.
+// (prometheus.io/docs/instrumenting/writing_clientlibs, process metrics), the delay of Node's
+// event loop, and the release and certificates of the process. Reads from the operating system, so
+// only composition roots register them.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { Clock } from '../runtime/clock.ts';
+import { registerCertificateMetrics } from '../tls/certificate-metrics.ts';
+import { productVersion } from '../version.ts';
 import type { MetricsRegistry } from './metrics.ts';
 
 const loopDelayResolutionMs = 20;
@@ -43,6 +46,11 @@ export function registerProcessMetrics(registry: MetricsRegistry, clock: Clock):
     .gauge({ name: 'nodejs_version_info', help: 'The version of Node.js.', labels: ['version'] })
     .with(process.version)
     .set(1);
+  registry
+    .gauge({ name: 'rollcall_build_info', help: "Rollcall's own version.", labels: ['version'] })
+    .with(productVersion)
+    .set(1);
+  registerCertificateMetrics(registry);
   return registerLoopDelay(registry);
 }
 

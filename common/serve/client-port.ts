@@ -47,9 +47,14 @@ export function urlOf({ tls, alsoPlain = false, ...place }: ListenAddress): stri
   return `${secure ? 'https' : 'http'}://${formatHostPort(place)}`;
 }
 
-export interface ClientPortOptions extends ListenAddress, BindOptions {
+export interface Sides {
   readonly http2: Http2Acceptor;
   readonly http: HttpAcceptor;
+}
+
+export interface ClientPortOptions extends ListenAddress, BindOptions, Sides {
+  /** Where clients without an acceptable certificate go. Absent: they are refused. */
+  readonly entrance?: Sides | undefined;
   readonly clock: Clock;
   readonly log: Logger;
   /** The option that sets the address, for error messages: `--listen-client-urls`. */
@@ -130,13 +135,13 @@ class Sniffer {
   readonly #table: ConnectionTable;
 
   constructor(options: ClientPortOptions) {
-    const { tls, clock, log, connectionsMax = connectionsMaxDefault } = options;
+    const { tls, clock, entrance, log, connectionsMax = connectionsMaxDefault } = options;
     this.#options = options;
     this.#table = new ConnectionTable({ ...options, connectionsMax: withinDescriptors(connectionsMax) });
-    this.#tls =
-      tls === undefined
-        ? undefined
-        : new TlsAcceptor({ tls, clock, log, secured: (socket, accepted) => this.#secured(socket, accepted) });
+    const secured = (socket: TLSSocket, accepted: Socket): void => this.#secured(socket, accepted);
+    const unverified =
+      entrance && ((socket: TLSSocket, accepted: Socket) => this.#toEntrance(entrance, socket, accepted));
+    this.#tls = tls === undefined ? undefined : new TlsAcceptor({ tls, clock, log, secured, unverified });
   }
 
   get connections(): number {
@@ -157,6 +162,12 @@ class Sniffer {
     if (socket.alpnProtocol === 'h2') this.#toHttp2(socket, accepted);
     else if (socket.alpnProtocol === 'http/1.1') this.#toHttp(socket, accepted);
     else this.#sniff(socket, accepted);
+  }
+
+  #toEntrance({ http, http2 }: Sides, socket: TLSSocket, accepted: Socket): void {
+    socket.on('error', () => socket.destroy());
+    this.#table.occupy(accepted, (socket.alpnProtocol === 'h2' ? http2 : http).accept(socket));
+    socket.resume();
   }
 
   /** `accepted` is the connection in the table; TLS may have wrapped it. */

@@ -11,8 +11,9 @@ import { assert } from '../runtime/assert.ts';
  * - `read`, `write`: may see, or also change, what this process knows. The port says who may.
  * - `cluster`: the route only makes calls with its client's credentials, and the cluster decides.
  * - `member`: another core node, on the peer port.
+ * - `machine`: proves that it has a key. The route compares it with the recorded one, or needs a token.
  */
-export type Right = 'public' | 'read' | 'write' | 'cluster' | 'member';
+export type Right = 'public' | 'read' | 'write' | 'cluster' | 'member' | 'machine';
 
 /** Calls `proceed` if the client has the right; otherwise it throws, or sets the refusal. */
 export type Guard = (context: RouterContext, proceed: () => Promise<unknown>) => Promise<unknown>;

@@ -6,6 +6,7 @@ import { RangeResponse } from '../api/generated/messages.ts';
 import { type MethodName, methods, type Service } from '../api/generated/service.ts';
 import { LargeAnswers } from '../api/large-answers.ts';
 import type { Method } from '../api/method.ts';
+import { ApiError, Status } from '../api/status.ts';
 import { WatchResponseCodec } from '../api/watch-response-codec.ts';
 import { createGateway, jsonBytesMax, maxRequestBytesDefault } from '../gateway/gateway.ts';
 import type { BindOptions } from '../listener/bind.ts';
@@ -14,7 +15,13 @@ import { healthHandler, healthMethods } from '../operations/grpc-health.ts';
 import { registerGrpcMetrics } from '../operations/grpc-metrics.ts';
 import { reflectionMethods, serveReflection } from '../operations/grpc-reflection.ts';
 import type { MetricsRegistry } from '../operations/metrics.ts';
-import { addOperationsRoutes, type HealthChecks, Operations, type Versions } from '../operations/operations-routes.ts';
+import {
+  addHealthRoutes,
+  addOperationsRoutes,
+  type HealthChecks,
+  Operations,
+  type Versions,
+} from '../operations/operations-routes.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { MethodStats } from '../wire/grpc/method-stats.ts';
 import { createGrpcServer, type StreamHandler, type UnaryHandler } from '../wire/grpc/server.ts';
@@ -26,6 +33,7 @@ import { HttpSide } from './http-side.ts';
 import { http2Side } from './http2-side.ts';
 import { type OperationsPort, openOperationsPort } from './operations-port.ts';
 import type { Declaration, Guards, Routes } from './routes.ts';
+import { smallSides } from './small-sides.ts';
 
 export interface ServeServiceOptions extends BrowserRules, Pick<BindOptions, 'mayBeInstance'> {
   readonly service: Service;
@@ -52,6 +60,11 @@ export interface ServeServiceOptions extends BrowserRules, Pick<BindOptions, 'ma
   readonly guards?: Guards;
   /** Adds the role's routes to the HTTP side; `stats` returns the counters of a method. */
   readonly routes?: (router: Routes, stats: (method: Method) => MethodStats) => void;
+  /**
+   * Routes for clients without an acceptable certificate, who then also get the health checks, and
+   * nothing else. Absent: they are refused.
+   */
+  readonly entranceRoutes?: Routes | undefined;
   /** Additional ports for health and metrics only (etcd's --listen-metrics-urls). Default none. */
   readonly listenMetrics?: readonly ListenAddress[];
   /** Limit of open connections on each port. Default 10,000. */
@@ -81,6 +94,11 @@ export interface ServedService {
   /** Ends the watches and keepalives of gRPC clients, which then open them elsewhere. */
   endEndless(): void;
 }
+
+const needsCertificate = new ApiError(
+  Status.UNAUTHENTICATED,
+  'rollcall: a valid client certificate is required; on a core node, admin.env in its data directory names one',
+);
 
 /** Rejects with a StartError if any port cannot be opened; the others are then closed. */
 export async function serveService(options: ServeServiceOptions): Promise<ServedService> {
@@ -121,6 +139,9 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
     }),
   });
   const http = new HttpSide(gateway, options.clock, options.log);
+  const { entranceRoutes } = options;
+  if (entranceRoutes !== undefined) addHealthRoutes(entranceRoutes, operations);
+  const entrance = entranceRoutes && smallSides(entranceRoutes, { ...options, browsers, refusal: needsCertificate });
   const ports: ClientPort[] = [];
   let operationsPort: OperationsPort | undefined;
   const close = async (graceMs: number, options = { farewell: false }): Promise<void> => {
@@ -129,10 +150,10 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
     if (!options.farewell) await stopped;
     const drained = http2.close(graceMs);
     await stopped;
-    await Promise.all([drained, http.close(graceMs), operationsPort?.close()]);
+    await Promise.all([drained, http.close(graceMs), operationsPort?.close(), entrance?.close()]);
   };
   try {
-    for (const address of options.listen) ports.push(await listen({ ...options, ...address, http2, http }));
+    for (const address of options.listen) ports.push(await listen({ ...options, ...address, http2, http, entrance }));
     const listenMetrics = options.listenMetrics ?? [];
     operationsPort = await openOperationsPort({
       ...options,

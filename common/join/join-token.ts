@@ -1,0 +1,64 @@
+// The text with which a machine joins. It says where the cluster is, which CA proves that, and has
+// a secret. Pure. No error quotes a token.
+//
+//     rollcall1.KIND.CLUSTER.CA.SECRET.ENDPOINTS.CHECKSUM
+
+import { createHash } from 'node:crypto';
+
+export type MachineKind = 'core' | 'host';
+
+export interface JoinToken {
+  readonly kind: MachineKind;
+  /** `Authority.cluster`. */
+  readonly cluster: string;
+  /** The digest of a CA's public key, in hex. */
+  readonly authority: string;
+  /** 128 bits in hex. */
+  readonly secret: string;
+  /** `host:port` of the client ports of core nodes. */
+  readonly endpoints: readonly string[];
+}
+
+const version = 'rollcall1';
+const checksumChars = 8;
+const idChars = 12;
+
+export function secretDigest(secret: string): string {
+  return createHash('sha256').update(secret).digest('hex');
+}
+
+/** The name of a token in lists, logs and keys. It tells nothing about the secret. */
+export function tokenIdOf(secret: string): string {
+  return secretDigest(secret).slice(0, idChars);
+}
+
+export function formatToken({ kind, cluster, authority, secret, endpoints }: JoinToken): string {
+  const digest = Buffer.from(authority, 'hex').toString('base64url');
+  const body = [version, kind, cluster, digest, secret, Buffer.from(endpoints.join()).toString('base64url')].join('.');
+  return `${body}.${checksumOf(body)}`;
+}
+
+/** A problem completes "the token …". */
+export function parseToken(text: string): JoinToken | { readonly problem: string } {
+  const parts = text.trim().split('.');
+  const [given = '', kind, cluster = '', digest = '', secret = '', endpoints = '', checksum] = parts;
+  if (!/^rollcall\d+$/.test(given)) {
+    return { problem: `is not a join token, which begins with "${version}."; "rollcall join-token create" prints one` };
+  }
+  if (given !== version) return { problem: 'is of a newer release of Rollcall; upgrade this machine' };
+  const isWhole = parts.length === 7 && checksum === checksumOf(parts.slice(0, -1).join('.'));
+  if (!isWhole || (kind !== 'core' && kind !== 'host')) {
+    return { problem: 'is cut off or damaged: its checksum does not match; copy it again' };
+  }
+  return {
+    kind,
+    cluster,
+    authority: Buffer.from(digest, 'base64url').toString('hex'),
+    secret,
+    endpoints: Buffer.from(endpoints, 'base64url').toString().split(','),
+  };
+}
+
+function checksumOf(body: string): string {
+  return createHash('sha256').update(body).digest('hex').slice(0, checksumChars);
+}

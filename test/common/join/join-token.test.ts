@@ -1,0 +1,33 @@
+import test from 'ava';
+import { formatToken, type JoinToken, parseToken } from '../../../common/join/join-token.ts';
+import { allowsService } from '../../../registry/model/join-records.ts';
+
+const token: JoinToken = {
+  kind: 'host',
+  cluster: '019e3d1e01c2',
+  authority: 'ab'.repeat(32),
+  secret: 'cd'.repeat(16),
+  endpoints: ['10.0.0.1:2379', '[fd00::2]:2379', 'core-3.example:12379'],
+};
+
+test('a token needs no quotes in a shell, and is read back with blanks around it', (t) => {
+  t.regex(formatToken(token), /^[\w.-]+$/);
+  t.deepEqual(parseToken(` ${formatToken(token)}\r\n`), token);
+});
+
+test('a token that is cut off or changed anywhere is refused', (t) => {
+  const text = formatToken(token);
+  for (let at = 0; at < text.length; at++) {
+    t.true('problem' in parseToken(text.slice(0, at)));
+    t.true('problem' in parseToken(text.slice(0, at) + (text[at] === '2' ? '3' : '2') + text.slice(at + 1)));
+  }
+});
+
+test('in the services of a token, only * is special', (t) => {
+  const allowed = (pattern: string, ...names: string[]): string[] =>
+    names.filter((name) => allowsService({ services: [pattern], kv: false }, name));
+  t.deepEqual(allowed('web', 'web', 'webs', 'a-web', 'Web'), ['web']);
+  t.deepEqual(allowed('billing-*', 'billing-', 'billing-api', 'billing'), ['billing-', 'billing-api']);
+  t.deepEqual(allowed('a*ab*b', 'aabb', 'aab', 'axabyb'), ['aabb', 'axabyb']);
+  t.deepEqual(allowed('a.?', 'a.?', 'abc'), ['a.?']);
+});
