@@ -2,6 +2,7 @@
 // registry and one set of metrics. A role alone and `rollcall host` start in the same way. Beside
 // other roles, a proxy forwards calls over connections of its own.
 
+import type { MaybePromise } from '../common/api/call.ts';
 import type { ClientOptions, ClusterClient } from '../common/client/cluster-client.ts';
 import { MemberNews } from '../common/client/member-news.ts';
 import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';
@@ -20,6 +21,14 @@ import { registerSiteMetrics } from './resolve/site-metrics.ts';
 /** The second client gets the same announcements, and the first one checks them every minute. */
 const upstreamMembersMs = 3_600_000;
 
+/** What the cluster refuses a host that has joined. */
+export interface JoinedAccess {
+  /** Why it gets no certificate, for instance because it was removed. */
+  readonly refusal: string | undefined;
+  /** Why it may not register this service. Answers at once if its token allows that. Never rejects. */
+  refusalOf(service: string): MaybePromise<string | undefined>;
+}
+
 /** What the roles of one process share. */
 export interface SharedParts {
   /** For calls that a proxy forwards. */
@@ -34,6 +43,7 @@ export interface SharedParts {
   readonly news?: MemberNews;
   /** Whether another role of this process does not listen yet. */
   readonly isStarting: () => boolean;
+  readonly joined?: JoinedAccess | undefined;
 }
 
 /** A role that has checked its settings, and has not used the cluster yet. */
@@ -52,10 +62,12 @@ export interface EdgeProcess extends RoleEnvironment {
   readonly values: RoleClientValues & RegistryValues;
   /** In the order in which they start and stop. What they add to `closers` is closed last. */
   readonly roles: readonly ((closers: Closers) => PreparedRole | Promise<PreparedRole>)[];
+  /** For a host that has joined: keeps its certificate and its rights up to date. */
+  readonly joined?: (JoinedAccess & { over(client: ClusterClient): ClusterClient; close(): void }) | undefined;
 }
 
 /** If one role cannot start, the others are stopped. */
-export async function startRoles({ roles, ...options }: EdgeProcess): Promise<RunningRole> {
+export async function startRoles({ roles, joined, ...options }: EdgeProcess): Promise<RunningRole> {
   const { clock, log, values } = options;
   const closers = new Closers();
   const running: RunningRole[] = [];
@@ -77,7 +89,7 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
           createRoleClient(values, { ...options, log: log.child({ role: 'proxy' }) }, upstreamOptions(clientOptions)),
         )
       : own;
-    const client = withFormatGuard(own, { ...options, prefix });
+    const client = withFormatGuard(closers.own(joined)?.over(own) ?? own, { ...options, prefix });
     const registry = closers.own(new HostRegistry({ ...options, name: prepared[0]!.name, service: client }));
     const metrics = new MetricsRegistry();
     const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
@@ -85,7 +97,7 @@ export async function startRoles({ roles, ...options }: EdgeProcess): Promise<Ru
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     closers.add(registerProcessMetrics(metrics, clock));
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
-    const parts = { upstream, isUpstreamSeparate: needsSecond, client, registry, metrics, news, isStarting };
+    const parts = { upstream, isUpstreamSeparate: needsSecond, client, registry, metrics, news, isStarting, joined };
     for (const role of prepared) running.push(await role.start(parts));
     if (usesRegistry) {
       registry.campaign();

@@ -3,11 +3,13 @@
 
 import { join } from 'node:path';
 import * as m from '../../common/api/generated/messages.ts';
+import { newSecret } from '../../common/runtime/random.ts';
+import type { AccessStep, ExistingAccess } from '../../registry/access/access-plan.ts';
+import { takeStep } from '../../registry/access/change-access.ts';
+import type { WantedAccess } from '../../registry/access/wanted-access.ts';
 import { orExit } from '../exit-error.ts';
-import { newSecret, textOfFile, writeSecretFile } from '../secret-files.ts';
+import { textOfFile, writeSecretFile } from '../secret-files.ts';
 import type { Session } from '../session.ts';
-import type { AccessStep, ExistingAccess } from './access-plan.ts';
-import type { WantedAccess } from './wanted-access.ts';
 
 export async function existingAccess(session: Session, wanted: WantedAccess): Promise<ExistingAccess> {
   const { client } = session;
@@ -30,29 +32,8 @@ export function passwordFile(directory: string, user: string): string {
 }
 
 export async function carryOut(session: Session, step: AccessStep, directory: string): Promise<void> {
-  const { client } = session;
-  const call = session.call();
-  switch (step.kind) {
-    case 'add role':
-      await orExit(client.roleAdd(m.AuthRoleAddRequest.create({ name: step.role }), call));
-      return;
-    case 'grant permission': {
-      const { key, permType, rangeEnd } = step.permission;
-      const perm = m.Permission.create({ permType, key, rangeEnd });
-      await orExit(
-        client.roleGrantPermission(m.AuthRoleGrantPermissionRequest.create({ name: step.role, perm }), call),
-      );
-      return;
-    }
-    case 'add user': {
-      const password = await passwordIn(passwordFile(directory, step.user), session);
-      const options = m.UserAddOptions.create({ noPassword: false });
-      await orExit(client.userAdd(m.AuthUserAddRequest.create({ name: step.user, password, options }), session.call()));
-      return;
-    }
-    case 'grant role':
-      await orExit(client.userGrantRole(m.AuthUserGrantRoleRequest.create({ user: step.user, role: step.role }), call));
-  }
+  const password = step.kind === 'add user' ? await passwordIn(passwordFile(directory, step.user), session) : undefined;
+  await orExit(takeStep(session.client, step, session.call(), password));
 }
 
 /** The first line of the file, which is created if necessary. */

@@ -2,13 +2,13 @@
 
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { AgentServices } from '../../registry/access/wanted-access.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { defaultPrefix, parseKey } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { pagesOf } from '../service/registry-read.ts';
 import type { Session } from '../session.ts';
-import type { AgentServices } from './wanted-access.ts';
 
 const pageKeys = 10_000;
 /** As many as an agent accepts. More are the work of something else. */

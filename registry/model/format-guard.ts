@@ -8,6 +8,7 @@ import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { isRead } from '../../common/client/retry-policy.ts';
+import { withCalls } from '../../common/client/with-calls.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { formatKey, formatRefusal, type NewerKeyFormat } from './key-format.ts';
@@ -30,14 +31,12 @@ export interface FormatGuardOptions {
 /** The same client, whose calls of keys reject with NewerKeyFormat. */
 export function withFormatGuard<Client extends Service>(client: Client, options: FormatGuardOptions): Client {
   const guard = new FormatGuard(client, options);
-  const guarded: Pick<Service, 'range' | 'put' | 'deleteRange' | 'txn'> = {
+  return withCalls(client, {
     range: (request, call) => guard.run(call, () => client.range(request, call), readLeewayMs),
     put: (request, call) => guard.run(call, () => client.put(request, call)),
     deleteRange: (request, call) => guard.run(call, () => client.deleteRange(request, call)),
     txn: (request, call) => guard.run(call, () => client.txn(request, call), isRead('txn', request) ? readLeewayMs : 0),
-  };
-  // Descriptors keep the getters of the client alive.
-  return Object.assign(Object.defineProperties({}, Object.getOwnPropertyDescriptors(client)) as Client, guarded);
+  });
 }
 
 class FormatGuard {

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { type AccessStep, planAccess } from '../../../cli/access/access-plan.ts';
-import { agentAccess, sharedAccess } from '../../../cli/access/wanted-access.ts';
 import { Permission, PermissionType } from '../../../common/api/generated/messages.ts';
+import { type AccessStep, planAccess } from '../../../registry/access/access-plan.ts';
+import { agentAccess, sharedAccess } from '../../../registry/access/wanted-access.ts';
 
 const keeper = 'rollcall-keeper';
 const nothing = { roles: new Map(), users: new Map() };

@@ -20,15 +20,16 @@
 
 import { PermissionType } from '../../common/api/generated/messages.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
-import { readerRecordsOf, readersPrefix } from '../../registry/catalog/reader-presence.ts';
-import { journalPrefix } from '../../registry/journal/journal-batch.ts';
-import { noteKey } from '../../registry/model/change-note.ts';
-import { drainedKey } from '../../registry/model/drained-instances.ts';
-import { instancePrefix } from '../../registry/model/instance-slot.ts';
-import { agentMemoryKey, registryPrefix } from '../../registry/model/keeper-keys.ts';
-import { defaultPrefix, nodeKey } from '../../registry/model/key-layout.ts';
-import { kvPrefix } from '../../registry/model/kv-layout.ts';
-import { leaseRecordsOf } from '../../registry/model/lease-record.ts';
+import { readerRecordsOf, readersPrefix } from '../catalog/reader-presence.ts';
+import { journalPrefix } from '../journal/journal-batch.ts';
+import { noteKey } from '../model/change-note.ts';
+import { drainedKey } from '../model/drained-instances.ts';
+import { instancePrefix } from '../model/instance-slot.ts';
+import { authorityKey } from '../model/join-records.ts';
+import { agentMemoryKey, registryPrefix } from '../model/keeper-keys.ts';
+import { defaultPrefix, nodeKey } from '../model/key-layout.ts';
+import { kvPrefix } from '../model/kv-layout.ts';
+import { leaseRecordsOf } from '../model/lease-record.ts';
 
 export interface WantedPermission extends KeyRange {
   readonly permType: number;
@@ -85,6 +86,27 @@ export function keeperAccess(nodes: readonly string[]): WantedAccess {
     roles: new Map(nodes.length === 0 ? [] : [[keeperRole, keepRegistry]]),
     users: [...new Set(nodes)].map((node) => ({ name: agentUser(node), role: keeperRole })),
   };
+}
+
+/** The user in the certificates of core nodes that have joined. One of them is the keeper. */
+export const coreUser = 'rollcall-core';
+
+export const rootAccess: WantedAccess = { roles: new Map(), users: [{ name: rootName, role: rootName }] };
+
+export function coreAccess(foreignPrefixes: readonly string[]): WantedAccess {
+  const { roles } = sharedAccess(foreignPrefixes);
+  return { roles, users: [...roles.keys()].map((role) => ({ name: coreUser, role })) };
+}
+
+/** That of an agent. It may also watch which CAs the cluster has. */
+export function joinedHostAccess(
+  node: string,
+  services: readonly string[],
+  rights: Omit<ClientRights, 'external'>,
+): WantedAccess {
+  const { roles, users } = agentAccess(new Map([[node, new Set(services)]]), { ...rights, external: new Map() });
+  const authority = { ...only(authorityKey), permType: PermissionType.READ, text: `read ${authorityKey}` };
+  return { roles: new Map([...roles].map(([role, permissions]) => [role, [...permissions, authority]])), users };
 }
 
 /** Parts that have the same role must agree on its permissions. */

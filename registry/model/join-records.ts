@@ -1,0 +1,113 @@
+// What a cluster stores about joining: its CAs, its tokens, and the keys of its machines. Only root
+// may write these keys, and none of them holds a secret. server/join/DESIGN.md says how they are used.
+
+import type { Member } from '../../common/api/generated/messages.ts';
+import type { Authority } from '../../common/join/authority.ts';
+import type { MachineKind } from '../../common/join/join-token.ts';
+import { endpointsOf } from '../../common/join/machine-files.ts';
+
+/** Outside the registry, which every host may read. */
+export const joinPrefix = '/rollcall-join/';
+/** An `Authority`. Hosts may read it, and watch it to learn of a new CA. */
+export const authorityKey = `${joinPrefix}authority`;
+/** Empty. It asks the leader to replace the CA. */
+export const rotationKey = `${joinPrefix}rotate`;
+export const tokensPrefix = `${joinPrefix}tokens/`;
+export const hostsPrefix = `${joinPrefix}hosts/`;
+export const coresPrefix = `${joinPrefix}cores/`;
+
+export const tokenRecordKey = (tokenId: string): string => `${tokensPrefix}${tokenId}`;
+export const hostRecordKey = (node: string): string => `${hostsPrefix}${node}`;
+export const coreRecordKey = (name: string): string => `${coresPrefix}${name}`;
+
+/** What a token lets a host do, besides reading the registry. */
+export interface HostRights {
+  /** Names in which `*` stands for any text. */
+  readonly services: readonly string[];
+  /** Consul's key-value store. */
+  readonly kv: boolean;
+}
+
+export interface TokenRecord extends HostRights {
+  readonly kind: MachineKind;
+  /** SHA-256 of the secret, in hex. The token's id is its beginning. */
+  readonly digest: string;
+  readonly createdMs: number;
+  /** Absent: never. */
+  readonly expiresMs?: number;
+  /** Absent: any number. */
+  readonly usesMax?: number;
+  /** Only with `usesMax`. */
+  readonly usedBy?: readonly TokenUse[];
+  readonly revokedMs?: number;
+}
+
+/** A machine, by its address: the beginnings of the digests of the keys of its core node and its host. */
+export type TokenUse = { readonly from: string } & Readonly<Partial<Record<MachineKind, string>>>;
+
+interface MachineRecord {
+  /** The digest of the machine's public key. */
+  readonly key: string;
+  /** The digest of the CA that has signed its certificate. */
+  readonly signer: string;
+}
+
+export interface HostRecord extends MachineRecord, HostRights {
+  readonly tokenId: string;
+  readonly joinedMs: number;
+  readonly renamedMs?: number;
+}
+
+export interface CoreRecord extends MachineRecord {
+  /** In hex. The record counts only while the cluster has this member. */
+  readonly memberId: string;
+  /** It was added as a learner, and the leader promotes it. */
+  readonly wantsVote: boolean;
+}
+
+export type JoinRecord = Authority | TokenRecord | HostRecord | CoreRecord;
+
+/** Undefined if somebody has put something else under the key. */
+export function parseJoinRecord<T extends JoinRecord>(value: Buffer | undefined): T | undefined {
+  try {
+    const parsed: unknown = JSON.parse(value?.toString() ?? '');
+    return typeof parsed === 'object' && parsed !== null ? (parsed as T) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function tokenState(token: TokenRecord, nowMs: number): 'valid' | 'revoked' | 'expired' | 'used up' {
+  if (token.revokedMs !== undefined) return 'revoked';
+  if (token.expiresMs !== undefined && token.expiresMs <= nowMs) return 'expired';
+  return (token.usedBy?.length ?? 0) >= (token.usesMax ?? Number.POSITIVE_INFINITY) ? 'used up' : 'valid';
+}
+
+/** `host:port` of the voting members that have joined. Loopback counts only if a member has nothing else. */
+export function joinedEndpoints(members: readonly Member[], hasJoined: (member: bigint) => boolean): string[] {
+  const voters = members.filter(({ id, isLearner }) => !isLearner && hasJoined(id));
+  return voters.flatMap(({ clientUrls }) => {
+    const endpoints = endpointsOf(clientUrls);
+    const forOthers = endpoints.filter((endpoint) => !/^(127\.|localhost:|\[::1\])/.test(endpoint));
+    return forOthers.length > 0 ? forOthers : endpoints;
+  });
+}
+
+export function allowsService({ services }: Pick<HostRights, 'services'>, service: string): boolean {
+  return services.some((pattern) => matches(pattern, service));
+}
+
+/** `billing-*` matches `billing-api`. Each part is taken where it first occurs, so this is linear. */
+function matches(pattern: string, name: string): boolean {
+  const [first = '', ...parts] = pattern.split('*');
+  const last = parts.pop();
+  if (last === undefined) return name === first;
+  if (!name.startsWith(first)) return false;
+  let at = first.length;
+  for (const part of parts) {
+    at = name.indexOf(part, at);
+    if (at < 0) return false;
+    at += part.length;
+  }
+  return name.length - at >= last.length && name.endsWith(last);
+}
