@@ -1,6 +1,6 @@
 // The server role: a core node with the real clock, disk and sockets. This file starts and stops
-// them; open-store.ts opens the node's files, first-start.ts finds the cluster, and peer-links.ts
-// connects to the other members.
+// them; open-store.ts opens the node's files, first-start.ts or join/ finds the cluster, and
+// peer-links.ts connects to the other members.
 
 import { apiError } from '../common/api/errors.ts';
 import { keepForNext } from '../common/listener/kept-sockets.ts';
@@ -23,6 +23,9 @@ import { ignoredFlags } from './bootstrap/ignored-flags.ts';
 import { serverNames, systemNames } from './bootstrap/node-names.ts';
 import { type NodeDashboard, nodeDashboard } from './dashboard/node-dashboard.ts';
 import { ClusterIsFull, planFirstStart } from './first-start.ts';
+import { type EnteredCluster, enterCluster } from './join/enter-cluster.ts';
+import { HostConnections } from './join/host-connections.ts';
+import { type JoinedNode, openJoinedNode } from './join/joined-node.ts';
 import { listenAddress, metricsAddress } from './listen-address.ts';
 import { ServerMetrics } from './metrics/server-metrics.ts';
 import { addV2StatsRoutes } from './metrics/v2-stats-routes.ts';
@@ -30,6 +33,7 @@ import { type CoreNode, openCoreNode } from './node/core-node.ts';
 import { openListenerTls, openPeerTls } from './node-tls.ts';
 import { type OpenedAudit, openAuditLog } from './open-audit-log.ts';
 import { type NodeFiles, openStore, startError } from './open-store.ts';
+import { checkJoining, urlsAt, wantsToJoin, withOwnCertificates } from './options/joining.ts';
 import { proxyModeConfig } from './options/proxy-mode-config.ts';
 import { dataDirOf, type ServerConfig, serverConfig } from './options/server-config.ts';
 import type { ServerValues } from './options/server-options.ts';
@@ -43,7 +47,10 @@ export { adaptSettings as adapt } from './options/adapt-settings.ts';
 export { options } from './options/server-options.ts';
 
 export function check(values: ServerValues): void {
-  (values.proxy === 'off' ? serverConfig : proxyModeConfig)(values);
+  if (!wantsToJoin(values)) return void (values.proxy === 'off' ? serverConfig : proxyModeConfig)(values);
+  checkJoining(values);
+  const placed = { ...values, ...urlsAt(values.address || 'localhost', values) };
+  serverConfig(withOwnCertificates(placed, { cacert: 'ca.pem', cert: 'cert.pem', key: 'key.pem' }, 'ca.pem'));
 }
 
 /**
@@ -60,24 +67,30 @@ interface Setup {
   readonly environment: RoleEnvironment;
   readonly metrics: ServerMetrics;
   readonly audit: OpenedAudit;
+  /** Undefined for a node that was set up by hand. */
+  readonly entered: EnteredCluster | undefined;
+  readonly connections: HostConnections;
 }
 
 /** Rejects with `ProxyInstead` if this node should run as a proxy. */
 export async function start(values: ServerValues, environment: RoleEnvironment): Promise<RunningRole> {
   const mayFallBack = values.discovery !== '' && values.discoveryFallback === 'proxy';
+  if (wantsToJoin(values)) checkJoining(values);
   if (await runsAsProxy({ ...values, dataDir: dataDirOf(values), mayFallBack })) {
     throw await proxyInstead(proxyModeConfig(values), environment);
   }
-  const config = serverConfig(values);
+  const entered = await enterCluster(values, environment).catch((error) => Promise.reject(startError(error)));
+  const config = entered?.config ?? serverConfig(values);
+  const connections = new HostConnections();
   const signingKeys = config.authToken.kind === 'jwt' ? readSigningKeys(config.authToken) : undefined;
-  const tls = await openListenerTls(config.clientTls, environment);
+  const tls = await openListenerTls(config.clientTls, environment, entered && connections.objection);
   const metrics = new ServerMetrics(environment.clock);
   let files: NodeFiles | undefined;
   let audit: OpenedAudit | undefined;
   try {
     audit = await openAuditLog(config, environment, metrics);
     files = await openStore(config, metrics);
-    return await startNode({ config, tls, signingKeys, environment, metrics, audit }, files);
+    return await startNode({ config, tls, signingKeys, environment, metrics, audit, entered, connections }, files);
   } catch (error) {
     metrics.stop();
     await audit?.close();
@@ -90,7 +103,7 @@ export async function start(values: ServerValues, environment: RoleEnvironment):
 }
 
 async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
-  const { config, environment, metrics } = setup;
+  const { config, connections, entered, environment, metrics } = setup;
   const { clock, random, log } = environment;
   const names = config.srvResolver === '' ? systemNames() : await serverNames(config.srvResolver);
   const peerTls = await openPeerTls(config.peerTls, names, environment);
@@ -111,9 +124,9 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
       name: config.name,
       clusterToken: config.bootstrap.clusterToken,
       forceNewCluster: config.forceNewCluster,
-      plan: () => {
+      plan: async () => {
         isFirstStart = true;
-        return planFirstStart(config, names, environment, peerTls.dialer);
+        return entered?.place ?? planFirstStart(config, names, environment, peerTls.dialer);
       },
     },
   });
@@ -127,11 +140,14 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
     { name: config.name, needsCertificate: config.node.clientCertAuth, foreignLayouts: config.foreignLayouts },
     environment,
   );
+  const isConnected = (member: bigint): boolean => links.forNode.connectedSince(member) !== undefined;
+  const joined =
+    entered && openJoinedNode({ ...entered, ...environment, node, connections, isConnected, tls: peerTls.dialer });
   let peers: PeerPort | undefined;
   const unfollow = peerTls.dialer.follow(environment);
   try {
     transport = links.connect(node);
-    served = await serveClients(setup, { node, transport, dashboard });
+    served = await serveClients(setup, { node, transport, dashboard, joined });
     peers = await openPeerPort({
       addresses: config.listenPeers.map((url) => listenAddress(url, peerTls.listener, environment)),
       clusterId: node.identity.clusterId,
@@ -143,6 +159,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
       log,
     });
   } catch (error) {
+    await joined?.close();
     dashboard.close();
     await served?.close(0);
     transport?.close();
@@ -160,7 +177,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
     ],
     log,
   );
-  return running(setup, { node, transport, served, peers, dashboard, unfollow });
+  return running(setup, { node, transport, served, peers, dashboard, joined, unfollow });
 }
 
 /** As in etcd, an impossible cost is replaced by the default. */
@@ -177,15 +194,17 @@ interface Parts {
   readonly served: ServedService;
   readonly peers: PeerPort;
   readonly dashboard: NodeDashboard;
+  readonly joined: JoinedNode | undefined;
   /** Ends the reloading of certificates for other members. */
   readonly unfollow: () => void;
 }
 
 function running(
   { metrics, audit }: Setup,
-  { node, transport, served, peers, dashboard, unfollow }: Parts,
+  { node, transport, served, peers, dashboard, joined, unfollow }: Parts,
 ): RunningRole {
   const stop = async (): Promise<void> => {
+    await joined?.close();
     await node.handOver();
     if (node.membership.members.length === 1) await keepForNext();
     dashboard.close();
@@ -211,10 +230,14 @@ function running(
     ],
     routes: {
       '--listen-client-urls': served.routes,
+      ...(joined === undefined ? {} : { '--init': joined.routes.declarations }),
       '--listen-metrics-urls': served.metricsRoutes,
       '--listen-peer-urls': peerRoutes,
     },
-    readiness: { reached: node.joined, waitsFor: 'a leader, which takes a majority of the members' },
+    readiness: {
+      reached: node.joined.then(() => joined?.ready),
+      waitsFor: 'a leader, which takes a majority of the members',
+    },
     failed: node.failed,
     stop: () => {
       stopping ??= stop();
@@ -225,7 +248,7 @@ function running(
 
 function serveClients(
   { config, tls, environment, metrics }: Setup,
-  { node, transport, dashboard }: Pick<Parts, 'node' | 'transport' | 'dashboard'>,
+  { node, transport, dashboard, joined }: Pick<Parts, 'node' | 'transport' | 'dashboard' | 'joined'>,
 ): Promise<ServedService> {
   const { clock, log } = environment;
   const { service, membership } = node;
@@ -246,6 +269,7 @@ function serveClients(
     connectionsMax: config.connectionsMax,
     ...config.browsers,
     guards: dashboard.guards,
+    entranceRoutes: joined?.routes,
     routes: (router, stats) => {
       dashboard.addRoutes(router);
       addV2KeysRoutes(router, { service, clock, log });

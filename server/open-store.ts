@@ -10,6 +10,7 @@ import type { CoreNodeOptions } from './node/core-node-options.ts';
 import type { ServerConfig } from './options/server-config.ts';
 import { DataDirectory, EtcdDataDirectory } from './storage/data-directory.ts';
 import { type EtcdMove, etcdRefusal } from './storage/etcd-data-directory.ts';
+import { LastBackup } from './storage/last-backup.ts';
 import { openRocksdbStore } from './storage/rocksdb-store.ts';
 import { refuseOlderLog } from './storage/second-log.ts';
 import { openSpoolFile } from './storage/spool-file.ts';
@@ -20,7 +21,7 @@ export interface NodeFiles {
   /** Passed on to the core node as they are. */
   readonly forNode: Pick<
     CoreNodeOptions,
-    'store' | 'openNextStore' | 'openInterruptedStore' | 'openSpool' | 'recordAuthentication'
+    'store' | 'openNextStore' | 'openInterruptedStore' | 'openSpool' | 'recordAuthentication' | 'recordBackup'
   >;
   readonly walPath: string;
   openLogDisk(): Promise<LogDisk>;
@@ -38,6 +39,8 @@ export async function openStore(config: ServerConfig, metrics: ServerMetrics): P
     if (config.walDir !== undefined) await refuseOlderLog(config.walDir, directory.walPath);
     const store = await directory.openStore(open);
     const walPath = config.walDir ?? directory.walPath;
+    const lastBackup = await LastBackup.open(directory.root);
+    metrics.observeBackups(lastBackup);
     return {
       forNode: {
         store,
@@ -55,6 +58,7 @@ export async function openStore(config: ServerConfig, metrics: ServerMetrics): P
         },
         openSpool: () => openSpoolFile(directory.spoolPath),
         recordAuthentication: (isOn) => directory.recordAuthentication(isOn),
+        recordBackup: (atMs) => lastBackup.record(atMs),
       },
       walPath,
       openLogDisk: () =>

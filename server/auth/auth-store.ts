@@ -41,6 +41,9 @@ const everything = Permission.create({
   rangeEnd: Buffer.from([0]),
 });
 
+/** An addition takes no right away from anybody. Each host that joins causes about ten. */
+export type ChangeKind = 'addition' | 'other';
+
 export class AuthStore {
   readonly #rows: RowStore;
   #users = new Map<string, User>();
@@ -52,7 +55,7 @@ export class AuthStore {
   /** By user, computed when first needed, and dropped with every change. */
   readonly #ranges = new Map<string, UserRanges>();
   #tokens = new Map<string, string>();
-  readonly #listeners: (() => void)[] = [];
+  readonly #listeners: ((kind: ChangeKind) => void)[] = [];
   /**
    * Differs after every change of users, roles, or whether authentication is enabled. Not part of
    * the replicated state.
@@ -94,7 +97,7 @@ export class AuthStore {
   }
 
   /** Calls `listener` after every change, in the turn in which it was applied. */
-  onChange(listener: () => void): void {
+  onChange(listener: (kind: ChangeKind) => void): void {
     this.#listeners.push(listener);
   }
 
@@ -179,7 +182,7 @@ export class AuthStore {
     if (name === '') throw apiError('userEmpty');
     if (this.#users.has(name)) throw apiError('userAlreadyExists');
     this.#putUser(User.create({ name: Buffer.from(name), password: Buffer.from(hashedPassword, 'base64'), options }));
-    this.#changed();
+    this.#changed('addition');
   }
 
   /** A user without a password stays without one. */
@@ -213,7 +216,7 @@ export class AuthStore {
     const granted = { ...user, roles: [...user.roles, role].sort(compareNames) };
     checkSize(User, granted);
     this.#putUser(granted);
-    this.#changed();
+    this.#changed('addition');
   }
 
   revokeRole({ name, role }: AuthUserRevokeRoleRequest): void {
@@ -228,7 +231,7 @@ export class AuthStore {
     if (name === '') throw apiError('roleEmpty');
     if (this.#roles.has(name)) throw apiError('roleAlreadyExists');
     this.#putRole(Role.create({ name: Buffer.from(name) }));
-    this.#changed();
+    this.#changed('addition');
   }
 
   /** Also removes the role from its users. */
@@ -253,7 +256,7 @@ export class AuthStore {
     const granted = { ...role, keyPermission };
     checkSize(Role, granted);
     this.#putRole(granted);
-    this.#changed();
+    this.#changed(others.length === role.keyPermission.length ? 'addition' : 'other');
   }
 
   revokePermission({ role: name, key, rangeEnd }: AuthRoleRevokePermissionRequest): void {
@@ -292,9 +295,9 @@ export class AuthStore {
     this.#rows.put(encodeRoleKey(name), encode(Role, role));
   }
 
-  #changed(): void {
+  #changed(kind: ChangeKind = 'other'): void {
     this.#putState({ ...this.#state, revision: this.#state.revision + 1n });
-    this.#notify();
+    this.#notify(kind);
   }
 
   #setState(state: AuthState): void {
@@ -307,10 +310,10 @@ export class AuthStore {
     this.#rows.put(encodeAuthStateKey(), encodeAuthState(state));
   }
 
-  #notify(): void {
+  #notify(kind: ChangeKind = 'other'): void {
     this.changes++;
     this.#ranges.clear();
-    for (const listener of this.#listeners) listener();
+    for (const listener of this.#listeners) listener(kind);
   }
 }
 

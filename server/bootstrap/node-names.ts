@@ -16,13 +16,19 @@ const triesMax = 2;
 
 type Resolver = promises.Resolver;
 
-export function systemNames(): NameResolver {
+/** For one lookup: in Node.js 20.19.0, a resolver has a cache, which keeps an empty answer for an hour. */
+function newResolver(server?: string): Resolver {
   const resolver = new promises.Resolver({ timeout: answerMs, tries: triesMax });
+  if (server !== undefined) resolver.setServers([server]);
+  return resolver;
+}
+
+export function systemNames(): NameResolver {
   return {
     source: "the system's resolver",
     addresses: lookUpHost,
     hosts: systemHosts,
-    srv: (name) => srvRecords(resolver, name),
+    srv: (name) => srvRecords(newResolver(), name),
   };
 }
 
@@ -36,20 +42,21 @@ export async function serverNames(address: string): Promise<NameResolver> {
   }
   const [ip] = await lookUpHost(hostPort.host);
   if (ip === undefined) throw new StartError(`--discovery-srv-resolver: the host "${hostPort.host}" does not resolve`);
-  const resolver = new promises.Resolver({ timeout: answerMs, tries: triesMax });
-  resolver.setServers([formatHostPort({ host: ip, port: hostPort.port })]);
+  const server = formatHostPort({ host: ip, port: hostPort.port });
   return {
     source: address,
     addresses: async (host) => {
       if (isLocal(host)) return lookUpHost(host);
-      const known = await hostAddresses(resolver, host);
+      const known = await hostAddresses(newResolver(server), host);
       return known.length > 0 ? known : lookUpHost(host);
     },
     hosts: async (address) => {
-      const known = await resolver.reverse(address).catch(() => []);
+      const known = await newResolver(server)
+        .reverse(address)
+        .catch(() => []);
       return known.length > 0 ? known.map(plainHost) : systemHosts(address);
     },
-    srv: (name) => srvRecords(resolver, name),
+    srv: (name) => srvRecords(newResolver(server), name),
   };
 }
 

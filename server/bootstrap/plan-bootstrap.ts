@@ -35,7 +35,8 @@ export interface PlanEnvironment extends BootstrapEnvironment {
 
 /** Written for the operator of a new host, who reads it in the log of the unit. */
 const noCluster =
-  'this node has no data yet and does not know its cluster. Set ROLLCALL_INITIAL_CLUSTER to all members ' +
+  'this node has no data yet and does not know its cluster. Set ROLLCALL_INIT=true on the first core node, and ' +
+  'ROLLCALL_JOIN on the others. For an open cluster, set ROLLCALL_INITIAL_CLUSTER to all members ' +
   '(core-1=http://10.0.0.1:2380,core-2=…), or use discovery; for a cluster of this node alone, set ROLLCALL_SINGLE=yes';
 
 /** Rejects with a UsageError or StartError that has etcd's message. */

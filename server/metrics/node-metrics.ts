@@ -7,7 +7,7 @@
 // query.
 
 import { exponentialBuckets, type MetricsRegistry } from '../../common/operations/metrics.ts';
-import { apiVersion, productVersion } from '../../common/version.ts';
+import { apiVersion } from '../../common/version.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { resources } from '../service/client-limits.ts';
 
@@ -44,7 +44,6 @@ function observeIdentity({ registry }: Readers, node: CoreNode): void {
   one('etcd_server_version', 'The version of the etcd API that this member supports.', 'server_version', apiVersion);
   one('etcd_cluster_version', 'The API version of the cluster.', 'cluster_version', apiVersion.replace(/\.\d+$/, ''));
   one('etcd_server_id', "This member's id.", 'server_id', node.identity.memberId.toString(16));
-  one('rollcall_build_info', "Rollcall's own version.", 'version', productVersion);
 }
 
 function observeConsensus({ gauge, counter }: Readers, { raft, replica, membership, identity }: CoreNode): void {

@@ -65,6 +65,14 @@ export class ServerMetrics {
     this.#storeWrites.observe(durationMs / 1000);
   }
 
+  observeBackups(last: { readonly atMs: number | undefined }): void {
+    this.registry.reads({
+      name: 'rollcall_last_backup_timestamp_seconds',
+      help: 'When this member last sent a whole snapshot to a client; 0 if it never has.',
+      read: () => (last.atMs ?? 0) / 1000,
+    });
+  }
+
   /** From now on, reads the node's numbers at each scrape. */
   observe(node: CoreNode, quotaBytes: number | undefined): void {
     observeNode(this.registry, node, quotaBytes);

@@ -98,6 +98,8 @@ export interface CoreNodeOptions extends NodeSettings {
   readonly openSpool: () => Promise<Spool>;
   /** Notes in the data directory whether authentication is on; resolves when that is durable. */
   readonly recordAuthentication?: (isOn: boolean) => Promise<void>;
+  /** Notes in the data directory when a client got a whole snapshot, in wall-clock ms. */
+  readonly recordBackup?: (atMs: number) => Promise<void>;
   readonly passwords: Passwords;
   /** Absent: calls are not recorded. */
   readonly audit?: AuditOptions | undefined;

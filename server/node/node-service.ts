@@ -82,7 +82,13 @@ export function nodeService(parts: NodeServiceParts): NodeService {
   const clients = new Clients({ limits: options.clientLimits, userOf, clock, log });
   const quota = nodeQuota(parts);
   const sizes = new StoreSizes(rows, quota, clock);
-  const snapshotFiles = new SnapshotService({ rows, openSpool, scrubbed: () => compactor.scrub(), log });
+  const snapshotFiles = new SnapshotService({
+    rows,
+    openSpool,
+    scrubbed: () => compactor.scrub(),
+    onSent: async () => options.recordBackup?.(clock.wallMs()),
+    log,
+  });
   const leaderRequirement = new LeaderRequirement({ hasLeader: () => raft.leader !== 0n, clock, electionMs });
   const headers = new Headers({ ...identity, term: () => raft.currentTerm, revision: () => store.currentRevision });
   const guard = new ReconfigurationGuard({

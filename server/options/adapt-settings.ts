@@ -3,6 +3,7 @@
 
 import { describeOrigin, type Origin } from '../../common/config/assignment.ts';
 import { formatSize, parseDuration } from '../../common/config/units.ts';
+import { wantsToJoin } from './joining.ts';
 import type { ServerValues } from './server-options.ts';
 
 /** Members cannot send each other more, as a log entry or a row of a snapshot (peer/limits.ts). */
@@ -34,6 +35,8 @@ export function adaptSettings(
     values = { ...values, ...changes };
     warnings.push(`${origin === undefined ? `--${name}` : describeOrigin(origin)}: ${what}`);
   };
+  // `rollcall run` sets ROLLCALL_ADDRESS for its command, which may be a server.
+  if (origins.get('address')?.kind === 'environment' && !wantsToJoin(given)) values = { ...values, address: '' };
   if (given.maxRequestBytes > requestBytesMax) {
     const what = `lowered to ${formatSize(requestBytesMax)}, the most that members can send each other`;
     change('max-request-bytes', { maxRequestBytes: requestBytesMax }, what);

@@ -9,12 +9,14 @@ import { defineOptions, type OptionValues } from '../../common/config/option.ts'
 import { foreignOptions } from '../../registry/catalog/foreign-options.ts';
 import { clusteringOptions } from './clustering.ts';
 import { compatibleOptions } from './compatible.ts';
+import { joiningOptions } from './joining.ts';
 import { memberOptions } from './member.ts';
 import { proxyModeOptions } from './proxy-mode.ts';
 import { securityOptions } from './security.ts';
 
 export const options = defineOptions({
   ...memberOptions,
+  ...joiningOptions,
   ...clusteringOptions,
   ...proxyModeOptions,
   ...securityOptions,

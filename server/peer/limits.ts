@@ -32,6 +32,7 @@ export interface PeerLimits {
   /** From dialing to the end of the handshake. */
   readonly dialTimeoutMs: number;
   readonly backOffFirstMs: number;
+  /** `--init` listens for a little longer than this, to notice a cluster that dials its address. */
   readonly backOffMostMs: number;
   /**
    * The same for a peer that refuses the connection: that changes through an operator or a log
@@ -70,7 +71,7 @@ export const defaultPeerLimits: PeerLimits = {
   silentPingsMax: 5,
   dialTimeoutMs: 3_000,
   backOffFirstMs: 100,
-  backOffMostMs: 5_000,
+  backOffMostMs: 2_000,
   refusedBackOffMostMs: 15_000,
   stableMs: 5_000,
   guestsMax: 16,

@@ -47,7 +47,7 @@ export async function runsAsProxy({ proxy, dataDir, walDir, mayFallBack }: ModeW
   );
 }
 
-async function holdsMember(root: string, walDir: string): Promise<boolean> {
+export async function holdsMember(root: string, walDir: string): Promise<boolean> {
   const wal = await namesIn(walDir === '' ? join(root, 'member', 'wal') : walDir);
   return segmentsOf(wal).length > 0 || isEtcdMember(wal, await namesIn(join(root, 'member', 'snap')));
 }

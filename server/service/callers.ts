@@ -18,6 +18,13 @@ import type { Tokens } from '../auth/tokens.ts';
  */
 const proposalsMax = 5;
 
+/**
+ * Makes apply accept the caller's identity however many users and roles change meanwhile; it still
+ * checks the permissions. The revision guards against a token that a lagging member takes for valid.
+ * A certificate needs no such guard, and neither does a token that was checked after catching up.
+ */
+const anyRevision = Number.MAX_SAFE_INTEGER;
+
 export interface CallersOptions {
   readonly store: AuthStore;
   readonly permissions: Permissions;
@@ -76,8 +83,10 @@ export class Callers {
       await linearize();
       return this.#propose(proposal, proposals + 1);
     };
-    const send = (requester: Requester | undefined): Promise<T> =>
-      propose(requester === undefined ? command : { ...command, requester }).then(finish, again);
+    const send = (found: Requester | undefined): Promise<T> => {
+      const requester = found !== undefined && proposals > 1 ? { ...found, revision: anyRevision } : found;
+      return propose(requester === undefined ? command : { ...command, requester }).then(finish, again);
+    };
     const admitted = this.admit(call, (permissions, requester) => {
       check?.(permissions, requester);
       permissions.command({ ...command, requester });
@@ -177,8 +186,8 @@ export class Callers {
 
   /** A proxy's certificate does not speak for the proxy's clients. */
   #byCertificate({ certificateName, metadata }: Call): Requester {
-    const { store, namedByCertificate } = this.#options;
+    const { namedByCertificate } = this.#options;
     if (!namedByCertificate || certificateName === undefined || metadata.has(proxyPathName)) return nobody;
-    return { user: certificateName, revision: store.revision };
+    return { user: certificateName, revision: anyRevision };
   }
 }

@@ -25,6 +25,8 @@ export interface SnapshotServiceOptions {
   readonly openSpool: () => Promise<Spool>;
   /** Resolves once compaction has removed all rows that it can. */
   readonly scrubbed: () => Promise<void>;
+  /** A client has got a whole snapshot. Its call ends after this, also if this rejects. */
+  readonly onSent?: () => Promise<void>;
   readonly log: Logger;
 }
 
@@ -95,10 +97,15 @@ class SnapshotCall {
 
   /** Never rejects. */
   async run(): Promise<void> {
-    const { log } = this.#options;
+    const { log, onSent } = this.#options;
     try {
       const { bytes, revision, index } = await this.#viaSpool();
       log.info('sent snapshot to client', { peer: this.#peer, bytes, revision, index });
+      if (this.#cancelled === undefined) {
+        await onSent?.().catch((error: Error) =>
+          log.warn('cannot save the time of this backup', { error: error.message }),
+        );
+      }
       this.#out.end();
     } catch (error) {
       if (this.#cancelled === undefined) {

@@ -33,7 +33,9 @@ export class WatchCalls {
 
   constructor(options: WatchCallsOptions) {
     this.#options = options;
-    options.store.onChange(() => options.hub.permissionsChanged());
+    options.store.onChange((kind) => {
+      if (kind !== 'addition') options.hub.permissionsChanged();
+    });
   }
 
   open(call: Call, out: Outbound<WatchResponse>): Inbound<WatchRequest> {

@@ -7,6 +7,7 @@ import { AlarmMember, AlarmType, KeyValue, Role, User } from '../../common/api/g
 import type { BoltBucket, BoltReader, BoltRow } from '../../common/bbolt/bolt-reader.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { authKeys, buckets, decodeRevision, metaKeys, type RevisionBytes } from '../../common/snapshot/etcd-schema.ts';
+import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
 import { LeaseRow } from '../apply/generated/commands.ts';
 import { compactRevisionKey, currentRevisionKey, scrubbedRevisionKey } from '../mvcc/mvcc-store.ts';
@@ -30,9 +31,6 @@ const batchBytes = 4 * 1024 * 1024;
  * integers.
  */
 const revisionMax = 2 ** 52;
-
-/** The newest storage version of etcd 3 whose buckets are known. */
-const storageMinorMax = 7;
 
 export interface ReadSnapshotOptions {
   /** The file's name, for errors. */
@@ -160,16 +158,10 @@ class SnapshotRows {
     return kv;
   }
 
-  /** etcd writes a storage version since 3.6. */
   async #refuseNewer(): Promise<void> {
     const [bytes] = await this.#facts(buckets.meta, [metaKeys.storageVersion]);
-    const version = bytes?.toString('latin1', 0, 40) ?? '';
-    const [major = 0, minor = 0] = version.split('.').map(Number);
-    if (major < 3 || (major === 3 && minor <= storageMinorMax)) return;
-    throw new StartError(
-      `${this.#options.file} has the storage version ${JSON.stringify(version)}, but this rollcall knows only ` +
-        `those up to 3.${storageMinorMax}: restore it with a newer one`,
-    );
+    const refusal = storageRefusal(this.#options.file, bytes);
+    if (refusal !== undefined) throw new StartError(refusal);
   }
 
   async #compaction(): Promise<void> {

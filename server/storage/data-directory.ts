@@ -1,6 +1,7 @@
 // The layout of a member's data directory, and whether this server may use it:
 //
 //   <dataDir>/member/format          the format of everything here, and of the log (data-format.ts)
+//   <dataDir>/member/last-backup     when a client last got a whole snapshot (last-backup.ts)
 //   <dataDir>/member/wal/            the write-ahead log's segments
 //   <dataDir>/member/state/current   names the state store in use: one line, eight digits
 //   <dataDir>/member/state/00000001  a RocksDB store

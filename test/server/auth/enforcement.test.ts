@@ -4,6 +4,7 @@ import test from 'ava';
 import type { Call, MaybePromise } from '../../../common/api/call.ts';
 import {
   AuthDisableRequest,
+  AuthRoleAddRequest,
   AuthRoleRevokePermissionRequest,
   AuthUserChangePasswordRequest,
   AuthUserDeleteRequest,
@@ -257,4 +258,21 @@ test('a certificate names its user, unless a proxy has shown it', async (t) => {
   t.is(await outcome(node, (service) => service.put(put('a'), alice)), 'ok');
   t.is(await outcome(node, (service) => service.range(get('secret'), alice)), 'permission denied');
   t.is(await outcome(node, (service) => service.put(put('a'), proxied)), 'user name is empty');
+});
+
+test('a write succeeds although a change of roles overtakes each of its proposals', async (t) => {
+  const node = await TestNode.open();
+  const root = await enableAuth(node);
+  await addUser(node, 'anna', [['WRITE', 'a']], root);
+  const anna = await callAs(node, 'anna');
+  const { replica } = node.node;
+  const propose = replica.propose.bind(replica);
+  let proposals = 0;
+  replica.propose = (command) => {
+    if (command.put !== undefined)
+      void node.service.roleAdd(AuthRoleAddRequest.create({ name: `role-${++proposals}` }), root);
+    return propose(command);
+  };
+  await node.answer(() => node.service.put(PutRequest.create({ key: Buffer.from('a') }), anna));
+  t.is(proposals, 2);
 });

@@ -149,7 +149,8 @@ test('an unavailable peer is dialed with growing pauses, and logged once', async
   await cluster.clock.runFor(60_000);
   const perMinute = cluster.network.dials.length - firstSecond;
   t.true(firstSecond >= 4 && firstSecond <= 6, `${firstSecond} dials`);
-  t.true(perMinute >= 12 && perMinute <= 26, `${perMinute} dials`);
+  // One to two seconds apart: `--init` relies on hearing a dial within that time.
+  t.true(perMinute >= 30 && perMinute <= 61, `${perMinute} dials`);
   t.is(one.log.of('warn', 'no connection to peer').length, 1);
 });
 

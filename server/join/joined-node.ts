@@ -1,0 +1,140 @@
+// Puts together what a core node does because it has joined: the entrance for other machines, its
+// upkeep, and its candidacy for the keeper.
+
+import { serverFacts } from '../../common/client/server-facts.ts';
+import { formatHostPort } from '../../common/config/host-port.ts';
+import { JoinDelayed } from '../../common/join/join-routes.ts';
+import { endpointUrl } from '../../common/join/machine-files.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Routes } from '../../common/serve/routes.ts';
+import type { ClientTls } from '../../common/tls/client-tls.ts';
+import { joinedEndpoints } from '../../registry/model/join-records.ts';
+import type { CoreNode } from '../node/core-node.ts';
+import type { ServerConfig } from '../options/server-config.ts';
+import { CoreAdmission } from './core-admission.ts';
+import type { EnteredCluster } from './enter-cluster.ts';
+import { openEntrance } from './entrance.ts';
+import { admitHost, grantServices } from './host-admission.ts';
+import type { HostConnections } from './host-connections.ts';
+import { JoinStore } from './join-store.ts';
+import { JoinView } from './join-view.ts';
+import { startKeeperThread } from './keeper-thread.ts';
+import { Upkeep } from './upkeep.ts';
+
+const upkeepEveryMs = 250;
+/** An election makes steps fail for a moment, which is not worth a line. */
+const lastingMs = 15_000;
+
+export interface JoinedNodeOptions extends EnteredCluster, RoleEnvironment {
+  readonly node: CoreNode;
+  readonly connections: HostConnections;
+  /** With the certificate of this member. */
+  readonly tls: ClientTls;
+  readonly isConnected: (member: bigint) => boolean;
+}
+
+export interface JoinedNode {
+  /** For clients without a certificate. */
+  readonly routes: Routes;
+  /** Resolves when this node votes, and others can join through it. */
+  readonly ready: Promise<void>;
+  close(): Promise<void>;
+}
+
+export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
+  const { config, connections, files, identity, node, tls } = options;
+  const [store, view] = [new JoinStore(node.service), new JoinView()];
+  connections.store = store;
+  const parts = {
+    ...options,
+    store,
+    view,
+    foreignPrefixes: config.foreignLayouts.map(({ prefix }) => prefix),
+    learnersMax: config.node.learnersMax,
+    endpoints: () => joinedEndpoints(node.membership.members, (id) => view.coreOf(id) !== undefined),
+    responds: async (url: string) => (await serverFacts(url, tls)).clockMs !== undefined,
+  };
+  const [upkeep, cores] = [new Upkeep(parts), new CoreAdmission(parts)];
+  const entrance = openEntrance({
+    ...options,
+    certificates: () => identity.state.authority.lineage.map(({ certificate }) => certificate),
+    whyNotReady: () =>
+      !upkeep.isSettled ? 'it is starting' : node.raft.leader === 0n ? 'it has no leader' : undefined,
+    host: async (request, key) => {
+      if (request.secret !== undefined) awaitAllMembers(node, view);
+      return admitHost(parts, request, key);
+    },
+    rights: (request, key) => grantServices(parts, request, key),
+    core: (request, key) => cores.admit(request, key),
+  });
+  let keeper: ReturnType<typeof startKeeperThread> | undefined;
+  let onReady = (): void => {};
+  const ready = new Promise<void>((resolve) => {
+    onReady = resolve;
+  });
+  const follow = async (): Promise<void> => {
+    const { memberId } = node.identity;
+    if (node.membership.voters.includes(memberId)) view.follow(store.service, connections, options);
+    // An operator has added this learner, and decides when it votes.
+    else if (options.place === undefined && node.membership.learners.includes(memberId)) onReady();
+    await upkeep.followCluster();
+    if (!upkeep.isSettled || loops.length === 0) return;
+    keeper ??= startKeeperThread(
+      { name: `server on ${config.name}`, endpoint: ownUrl(config), files: files.paths() },
+      options,
+    );
+    onReady();
+  };
+  // Each has a loop of its own, so that a slow cluster does not delay a certificate.
+  const loops = [
+    repeat('renew the certificates of this node', () => identity.renewIfDue(), options),
+    repeat('get the CA from another core node', () => upkeep.fetchKeys(), options),
+    repeat('keep the records of joined machines', follow, options),
+  ];
+  return {
+    routes: entrance.routes,
+    ready,
+    async close() {
+      for (const loop of loops.splice(0)) loop.cancel();
+      entrance.close();
+      view.close();
+      await keeper?.close();
+    },
+  };
+}
+
+/** A member that was set up by hand would not take the certificate of the host for its user. */
+function awaitAllMembers({ membership }: CoreNode, view: JoinView): void {
+  const missing = membership.members.find(({ id, isLearner }) => !isLearner && view.coreOf(id) === undefined);
+  if (missing !== undefined) throw new JoinDelayed(`the core node "${missing.name}" must be started with --join first`);
+}
+
+function ownUrl({ listenClients }: ServerConfig): string {
+  const { host, port } = listenClients.find(({ path }) => path === undefined)!;
+  return endpointUrl(formatHostPort({ host: ['', '0.0.0.0', '::'].includes(host) ? 'localhost' : host, port }));
+}
+
+/** Runs one step at a time, and warns once of a failure that lasts. */
+function repeat(task: string, step: () => Promise<void>, { clock, log }: RoleEnvironment): { cancel(): void } {
+  let isRunning = false;
+  let failure: { readonly sinceMs: number; isLogged: boolean } | undefined;
+  const failed = (error: unknown): void => {
+    failure ??= { sinceMs: clock.monotonicMs(), isLogged: false };
+    if (failure.isLogged || clock.monotonicMs() - failure.sinceMs < lastingMs) return;
+    failure.isLogged = true;
+    log.warn(`cannot ${task}`, { error: messageOf(error) });
+  };
+  return clock.every(upkeepEveryMs, () => {
+    if (isRunning) return;
+    isRunning = true;
+    const succeeded = (): void => {
+      failure = undefined;
+    };
+    void step()
+      .then(succeeded, failed)
+      .finally(() => {
+        isRunning = false;
+      });
+  });
+}

@@ -1,0 +1,60 @@
+// Adapter: runs keeper-worker.ts, passes its log lines on, and starts it again if it fails.
+
+import { Worker } from 'node:worker_threads';
+import type { ClientFiles } from '../../common/join/machine-files.ts';
+import type { LogFields, LogLevel } from '../../common/log.ts';
+import { atMost } from '../../common/runtime/at-most.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+
+export interface KeeperSettings {
+  /** For operators: `server core-1`. */
+  readonly name: string;
+  /** A URL of this member. */
+  readonly endpoint: string;
+  readonly files: ClientFiles;
+}
+
+export interface KeeperLine {
+  readonly level: LogLevel;
+  readonly message: string;
+  readonly fields: LogFields;
+}
+
+const restartMs = 5_000;
+/** Without a majority, it cannot resign. */
+const resignMs = 1_000;
+
+export function startKeeperThread(
+  settings: KeeperSettings,
+  { clock, log }: RoleEnvironment,
+): { close(): Promise<void> } {
+  let worker: Worker;
+  let exited: Promise<unknown>;
+  let restart: Timer | undefined;
+  let isClosed = false;
+  const start = (): void => {
+    // tsc rewrites import specifiers, not URLs, so this must be the compiled name.
+    worker = new Worker(new URL('./keeper-worker.js', import.meta.url), {
+      name: 'keeper',
+      execArgv: [],
+      workerData: settings,
+    });
+    exited = new Promise((resolve) => worker.once('exit', resolve));
+    worker.on('message', ({ fields, level, message }: KeeperLine) => log[level](message, fields));
+    worker.on('error', (error) => {
+      log.error('the thread of the keeper has failed', { error: error.stack });
+      if (!isClosed) restart = clock.after(restartMs, start);
+    });
+  };
+  start();
+  return {
+    async close() {
+      isClosed = true;
+      restart?.cancel();
+      worker.postMessage('stop');
+      await atMost(clock, resignMs, exited);
+      await worker.terminate();
+    },
+  };
+}

@@ -1,0 +1,50 @@
+// The thread in which a core node is a candidate for the keeper of the registry. It is a client of
+// its own member like any other, so its work cannot delay Raft.
+
+import { parentPort, workerData } from 'node:worker_threads';
+import { createClient } from '../../common/client/cluster-client.ts';
+import { MemberNews } from '../../common/client/member-news.ts';
+import { createMirror } from '../../common/client/mirror.ts';
+import { type LogFields, type Logger, type LogLevel, silentLogger } from '../../common/log.ts';
+import { realClock as clock } from '../../common/runtime/real-clock.ts';
+import { systemRandom as random } from '../../common/runtime/system-random.ts';
+import { readClientTls } from '../../common/tls/client-tls.ts';
+import { createKeeper } from '../../registry/create-keeper.ts';
+import { MemberAnnouncements } from '../../registry/member-announcements.ts';
+import { withFormatGuard } from '../../registry/model/format-guard.ts';
+import { keeperKey } from '../../registry/model/keeper-keys.ts';
+import { defaultPrefix as prefix } from '../../registry/model/key-layout.ts';
+import type { KeeperLine, KeeperSettings } from './keeper-thread.ts';
+
+function forwardingLog(shared: LogFields): Logger {
+  const at = (level: LogLevel) => (message: string, fields?: LogFields) =>
+    parentPort!.postMessage({ level, message, fields: { ...shared, ...fields } } satisfies KeeperLine);
+  const child = (more: LogFields): Logger => forwardingLog({ ...shared, ...more });
+  return { error: at('error'), warn: at('warn'), info: at('info'), debug: at('debug'), child };
+}
+
+const { endpoint, files, name } = workerData as KeeperSettings;
+const log = forwardingLog({ role: 'keeper' });
+const tls = readClientTls({ ...files, insecureSkipTlsVerify: false });
+// The member reports its own state, and that of its certificates.
+const client = createClient({ endpoints: [endpoint], tls, clock, random, log: silentLogger });
+const service = withFormatGuard(client, { clock, log });
+const parts = { service, clock, random, log, prefix };
+const keeper = createKeeper({ ...parts, name });
+const announcements = new MemberAnnouncements({ ...parts, news: new MemberNews(), isKeeper: () => keeper.isKeeper });
+const key = Buffer.from(keeperKey());
+const election = createMirror(service, {
+  ...parts,
+  log: silentLogger,
+  range: { key, rangeEnd: Buffer.alloc(0) },
+  onSnapshot: (kvs) => keeper.see(kvs.length > 0),
+  onChange: (events) => keeper.see(events.at(-1)!.kv!.version > 0),
+});
+keeper.start();
+
+parentPort!.once('message', async () => {
+  election.close();
+  announcements.close();
+  await keeper.close();
+  process.exit();
+});

@@ -1,0 +1,127 @@
+// Options with which a core node founds or joins a cluster that makes its own certificates, and the
+// ordinary settings that they stand for. server/join does the work.
+
+import { isIP } from 'node:net';
+import { formatHostPort } from '../../common/config/host-port.ts';
+import { checkJoinValues, joinOptions } from '../../common/config/join-options.ts';
+import { defineOptions } from '../../common/config/option.ts';
+import type { ClientFiles } from '../../common/join/machine-files.ts';
+import { UsageError } from '../../common/runtime/role.ts';
+import { parseAddress } from '../../registry/model/instance-value.ts';
+import type { ServerValues } from './server-options.ts';
+
+const section = 'Joining';
+
+export const joiningOptions = defineOptions({
+  init: {
+    kind: 'boolean',
+    default: false,
+    section,
+    help: 'found a secure cluster, with its own CA, that others can join; later starts change nothing',
+  },
+  ...joinOptions,
+  address: {
+    kind: 'string',
+    default: '',
+    defaultText: 'the address from which the others are reached',
+    placeholder: 'ADDR',
+    section,
+    help: 'with --init or --join: address or name of this node, for all four URL settings and its certificate',
+  },
+  'init-dir': {
+    kind: 'string',
+    default: '',
+    placeholder: 'DIR',
+    section,
+    help: 'with --init: use the CA in DIR (ca.pem, ca-key.pem), and accept the tokens of "rollcall join-token prepare"',
+  },
+  'cert-lifetime': {
+    kind: 'duration',
+    default: undefined,
+    defaultText: '2160h',
+    minMs: 15_000,
+    maxMs: 3650 * 86_400_000,
+    section,
+    help: 'with --init or --join: how long certificates are valid from now on, in the whole cluster',
+  },
+});
+
+export function wantsToJoin({ init, join, joinFile }: ServerValues): boolean {
+  return init || join !== '' || joinFile !== '';
+}
+
+/** Throws a UsageError. */
+export function checkJoining(values: ServerValues): void {
+  const { address, init, initDir, join, joinFile, proxy } = values;
+  checkJoinValues(values);
+  if (init && (join !== '' || joinFile !== '')) {
+    throw new UsageError('--init, --join: only the first core node has --init, and all others have --join');
+  }
+  if (proxy !== 'off') throw new UsageError('--proxy: a node with --init or --join is a member');
+  if (initDir !== '' && !init) throw new UsageError('--init-dir: needs --init');
+  const parsed = address === '' ? undefined : parseAddress(address);
+  if (parsed !== undefined && 'problem' in parsed) throw new UsageError(`--address: ${parsed.problem}`);
+  if (isUnspecified(address)) throw new UsageError('--address: must be one at which others reach this node');
+}
+
+type UrlValues = Required<{
+  readonly [Name in
+    | 'listenClientUrls'
+    | 'advertiseClientUrls'
+    | 'listenPeerUrls'
+    | 'initialAdvertisePeerUrls']: readonly string[];
+}>;
+
+/** The hosts that the URL settings name, those for others first. */
+export function hostsOfUrls(values: ServerValues): string[] {
+  const { advertiseClientUrls, initialAdvertisePeerUrls, listenClientUrls, listenPeerUrls, listenMetricsUrls } = values;
+  const urls = [advertiseClientUrls, initialAdvertisePeerUrls, listenClientUrls, listenPeerUrls, listenMetricsUrls];
+  const hosts = urls.flatMap((list = []) =>
+    list.map((url) => /^https?:\/\/\[?([^\]]*)\]?:\d+\/?$/i.exec(url)?.[1] ?? ''),
+  );
+  return [...new Set(hosts.filter((host) => host !== '' && !isUnspecified(host)))];
+}
+
+/** The URL settings that are not given follow from the address, or from the given one of their pair. */
+export function urlsAt(address: string, values: ServerValues): UrlValues {
+  const url = (host: string, port: number): string => `https://${formatHostPort({ host, port })}`;
+  const listened = isIP(address) !== 0 || address === 'localhost' ? address : '0.0.0.0';
+  const anyAddress = /\/\/(?:0\.0\.0\.0|\[::\])?(?=:\d)/;
+  const own = `//${formatHostPort({ host: address, port: 0 }).slice(0, -':0'.length)}`;
+  const advertised = (listening: readonly string[]): string[] => listening.map((each) => each.replace(anyAddress, own));
+  const listenClientUrls = values.listenClientUrls ?? [url(listened, 2379)];
+  const listenPeerUrls = values.listenPeerUrls ?? [url(listened, 2380)];
+  return {
+    listenClientUrls,
+    listenPeerUrls,
+    advertiseClientUrls: values.advertiseClientUrls ?? advertised(listenClientUrls),
+    initialAdvertisePeerUrls: values.initialAdvertisePeerUrls ?? advertised(listenPeerUrls),
+  };
+}
+
+function isUnspecified(host: string): boolean {
+  return host === '0.0.0.0' || host === '::';
+}
+
+/** The TLS settings of a node that has joined. `clientsCa` may have more CAs than the cluster's own. */
+export function withOwnCertificates(values: ServerValues, own: ClientFiles, clientsCa: string): ServerValues {
+  return {
+    ...values,
+    certFile: own.cert,
+    keyFile: own.key,
+    trustedCaFile: clientsCa,
+    clientCertAuth: true,
+    autoTls: false,
+    peerCertFile: own.cert,
+    peerKeyFile: own.key,
+    peerTrustedCaFile: own.cacert,
+    peerClientCertAuth: true,
+    peerClientCertFile: '',
+    peerClientKeyFile: '',
+    peerAutoTls: false,
+    // Only core nodes get a certificate that opens the port for members, and each of them could
+    // sign one for any address.
+    peerSkipClientSanVerification: true,
+    single: 'yes',
+  };
+}
