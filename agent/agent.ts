@@ -5,6 +5,7 @@ import type { MaybePromise } from '../common/api/call.ts';
 import type { HostAddress } from '../common/host/host-address.ts';
 import type { MetricsRegistry } from '../common/operations/metrics.ts';
 import { MetricsPage } from '../common/operations/metrics-page.ts';
+import type { JoinedAccess } from '../registry/start-roles.ts';
 import { registerAgentMetrics } from './agent-metrics.ts';
 import type { AgentControl } from './api/agent-routes.ts';
 import type { NodeHealth, SelfDescription } from './api/consul-shapes.ts';
@@ -13,6 +14,7 @@ import type { ContainerService } from './docker/containers.ts';
 import type { NodeDetails } from './node-details.ts';
 import { ApiSource } from './sources/api-source.ts';
 import { FileSource } from './sources/file-source.ts';
+import { RunSource } from './sources/run-source.ts';
 import { followStore } from './sources/stored-source.ts';
 import { CriticalServices } from './state/critical-services.ts';
 import type { LocalService } from './state/local-service.ts';
@@ -26,6 +28,7 @@ export interface AgentOptions
   extends Omit<ServiceTableOptions, 'onChange' | 'onService' | 'onRemoval' | 'hostAddress'> {
   readonly hostAddress: HostAddress;
   readonly details?: NodeDetails;
+  readonly joined?: JoinedAccess | undefined;
   readonly store: RegistrationStore;
   readonly self: Omit<SelfDescription, 'address'>;
   readonly metrics: MetricsRegistry;
@@ -35,6 +38,7 @@ export class Agent implements AgentControl {
   readonly table: ServiceTable;
   readonly files: FileSource;
   readonly registrations: ApiSource;
+  readonly runs: RunSource;
   readonly publisher: Publisher;
   readonly polls: LongPolls;
   /** Reads the definition directory again. */
@@ -60,6 +64,7 @@ export class Agent implements AgentControl {
     this.publisher = publisher;
     this.files = new FileSource({ ...options, table, onProblems: (all) => publisher.setProblems('files', all) });
     this.registrations = new ApiSource({ ...options, table, defaults: { node } });
+    this.runs = new RunSource({ table, registrations: this.registrations, publisher, node });
     const services = (): readonly LocalService[] => table.list();
     const metrics = registerAgentMetrics(options.metrics, { services, registrar: () => publisher.registrar });
     this.#metricsPage = new MetricsPage(clock, metrics);

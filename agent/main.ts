@@ -18,6 +18,7 @@ import { urlOf } from '../common/serve/client-port.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
 import { registryDefaults } from '../registry/catalog/registry-options.ts';
+import type { JoinedAccess } from '../registry/start-roles.ts';
 import { type PreparedRole, startRoles } from '../registry/start-roles.ts';
 import { registerDiskMetrics, registerProbeMetrics } from './agent-metrics.ts';
 import { type AgentSettings, readSettings } from './agent-settings.ts';
@@ -54,6 +55,7 @@ interface Setup extends RoleEnvironment, AgentSettings {
   readonly registry: RegistryReader;
   readonly metrics: MetricsRegistry;
   readonly isStarting: () => boolean;
+  readonly joined: JoinedAccess | undefined;
   readonly closers: Closers;
   readonly onLease: ((leaseId: bigint | undefined) => void) | undefined;
 }
@@ -75,12 +77,13 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
   return {
     name: `agent on ${settings.identity.node}`,
     clientOptions: { sockets, ...(data.memory === undefined ? {} : { memory: data.memory }) },
-    start: ({ client, metrics, registry, isStarting }) =>
+    start: ({ client, metrics, registry, isStarting, joined }) =>
       serve({
         ...known,
         client,
         metrics,
         isStarting,
+        joined,
         registry: new RegistryReader(registry, environment.clock),
         closers: new Closers(),
         onLease: registry.offerLease(values.leaseTtl),
@@ -160,6 +163,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     service: client,
     leaseTtlMs: values.leaseTtl,
     onLease: setup.onLease,
+    joined: setup.joined,
     dropExpired: values.dropExpired,
     hasFiles: values.configDir !== '',
     runsScripts: values.enableLocalScriptChecks,
@@ -178,6 +182,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
       httpHost: address.host,
       httpPort: address.port,
       version: productVersion,
+      usesCredentials: values.user !== '' || values.cert !== '',
     },
   });
   if (data.files !== undefined) registerDiskMetrics(metrics, data.files);

@@ -7,6 +7,9 @@ import { siteOptions } from '../registry/sites/site-options.ts';
 
 const section = 'Service';
 const checks = 'Check';
+const agent = 'Agent';
+
+export const defaultAgent = '127.0.0.1:8500';
 
 export const options = defineOptions({
   service: {
@@ -127,6 +130,29 @@ export const options = defineOptions({
     maxMs: 86_400_000,
     section,
     help: 'how long the registration remains after this command was killed',
+  },
+  agent: {
+    kind: 'string',
+    default: '',
+    placeholder: 'ADDR',
+    env: ['ROLLCALL_RUN_AGENT'],
+    section: agent,
+    help: `register through the agent at this address, URL or unix:///path (default: on a secured host, that of CONSUL_HTTP_ADDR or ${defaultAgent})`,
+  },
+  'agent-token-file': {
+    kind: 'string',
+    default: '',
+    placeholder: 'FILE',
+    section: agent,
+    help: "file whose first line is a token of the agent's HTTP API",
+  },
+  'agent-token': {
+    kind: 'string',
+    default: '',
+    placeholder: 'TOKEN',
+    env: ['CONSUL_HTTP_TOKEN'],
+    section: agent,
+    help: 'the token itself; a file or a variable is safer',
   },
   ...clientOptions,
 });

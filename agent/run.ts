@@ -2,19 +2,14 @@
 // together. The process comes first: it also runs without a cluster, and is registered once the
 // cluster is available. On SIGTERM, it leaves the answers before the signal is forwarded, so that
 // clients are not sent to a process that is about to stop (gliderlabs/registrator#685). If this
-// process is killed, the lease expires, and the wrapped process continues unregistered.
+// process is killed, the registration expires, and the wrapped process continues unregistered.
 
-import type { ClusterClient } from '../common/client/cluster-client.ts';
-import { OpenSockets } from '../common/client/open-sockets.ts';
-import { createRoleClient } from '../common/client/role-client.ts';
 import type { OptionValues } from '../common/config/option.ts';
-import { addressDecided, chosenAddress, followHostAddress, type HostAddress } from '../common/host/host-address.ts';
-import { hostNetwork } from '../common/host/host-network.ts';
+import { addressDecided } from '../common/host/host-address.ts';
 import { type Mark, signalMarked } from '../common/host/marked-processes.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { randomMark } from '../common/runtime/random.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
-import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { type Child, ChildStartError, startChild } from './exec/child.ts';
 import { endLeftovers } from './exec/end-leftovers.ts';
 import { anyPortRange, type ListeningSocket, listeningSockets } from './exec/listening-sockets.ts';
@@ -25,6 +20,7 @@ import { waitForDaemon } from './exec/wait-for-daemon.ts';
 import { WrappedService } from './exec/wrapped-service.ts';
 import { resolveIdentity } from './identity.ts';
 import { options } from './run-options.ts';
+import { openTarget, type RunSurroundings, type RunTarget } from './run-target.ts';
 
 /**
  * How long the start of the process waits for its address, which requires an answer from the
@@ -36,6 +32,7 @@ export interface RunRequest {
   readonly values: OptionValues<typeof options>;
   /** Client commands on this host find the cluster without flags. */
   readonly isHostCluster?: boolean;
+  readonly surroundings: RunSurroundings;
   /** The arguments after `--`. */
   readonly command: readonly string[];
   readonly environment: RoleEnvironment;
@@ -44,7 +41,8 @@ export interface RunRequest {
 /**
  * Resolves with the exit code of the command. Rejects with a UsageError before anything is started.
  */
-export async function run({ values, isHostCluster = false, command, environment }: RunRequest): Promise<number> {
+export async function run(request: RunRequest): Promise<number> {
+  const { values, isHostCluster = false, surroundings, command, environment } = request;
   if (command.length === 0) throw new UsageError('nothing to run: expected -- CMD …');
   const identity = resolveIdentity({ node: values.node, address: values.address }, '--address');
   const { clock, log, random } = environment;
@@ -52,27 +50,26 @@ export async function run({ values, isHostCluster = false, command, environment 
   if (flags.port === undefined && process.platform !== 'linux') {
     throw new UsageError('--port: is required on this system, because only Linux shows where a process listens');
   }
-  const defaults = { node: identity.node, mark: randomMark(random) };
-  const reachFlags = isHostCluster ? '' : endpointFlags(values.endpoints);
   const mark = { name: 'ROLLCALL_RUN', value: randomMark(random) + randomMark(random) };
+  const idMark = randomMark(random);
   // Any port shows the mistakes in the other flags before the process starts.
-  const { id } = runDefinition(
-    { ...flags, id: flags.id || unportedId(flags, defaults), port: flags.port ?? 1 },
-    defaults,
-  );
-  const sockets = new OpenSockets();
-  const client = withFormatGuard(createRoleClient(values, environment, { sockets }), environment);
-  const hostAddress =
-    identity.address === undefined
-      ? followHostAddress({ client, sockets, network: hostNetwork, clock, random, log, flag: '--address' })
-      : chosenAddress(identity.address);
+  const idOn = (node: string): string => {
+    const known = { node, mark: idMark };
+    return runDefinition({ ...flags, id: flags.id || unportedId(flags, known), port: flags.port ?? 1 }, known).id;
+  };
+  idOn(identity.node);
+  const target = await openTarget({ values, identity, environment }, surroundings);
+  const { hostAddress, node } = target;
+  const reachFlags = target.usesAgent ? undefined : isHostCluster ? '' : endpointFlags(values.endpoints);
+  const defaults = { node, mark: idMark };
+  const id = idOn(node);
   const signals: SignalRelay = { pending: [], deliver: undefined };
   const forgetSignals = onProcessSignals((signal, alreadyDelivered) => {
     if (signals.deliver === undefined) signals.pending.push(signal);
     else signals.deliver(signal, alreadyDelivered);
   });
   try {
-    await addressDecided(hostAddress, clock, addressPatienceMs);
+    if (target.seeksAddress) await addressDecided(hostAddress, clock, addressPatienceMs);
     const child = await startChild(command, {
       ...process.env,
       ...childEnvironment({ ...flags, id }, hostAddress.current),
@@ -80,7 +77,7 @@ export async function run({ values, isHostCluster = false, command, environment 
     });
     log.debug('started', { command: command.join(' '), pid: child.pid });
     return await superviseChild(
-      { child, client, flags: { ...flags, id }, reachFlags, hostAddress, defaults, mark, environment },
+      { child, target, flags: { ...flags, id }, reachFlags, defaults, mark, environment },
       signals,
     );
   } catch (error) {
@@ -89,8 +86,7 @@ export async function run({ values, isHostCluster = false, command, environment 
     return error.exitCode;
   } finally {
     forgetSignals();
-    hostAddress.close();
-    await client.close();
+    await target.close();
   }
 }
 
@@ -110,12 +106,11 @@ interface SignalRelay {
 
 interface Supervised {
   readonly child: Child;
-  readonly client: ClusterClient;
-  readonly hostAddress: HostAddress;
+  readonly target: RunTarget;
   /** With the id that the process knows. */
   readonly flags: OptionValues<typeof options>;
   /** See `AnnouncementsOptions.flags`. */
-  readonly reachFlags: string;
+  readonly reachFlags: string | undefined;
   readonly defaults: { readonly node: string; readonly mark: string };
   /**
    * Marks the processes of the command: their ports are the service's, and they end with the
@@ -127,19 +122,17 @@ interface Supervised {
 
 /** Runs from the start of the process to its end. */
 async function superviseChild(supervised: Supervised, signals: SignalRelay): Promise<number> {
-  const { child, client, defaults, environment, flags, hostAddress, mark, reachFlags } = supervised;
+  const { child, defaults, environment, flags, mark, reachFlags, target } = supervised;
   const { clock, log } = environment;
   const wanted = Number(process.env.PORT);
   const sockets = (): readonly ListeningSocket[] => listeningSockets(child.pid, mark);
   const service = new WrappedService({
-    client,
+    publish: target.publish,
     environment,
-    hostAddress,
+    hostAddress: target.hostAddress,
     node: defaults.node,
     service: flags.service,
     hasOwnAddress: flags.address !== '',
-    leaseTtlSeconds: Math.ceil(flags.leaseTtl / 1000),
-    dropExpired: flags.dropExpired,
     definitionAt: (port: number) => runDefinition({ ...flags, port }, defaults),
     port: flags.port,
     reachFlags,

@@ -16,6 +16,7 @@ const page = 'ui';
 const threads = [
   'server/storage/wal/log-worker.js',
   'server/auth/password-worker.js',
+  'server/join/keeper-worker.js',
   'dns/threads/answering-thread.js',
 ];
 

@@ -3,7 +3,7 @@
 
 import { maskUrls } from '../common/runtime/mask-urls.ts';
 
-const secretFlags = /^(--(?:(?:dest-|new-user-)?password|http-token))(=|$)/;
+const secretFlags = /^(--(?:(?:dest-|new-user-)?password|(?:http|agent)-token|join))(=|$)/;
 const userFlags = /^(--(?:dest-)?user)(=|$)/;
 const mask = '***';
 
@@ -13,9 +13,16 @@ export function withoutSecrets(argv: readonly string[]): readonly string[] | und
     const before = argv[at - 1] ?? '';
     if (secretFlags.test(word)) return word.replace(/=.*/s, `=${mask}`);
     if (secretFlags.test(before) && !before.includes('=')) return mask;
+    // `join-token revoke TOKEN`
+    if (withoutJoinTokens(word) !== word) return withoutJoinTokens(word);
     // `--user NAME:PASSWORD` and `user add NAME:PASSWORD`
     const mayBeUser = userFlags.test(word) || userFlags.test(before) || argv.slice(0, at).includes('add');
     return mayBeUser ? word.replace(/:.*/s, `:${mask}`) : word.split(',').map(maskUrls).join(',');
   });
   return masked.some((word, at) => word !== argv[at]) ? masked : undefined;
+}
+
+/** For messages that quote an argument, which may be a token in the wrong place. */
+export function withoutJoinTokens(text: string): string {
+  return text.replace(/\brollcall\d{1,3}\.(?:core|host)\.[\w.-]*/g, mask);
 }

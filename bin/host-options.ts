@@ -4,6 +4,7 @@
 import { options as agentOptions } from '../agent/options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { type Environment, environmentName } from '../common/config/environment.ts';
+import { joinOptions } from '../common/config/join-options.ts';
 import {
   defineOptions,
   type Option,
@@ -25,6 +26,8 @@ const part = (help: string) => ({ kind: 'boolean', default: true, section: 'Part
 const shared = defineOptions({
   ...registryOptions,
   ...clientOptions,
+  join: { ...joinOptions.join, env: ['ROLLCALL_JOIN'] },
+  'join-file': { ...joinOptions['join-file'], env: ['ROLLCALL_JOIN_FILE'], section: 'Cluster' },
   'data-dir': {
     ...agentOptions['data-dir'],
     help: "directory for registrations and a copy of the registry; an agent's can be taken over",
@@ -44,6 +47,7 @@ export type HostValues = OptionValues<typeof shared> & {
 
 /** What most hosts need. --help begins with these. */
 const usual = [
+  'join',
   'endpoints',
   'data-dir',
   'config-dir',

@@ -1,8 +1,10 @@
 // `rollcall host`: agent, DNS responder and proxy in one process, with one credential, one catalog,
 // one data directory and one set of metrics.
 
+import { JoinedHost } from '../agent/join/joined-host.ts';
 import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
+import { checkJoinValues } from '../common/config/join-options.ts';
 import type { Closers } from '../common/runtime/closers.ts';
 import { type RoleEnvironment, type RunningRole, StartError, UsageError } from '../common/runtime/role.ts';
 import * as dns from '../dns/main.ts';
@@ -10,6 +12,7 @@ import { readSettings } from '../dns/options.ts';
 import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
 import { defaultPrefix } from '../registry/model/key-layout.ts';
+import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';
 
@@ -51,6 +54,7 @@ export function adapt(
 }
 
 export function check(values: HostValues): void {
+  checkJoinValues(values);
   if (partsOf(values).length === 0) throw new UsageError('--agent, --dns and --proxy are all false: nothing would run');
   if (values.agent && withSlash(values.prefix) !== defaultPrefix) {
     throw new UsageError(`--prefix needs --agent=false, because the agent registers below ${defaultPrefix}`);
@@ -74,11 +78,17 @@ export function print(values: HostValues): string | undefined {
 
 /** `onStarted` is called for each part, when it listens. */
 export async function start(
-  values: HostValues,
+  given: HostValues,
   environment: RoleEnvironment,
   onStarted: (name: PartName, role: RunningRole) => void = () => {},
 ): Promise<RunningRole> {
-  check(values);
+  check(given);
+  const joined = await JoinedHost.open({
+    ...environment,
+    values: given,
+    node: valuesOf('agent', given).node || ownNodeName(),
+  });
+  const values = { ...given, ...joined?.settings };
   const neighbor = values.dns ? dnsNeighbor(values) : {};
   const roles = partsOf(values).map((name) => async (last: Closers): Promise<PreparedRole> => {
     const fail = (error: unknown): never => {
@@ -95,7 +105,7 @@ export async function start(
     return { ...prepared, name: prepared.name.replace(name, 'host'), start };
   });
   // `--drop-expired` is the agent's: it is about the services of this host.
-  return startRoles({ ...environment, values: { ...values, dropExpired: false }, roles });
+  return startRoles({ ...environment, values: { ...values, dropExpired: false }, roles, joined });
 }
 
 /** For the commands on the dashboard. */

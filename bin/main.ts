@@ -9,7 +9,7 @@ import { systemRandom } from '../common/runtime/system-random.ts';
 import { versionText } from '../common/version-text.ts';
 import { prepareFirstProcess } from './first-process.ts';
 import { overview } from './help.ts';
-import { withoutSecrets } from './hidden-secrets.ts';
+import { withoutJoinTokens, withoutSecrets } from './hidden-secrets.ts';
 import { usersLibraryPath } from './library-path.ts';
 import { complain, failureOf, installFatalHandlers, nameProcess, processShell } from './process-shell.ts';
 import { rawArguments } from './raw-arguments.ts';
@@ -74,7 +74,7 @@ try {
   process.exitCode = await dispatch(argv);
 } catch (error) {
   const failure = failureOf(error, commandOf(argv));
-  complain(failure.text);
+  complain(withoutJoinTokens(failure.text));
   process.exitCode = failure.exitCode;
 }
 // Exits even if a stopped role still has timers or sockets. If stdout is a pipe, it is flushed

@@ -4,6 +4,7 @@
 import { type LoadedOptions, loadOptions, type OptionSources } from '../common/config/load-options.ts';
 import type { OptionTable } from '../common/config/option.ts';
 import { readUserText } from '../common/files/user-file.ts';
+import { UsageError } from '../common/runtime/role.ts';
 import type { RoleModule } from './role-module.ts';
 import { isForeignVariable, type RoleName, roles, roleTable } from './roles.ts';
 
@@ -22,6 +23,10 @@ export function loadRoleSettings(
     foreign: name === 'server' ? isForeignVariable : (variable) => variable === serversHostWhitelist,
     readFile: readUserText,
   });
+  // A shell variable that is not set must not start a machine without security.
+  if (loaded.origins.get('join')?.kind === 'flag' && loaded.values.join === '') {
+    throw new UsageError('--join: the token is empty');
+  }
   const adapted = module.adapt?.(loaded.values, loaded.origins);
   const ignored = module.environmentWarnings?.(sources.env) ?? [];
   const warnings = [...loaded.warnings, ...ignored, ...(adapted?.warnings ?? [])];

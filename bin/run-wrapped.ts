@@ -1,20 +1,24 @@
 // `rollcall run -- CMD …`: reads the settings for the wrapper in agent/run.ts, which then handles
 // signals and the exit code. Without endpoints, it uses the cluster of the host, like the client
-// commands. The host's settings never keep the command from running.
+// commands, or on a secured host its agent. The host's settings never keep the command from running.
 
+import type { HostSecurity, WayEvidence } from '../agent/exec/choose-way.ts';
 import { type ClusterValues, hostSettingsPath, withHostSettings } from '../cli/host-settings.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { commonOptions } from '../common/config/common-options.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions } from '../common/config/option.ts';
+import { readEnvironmentFile } from '../common/files/environment-file.ts';
 import { FileProblem } from '../common/files/file-problem.ts';
 import { readUserText } from '../common/files/user-file.ts';
-import type { Logger } from '../common/log.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { versionText } from '../common/version-text.ts';
 import { runHelp } from './help.ts';
 import { loggerFor, type RunContext } from './run-role.ts';
+
+/** The files in which the units of a host may find their credentials. */
+const unitFiles = [hostSettingsPath, '/etc/rollcall/rollcall-host.env', '/etc/rollcall/rollcall-agent.env'];
 
 export async function runWrapped(
   argv: readonly string[],
@@ -32,27 +36,70 @@ export async function runWrapped(
   if (loaded.positionals.length === 0) throw new UsageError('nothing to run: expected -- CMD …');
   const log = loggerFor(loaded.values, clock);
   for (const warning of loaded.warnings) log.warn(warning);
-  const { values, isHostCluster } = withHostCluster(loaded.values, loaded.origins, log, readFile);
-  return run({ values, isHostCluster, command: loaded.positionals, environment: { clock, random, log } });
+  const named = namedIn(loaded.origins);
+  const { values, isHostCluster, problem, denied } = withHostCluster(loaded.values, loaded.origins, readFile);
+  const surroundings = {
+    named,
+    host: named === 'nothing' ? hostSecurity(denied, shell.env, readFile) : 'open',
+    consulAddress: shell.env.CONSUL_HTTP_ADDR ?? '',
+    settingsProblem: problem && `${hostSettingsPath} is not used: ${problem}; name the cluster with --endpoints`,
+  };
+  return run({ values, isHostCluster, surroundings, command: loaded.positionals, environment: { clock, random, log } });
+}
+
+/** A flag counts before a variable, which may be meant for other commands. */
+function namedIn(given: ReadonlyMap<string, Origin>): WayEvidence['named'] {
+  const flag = ['endpoints', 'discovery-srv', 'user'].find((name) => given.get(name)?.kind === 'flag');
+  if (flag !== undefined && given.get('agent')?.kind === 'flag') {
+    throw new UsageError(`--agent: cannot be combined with --${flag}, because the agent has its own`);
+  }
+  if (flag === undefined && given.has('agent')) return 'agent';
+  return ['endpoints', 'discovery-srv', 'user', 'cert'].some((name) => given.has(name)) ? 'cluster' : 'nothing';
+}
+
+interface HostCluster<Values> {
+  readonly values: Values;
+  readonly isHostCluster: boolean;
+  /** Why the settings of the host are not used. */
+  readonly problem?: string;
+  /** What this user may not read. */
+  readonly denied?: 'settings' | 'certificates';
 }
 
 function withHostCluster<Values extends ClusterValues>(
   values: Values,
   given: ReadonlyMap<string, Origin>,
-  log: Logger,
   readFile: (path: string) => string,
-): { readonly values: Values; readonly isHostCluster: boolean } {
-  const withoutFile = (problem: string): void =>
-    log.warn(`${hostSettingsPath} is not used: ${problem}; name the cluster with --endpoints`);
+): HostCluster<Values> {
+  const without = { values, isHostCluster: false };
   try {
     const { access, global, used } = withHostSettings(values, given, readFile, 'cluster');
+    if (access === 'denied') return { ...without, problem: 'this user may not read it', denied: 'settings' };
     for (const name of ['cacert', 'cert', 'key'] as const) if (used.has(name)) tryFile(global[name], readFile);
-    if (access === 'denied') withoutFile('this user may not read it');
     return { values: global, isHostCluster: used.has('endpoints') || used.has('discovery-srv') };
   } catch (error) {
-    withoutFile(messageOf(error));
-    return { values, isHostCluster: false };
+    const isDenied = (error as NodeJS.ErrnoException).code === 'EACCES';
+    return { ...without, problem: messageOf(error), ...(isDenied ? { denied: 'certificates' } : {}) };
   }
+}
+
+function hostSecurity(
+  denied: HostCluster<unknown>['denied'],
+  env: Readonly<NodeJS.Dict<string>>,
+  readFile: (path: string) => string,
+): HostSecurity {
+  const variablesOf = (path: string): NodeJS.Dict<string> => {
+    try {
+      return readEnvironmentFile(readFile(path)).variables;
+    } catch {
+      return {};
+    }
+  };
+  const sources = [env, ...unitFiles.map(variablesOf)];
+  const joins = (variables: NodeJS.Dict<string>): boolean =>
+    Object.entries(variables).some(([name, value]) => value && /^ROLLCALL_(HOST_)?JOIN(_FILE)?$/.test(name));
+  if (denied === 'certificates' || sources.some(joins)) return 'secured';
+  return denied === 'settings' || sources.some((variables) => variables.ROLLCALL_USER) ? 'unsure' : 'open';
 }
 
 /** Throws if the file cannot be opened. Its content is judged when it is used. */

@@ -3,6 +3,7 @@
 
 import { uptime } from 'node:os';
 import { onProcessSignals } from '../agent/exec/process-signals.ts';
+import { findMachineSettings } from '../cli/join/own-machine.ts';
 import type { SessionEnvironment } from '../cli/session.ts';
 import { lookupSrv } from '../common/client/srv-lookup.ts';
 import { readUserText } from '../common/files/user-file.ts';
@@ -27,6 +28,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
       progress: (text) => {
         if (process.stderr.isTTY) process.stderr.write(`${eraseLine}${text}`);
       },
+      showsProgress: process.stderr.isTTY,
     },
     onInterrupt: (listener) => {
       for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, listener);
@@ -39,6 +41,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     uptimeMs: () => uptime() * 1000,
     lookupSrv,
     readFile: readUserText,
+    findMachine: findMachineSettings,
     fetchText: async (url, timeoutMs) => {
       const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
       if (!response.ok) throw new Error(`HTTP status ${response.status}`);

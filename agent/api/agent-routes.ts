@@ -16,6 +16,7 @@ import { type Declaration, Routes } from '../../common/serve/routes.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
+import type { RunSource } from '../sources/run-source.ts';
 import type { LocalService } from '../state/local-service.ts';
 import type { LocalCheck } from '../state/running-checks.ts';
 import type { ApiAccess } from './api-access.ts';
@@ -32,6 +33,7 @@ import type { LongPolls } from './long-polls.ts';
 import { answerNotOffered } from './not-offered.ts';
 import { answerOtherMethods } from './other-methods.ts';
 import { Refusal } from './refusal.ts';
+import { addRunRoutes } from './run-routes.ts';
 import { addServiceRoutes } from './service-routes.ts';
 import { addSessionRoutes, type SessionChecks } from './session-routes.ts';
 import { addStatusRoutes, type ClusterStatus } from './status-routes.ts';
@@ -66,6 +68,7 @@ export interface AgentControl {
   checks(id: string): readonly LocalCheck[];
   readonly nodeHealth: NodeHealth;
   readonly registrations: Registrations;
+  readonly runs: Pick<RunSource, 'report' | 'end'>;
   /** The polls whose key is the id of a service end when it changes. */
   readonly polls: LongPolls;
   reload(): Promise<void>;
@@ -107,6 +110,7 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
   const router = new Routes(guards);
   addServiceRoutes(router, options);
   addCheckRoutes(router, options);
+  addRunRoutes(router, options);
   addProcessRoutes(router, options);
   const hot = new HotAnswers(() => options.registry.isCurrent);
   const ownNode = (): string => options.control.self().node;

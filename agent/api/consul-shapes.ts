@@ -173,6 +173,8 @@ export interface SelfDescription {
   readonly httpHost: string;
   readonly httpPort: number;
   readonly version: string;
+  /** The agent has a user or a certificate for the cluster. */
+  readonly usesCredentials?: boolean;
 }
 
 export function agentSelf(

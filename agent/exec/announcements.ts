@@ -23,8 +23,9 @@ export interface AnnouncementsOptions {
   readonly service: string;
   /**
    * Flags that the user's commands need to reach the cluster, with a space before them, or empty.
+   * Undefined if this user may have no access to it.
    */
-  readonly flags: string;
+  readonly flags: string | undefined;
   readonly outcome: () => Outcome;
 }
 
@@ -47,10 +48,11 @@ export class Announcements {
     const { flags, log, outcome, service } = this.#options;
     const now = outcome();
     if (now.kind === 'pending' && this.#isPatient) return;
+    const suggestion = flags === undefined ? '' : `; try: rollcall service resolve ${service}${flags}`;
     const text =
       now.kind === 'resolvable'
         ? `${service} can be resolved as ${dnsLabel(service, serviceOctetsMax)}.service.${defaultDomain} ` +
-          `(${now.place}); try: rollcall service resolve ${service}${flags}`
+          `(${now.place})${suggestion}`
         : `${service} cannot be resolved${now.kind === 'pending' ? ' yet' : ''}: ${now.problem}`;
     if (text === this.#last) return;
     this.#last = text;

@@ -1,36 +1,33 @@
 // The registration of the process that `rollcall run` has started: from the moment at which its
 // port is known, through changes of port and address, to the drain before its end.
 
-import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type { HostAddress } from '../../common/host/host-address.ts';
+import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { CheckStatus } from '../../registry/model/instance.ts';
 import { ProbeGate } from '../checks/probe-gate.ts';
 import { probeLookup } from '../checks/probe-lookup.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { ServiceTable } from '../state/service-table.ts';
 import { noRegistrationStore } from '../store/registration-store.ts';
-import { drainingRecords } from '../sync/desired-records.ts';
-import { Registrar } from '../sync/registrar.ts';
 import { Announcements, type Outcome } from './announcements.ts';
 import { choosePort, type PortChoice, reachability } from './choose-port.ts';
 import { type FollowPortOptions, followPort } from './follow-port.ts';
+import type { Publication, PublicationParts } from './publication.ts';
 
 /** How long the end waits for the cluster. */
 const clusterPatienceMs = 2000;
 
 export interface WrappedServiceOptions extends Pick<FollowPortOptions, 'sockets' | 'anyPortRange'> {
-  readonly client: ClusterClient;
+  readonly publish: (parts: PublicationParts) => Publication;
   readonly environment: RoleEnvironment;
   readonly hostAddress: HostAddress;
   readonly node: string;
   /** The user chose the address, so it is right whatever the process listens on. */
   readonly hasOwnAddress: boolean;
-  readonly leaseTtlSeconds: number;
-  readonly dropExpired: boolean;
   readonly service: string;
   readonly definitionAt: (port: number) => ServiceDefinition;
   /** Undefined to find out where the process listens; 0 if it listens nowhere. */
@@ -38,36 +35,30 @@ export interface WrappedServiceOptions extends Pick<FollowPortOptions, 'sockets'
   /** See `FollowPortOptions.wanted`. */
   readonly wantedPort: number | undefined;
   /** See `AnnouncementsOptions.flags`. */
-  readonly reachFlags: string;
+  readonly reachFlags: string | undefined;
 }
 
 export class WrappedService {
   readonly #options: WrappedServiceOptions;
-  readonly #registrar: Registrar;
+  readonly #publication: Publication;
   readonly #table: ServiceTable;
   readonly #announcements: Announcements;
   readonly #search: { cancel(): void } | undefined;
   #found: PortChoice | undefined;
   #problem: string | undefined;
+  #loggedStatus: CheckStatus = 'critical';
   #wasPassing = false;
   #isEnding = false;
 
   constructor(options: WrappedServiceOptions) {
     this.#options = options;
-    const { client, environment, hostAddress, leaseTtlSeconds, node, port, reachFlags, service } = options;
+    const { environment, hostAddress, node, port, publish, reachFlags, service } = options;
     const { clock, log, random } = environment;
-    this.#registrar = new Registrar({
-      service: client,
-      clock,
-      random,
-      log,
-      leaseTtlSeconds,
-      holder: { node, name: 'run', dropExpired: options.dropExpired },
-    });
     this.#table = new ServiceTable({
       clock,
       random,
-      log,
+      // `#look` logs the changes of the check.
+      log: silentLogger,
       node,
       gate: new ProbeGate({ clock }),
       lookup: probeLookup(clock),
@@ -75,6 +66,7 @@ export class WrappedService {
       store: noRegistrationStore(),
       onChange: () => this.#publish(),
     });
+    this.#publication = publish({ table: this.#table, onChange: () => this.#look() });
     this.#announcements = new Announcements({
       clock,
       log,
@@ -94,9 +86,8 @@ export class WrappedService {
   async drain(drainMs: number, exited: Promise<unknown>): Promise<void> {
     const { clock } = this.#options.environment;
     this.#end();
-    if (!this.#wasPassing || this.#registrar.leaseId === undefined) return;
-    this.#registrar.setDesired(drainingRecords(this.#table.records(), clock.wallMs()));
-    await atMost(clock, clusterPatienceMs, Promise.race([this.#registrar.idle(), exited]));
+    if (!this.#wasPassing || !this.#publication.mayBeKnown) return;
+    await atMost(clock, clusterPatienceMs, Promise.race([this.#publication.drain(), exited]));
     await atMost(clock, drainMs, exited);
   }
 
@@ -104,12 +95,7 @@ export class WrappedService {
   async close(): Promise<void> {
     this.#end();
     this.#table.stop();
-    const { log } = this.#options.environment;
-    await this.#registrar.stop(clusterPatienceMs).catch((error: unknown) =>
-      log.warn('could not deregister; the registration expires with its lease', {
-        error: messageOf(error),
-      }),
-    );
+    await this.#publication.close(clusterPatienceMs);
   }
 
   #end(): void {
@@ -153,7 +139,7 @@ export class WrappedService {
     if (this.#isEnding) return;
     const known = this.port;
     if (known === undefined) {
-      this.#registrar.setDesired(new Map());
+      this.#publication.update();
       return;
     }
     let definition = definitionAt(known);
@@ -170,15 +156,32 @@ export class WrappedService {
   #publish(): void {
     if (this.#isEnding) return;
     this.#wasPassing ||= this.#current?.status === 'passing';
-    this.#registrar.setDesired(this.#table.records());
+    this.#publication.update();
+    this.#look();
+  }
+
+  /** A check is logged once the cluster has its status: users take "passing" for "registered". */
+  #look(): void {
+    if (this.#isEnding) return;
+    const service = this.#current;
+    const check = service?.checks[0];
+    const isNews = check !== undefined && check.state.status !== this.#loggedStatus;
+    if (isNews && this.#publication.standing.kind === 'registered') {
+      const { status, summary } = check.state;
+      const fields = { service: service?.definition.id, check: check.definition.id, output: summary };
+      this.#options.environment.log[status === 'passing' ? 'info' : 'warn'](
+        `check ${this.#loggedStatus} -> ${status}`,
+        fields,
+      );
+      this.#loggedStatus = status;
+    }
     this.#announcements.look();
-    void this.#registrar.idle().then(() => {
-      if (!this.#isEnding) this.#announcements.look();
-    });
   }
 
   #outcome(): Outcome {
     const { hostAddress } = this.#options;
+    const { standing } = this.#publication;
+    if (standing.kind === 'refused') return { kind: 'mistake', problem: standing.problem };
     const service = this.#current;
     if (service === undefined) {
       const problem = 'none of its processes listens on a port; choose one with --port, or --port 0 if it needs none';
@@ -189,16 +192,18 @@ export class WrappedService {
       return { kind: 'mistake', problem };
     }
     if (service.key === undefined) {
-      return { kind: 'pending', problem: hostAddress.problem ?? 'the cluster does not answer' };
+      return {
+        kind: 'pending',
+        problem: hostAddress.problem ?? (standing.kind === 'pending' ? standing.problem : 'it has no address'),
+      };
     }
     const failing = service.checks.find(({ state }) => state.status !== 'passing');
     if (failing !== undefined) {
       const problem = this.#misplaced(service.definition.port) ?? failing.state.summary;
       return { kind: 'pending', problem: problem || 'its check has not run' };
     }
-    if (this.#registrar.stateOf(service.key) !== 'registered') {
-      return { kind: 'pending', problem: 'its registration has not reached the cluster' };
-    }
+    if (standing.kind === 'pending') return standing;
+    if (standing.withheld !== undefined) return { kind: 'pending', problem: standing.withheld };
     const { address, port } = service.definition;
     const host = address || (hostAddress.current ?? '');
     return { kind: 'resolvable', place: port === 0 ? host : formatHostPort({ host, port }) };

@@ -6,6 +6,7 @@ import type { Logger } from '../../common/log.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { JoinedAccess } from '../../registry/start-roles.ts';
 import type { Registrations } from '../api/agent-routes.ts';
 import { type ConsulRegistration, readConsulRegistration } from '../api/consul-registration.ts';
 import { IgnoredFields } from '../api/ignored-fields.ts';
@@ -27,6 +28,7 @@ export interface ApiSourceOptions {
   readonly store: Pick<RegistrationStore, 'set' | 'isUnsaved'>;
   readonly defaults: DefinitionDefaults;
   readonly log: Logger;
+  readonly joined?: JoinedAccess | undefined;
 }
 
 export class ApiSource implements Registrations {
@@ -44,6 +46,9 @@ export class ApiSource implements Registrations {
     const earlierOf = (id: string) =>
       replacesChecks ? undefined : withoutRecoveredCheck(this.#table.row(id).api?.fields ?? {});
     const registration = readConsulRegistration(body, this.#options.defaults, earlierOf);
+    const asked = registration.definition && this.#options.joined?.refusalOf(registration.definition.service);
+    const refusal = asked instanceof Promise ? await asked : asked;
+    if (refusal !== undefined) throw new Refusal(403, refusal);
     const saving = this.#register(registration);
     // As in Consul, the tags of a new registration replace those from the catalog.
     const ofTags = this.#table.submit(registration.definition!.id, { kind: 'tags', tags: undefined });

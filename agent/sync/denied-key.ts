@@ -8,14 +8,14 @@ import { deniedProblem } from '../../registry/model/node.ts';
 
 /** Returns other errors as they are. */
 export function withAdvice(error: unknown, key: string): unknown {
-  if (!isApiError(error, 'permissionDenied')) return error;
+  return isApiError(error, 'permissionDenied') ? new Error(deniedKeyText(key), { cause: error }) : error;
+}
+
+export function deniedKeyText(key: string): string {
   const parsed = parseKey(key);
   const node = parsed.kind === 'node' ? parsed.name : parsed.kind === 'instance' ? nodeOfSlot(parsed.id) : undefined;
   const services = parsed.kind === 'instance' ? ` --services ${parsed.service}` : '';
-  return new Error(
-    `the user of this agent may not write ${key}; to allow it: rollcall auth setup --agent ${node}${services}`,
-    { cause: error },
-  );
+  return `the user of this agent may not write ${key}; to allow it: rollcall auth setup --agent ${node}${services}`;
 }
 
 /** For the record of the node, so that `doctor` and `explain` find it. */

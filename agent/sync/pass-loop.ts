@@ -2,6 +2,7 @@
 // What a pass does is registrar.ts's business.
 
 import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
@@ -19,6 +20,8 @@ export interface PassLoopOptions {
   /** Changes that come during a pass belong to the next one. */
   readonly pass: () => Promise<void>;
   readonly onFailure: () => void;
+  /** Replaces the log line if the cluster refuses this user. */
+  readonly onRefused?: (() => void) | undefined;
   readonly written: WrittenChanges;
 }
 
@@ -34,6 +37,7 @@ export class PassLoop {
   #retry: Timer | undefined;
   /** The last problem has been logged, and its end has not. */
   #failing = false;
+  #refusal: string | undefined;
   readonly #idleListeners = new Set<() => void>();
 
   constructor(options: PassLoopOptions) {
@@ -64,9 +68,18 @@ export class PassLoop {
   }
 
   /** Logs only the first of several problems in a row. */
-  trouble(message: string, error: string): void {
-    if (!this.#failing) this.#options.log.warn(message, { error });
+  trouble(message: string, error: unknown): void {
+    const { log, onRefused } = this.#options;
+    const isRefusal = isDenied(error) || (error instanceof Error && isDenied(error.cause));
+    this.#refusal = isRefusal ? messageOf(error) : undefined;
+    if (isRefusal && onRefused !== undefined) onRefused();
+    else if (!this.#failing) log.warn(message, { error: messageOf(error) });
     this.#failing = true;
+  }
+
+  /** The present problem, if it is that the cluster refuses this user. */
+  get refusal(): string | undefined {
+    return this.#refusal;
   }
 
   /** The pass in progress continues. */
@@ -103,11 +116,12 @@ export class PassLoop {
     this.#backoff.reset();
     if (this.#failing) this.#options.log.info('registration is working again');
     this.#failing = false;
+    this.#refusal = undefined;
   }
 
   #failed(failure: unknown): void {
     const { clock, onFailure } = this.#options;
-    this.trouble('registration failed; retrying', messageOf(failure));
+    this.trouble('registration failed; retrying', failure);
     onFailure();
     if (this.#stopped) return;
     this.#retry = clock.after(this.#backoff.nextMs(), () => {

@@ -64,6 +64,10 @@ export class PublishedKeys {
     return [...this.#denied];
   }
 
+  isDenied(key: string): boolean {
+    return this.#denied.has(key);
+  }
+
   forget(keys: readonly string[]): void {
     for (const key of keys) {
       this.#known.delete(key);
@@ -85,7 +89,10 @@ export class PublishedKeys {
     const { key, record } = put;
     const isNew = !this.#known.has(key);
     const outcome = await this.#put(put).catch((error: unknown) => {
-      if (isApiError(error, 'permissionDenied')) this.#denied.add(key);
+      const isDenied = isApiError(error, 'permissionDenied');
+      if (isDenied) this.#denied.add(key);
+      // It was never written, so there is nothing to delete or repair.
+      if (isDenied && isNew) this.forget([key]);
       throw withAdvice(error, key);
     });
     this.#denied.delete(key);

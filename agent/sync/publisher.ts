@@ -3,11 +3,13 @@
 
 import type { HostAddress } from '../../common/host/host-address.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { JoinedAccess } from '../../registry/start-roles.ts';
 import { isRecovered } from '../definitions/recovered-fields.ts';
 import type { NodeDetails } from '../node-details.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 import { nodeRecord, type RecordChanges } from './desired-records.ts';
 import type { Registrar } from './registrar.ts';
+import { notYetRegistered, type Standing } from './standing.ts';
 
 /**
  * How long the first publication waits for the first results of new checks. After a restart, the
@@ -21,6 +23,7 @@ export interface PublisherOptions {
   readonly table: ServiceTable;
   readonly node: string;
   readonly details?: NodeDetails;
+  readonly joined?: JoinedAccess | undefined;
   readonly hostAddress: HostAddress;
   readonly clock: Clock;
 }
@@ -74,14 +77,32 @@ export class Publisher {
 
   /** Undefined if the cluster has every service; otherwise the reason, in one line. */
   notReady(): string | undefined {
-    const { hostAddress, table } = this.#options;
-    if (this.#registrar?.leaseId === undefined) return 'no lease: the cluster is not reachable';
+    const { hostAddress, joined, table } = this.#options;
+    if (this.#registrar?.leaseId === undefined) return `no lease: ${joined?.refusal ?? 'the cluster is not reachable'}`;
     const keys = table.list().map(({ key }) => key);
     const homeless = keys.filter((key) => key === undefined).length;
     const { problem } = hostAddress;
     if (homeless > 0 && problem !== undefined) return `services without an address: ${homeless}: ${problem}`;
-    const pending = keys.filter((key) => key === undefined || this.#registrar?.stateOf(key) === 'pending').length;
-    return pending === 0 ? undefined : `services not registered yet: ${pending}`;
+    const pending = keys.filter((key) => key === undefined || this.#registrar?.stateOf(key) === 'pending');
+    if (pending.length === 0) return undefined;
+    const refusal = pending.map((key) => this.#registrar?.refusalOf(key)).find((each) => each !== undefined);
+    return `services not registered yet: ${pending.length}${refusal === undefined ? '' : `: ${refusal}`}`;
+  }
+
+  /** Whether the cluster has this service with the changes so far. */
+  async standingOf(id: string): Promise<Standing> {
+    const { clock, hostAddress, joined, table } = this.#options;
+    if (this.#isDue) await new Promise<void>((resolve) => clock.atTurnEnd(resolve));
+    const key = table.get(id)?.key;
+    const state = key === undefined ? 'pending' : this.#registrar?.stateOf(key);
+    if (state === 'registered') return { kind: 'registered' };
+    if (state === 'yielded') return { kind: 'refused', problem: 'another agent or process has registered its key' };
+    const refusal = this.#registrar?.refusalOf(key);
+    if (refusal !== undefined) return { kind: 'refused', problem: `the cluster refuses the agent: ${refusal}` };
+    if (this.#registrar?.leaseId === undefined)
+      return { kind: 'pending', problem: joined?.refusal ?? 'the agent does not reach the cluster' };
+    const homeless = key === undefined ? hostAddress.problem : undefined;
+    return homeless === undefined ? notYetRegistered : { kind: 'refused', problem: homeless };
   }
 
   close(): void {

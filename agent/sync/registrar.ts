@@ -16,6 +16,7 @@ import { runBounded } from '../../common/runtime/run-bounded.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
 import { sayGoodbye } from '../../registry/model/lease-announcement.ts';
 import { AuditSchedule } from './audit-schedule.ts';
+import { deniedKeyText } from './denied-key.ts';
 import type { DesiredRecords, RecordChanges } from './desired-records.ts';
 import { type LeaseJournal, noLeaseJournal } from './lease-journal.ts';
 import { LeaseRecordWriter } from './lease-record-writer.ts';
@@ -57,6 +58,8 @@ export interface RegistrarOptions {
   readonly merge?: MergeRecord;
   /** Called after each pass with the wanted keys that its user may not write. */
   readonly onDenied?: (keys: readonly string[]) => void;
+  /** Called instead of a log line if the cluster refuses this user; see `refusalOf`. */
+  readonly onRefused?: () => void;
   /** Called with each lease that the record for drains may use, and with undefined when it is lost. */
   readonly onLease?: ((leaseId: bigint | undefined) => void) | undefined;
 }
@@ -129,6 +132,7 @@ export class Registrar {
       written: this.#written,
       isReady: () => this.#leaseId !== undefined && this.#wantedRecords.all !== undefined,
       pass: () => this.#pass(this.#leaseId!, this.#wantedRecords.all!),
+      onRefused: options.onRefused,
       onFailure: () => {
         this.counters.failures++;
         this.#wantedRecords.touchAll();
@@ -145,7 +149,7 @@ export class Registrar {
       onTrouble: (error) => {
         this.#audits.hasten();
         this.#looksForFormer = true;
-        this.#loop.trouble('a problem with the lease; retrying', error.message);
+        this.#loop.trouble('a problem with the lease; retrying', error);
       },
     });
   }
@@ -163,6 +167,12 @@ export class Registrar {
     return known !== undefined && known.leaseId === this.#leaseId && known.essence === wanted?.essence
       ? 'registered'
       : 'pending';
+  }
+
+  /** Why the cluster refuses this key, or all keys of this user; undefined if it does not. */
+  refusalOf(key: string | undefined): string | undefined {
+    if (key !== undefined && this.#published.isDenied(key)) return deniedKeyText(key);
+    return this.#leaseId === undefined ? this.#loop.refusal : undefined;
   }
 
   /** Replaces all desired records. Takes effect as soon as there is a lease. */

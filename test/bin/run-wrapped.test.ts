@@ -9,7 +9,7 @@ import { startCoreNode } from '../cli/core-node.ts';
 
 /** Returns the exit code of node with this program, on a host whose settings are `file`. */
 function wrap(file: (path: string) => string, program: string): Promise<number> {
-  const shell = { env: {} } as ProcessShell;
+  const shell = { env: { CONSUL_HTTP_ADDR: '127.0.0.1:1' } } as unknown as ProcessShell;
   const flags = ['--service', 'web', '--port', '0', '--address', '127.0.0.1', '--log-level', 'fatal'];
   const argv = [...flags, '--', process.execPath, '-e', program];
   return runWrapped(argv, { shell, clock: realClock, random: systemRandom }, file);

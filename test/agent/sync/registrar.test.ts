@@ -741,3 +741,16 @@ test('a stop before the first pass removes the records of the last process, as a
   t.is(removal!.key.toString(), '/a');
   t.true(goodbye!.modRevision < removal!.modRevision);
 });
+
+test('a refused key that is not wanted any more is neither deleted nor repaired', async (t) => {
+  const { clock, cluster, start } = world();
+  const registrar = start();
+  cluster.refusedKeys.add('/b');
+  registrar.setDesired(records({ '/a': '1', '/b': '2' }));
+  await clock.runFor(1_000);
+  registrar.setDesired(records({ '/a': '1' }));
+  await clock.runFor(300_000);
+  t.like(registrar.counters, { deletes: 0, repairs: 0 });
+  t.deepEqual(cluster.contents(), ['/a=1']);
+  await stopped(clock, registrar);
+});

@@ -1,0 +1,181 @@
+// Publishes the instance of `rollcall run` through the agent of its host. It repeats one complete
+// report, so an agent that starts later or has lost its memory needs no steps of its own. One
+// request runs at a time.
+
+import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
+import { formatDuration } from '../../common/config/units.ts';
+import { withDeadline } from '../../common/runtime/at-most.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { randomMark } from '../../common/runtime/random.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { AgentFacts, RunReport } from '../api/run-messages.ts';
+import type { DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
+import type { LocalService } from '../state/local-service.ts';
+import { notYetRegistered, type Standing } from '../sync/standing.ts';
+import { AgentRefusal, type LocalAgent } from './local-agent.ts';
+import type { Publication, PublicationParts } from './publication.ts';
+
+/** Also with a long TTL, an agent that has forgotten the instance gets it back soon. */
+const reportPauseMsMax = 5_000;
+const reportsPerTtl = 3;
+/** While the instance is not registered. */
+const retryPauses = { minMs: 50, maxMs: 1_000 } as const;
+
+const homeless: Standing = { kind: 'pending', problem: 'the agent does not know the address of this host' };
+
+export interface AgentPublicationOptions extends PublicationParts, RoleEnvironment {
+  readonly agent: LocalAgent;
+  readonly ttlMs: number;
+  /** Until the address of the host is known, a process on loopback would seem reachable. */
+  readonly hasAddress: () => boolean;
+  /** Called with each answer. */
+  readonly onFacts: (facts: AgentFacts) => void;
+}
+
+export class AgentPublication implements Publication {
+  readonly #options: AgentPublicationOptions;
+  readonly #wrapper: string;
+  readonly #backoff: Backoff;
+  #standing = notYetRegistered;
+  /** The essence of the last report that was begun. */
+  #sent: string | undefined;
+  #sending: Promise<void> | undefined;
+  #next: Timer | undefined;
+  #onDrained: (() => void) | undefined;
+  #wasAccepted = false;
+  #isAgentSilent = false;
+  #isClosed = false;
+
+  constructor(options: AgentPublicationOptions) {
+    const { random } = options;
+    this.#options = options;
+    this.#wrapper = randomMark(random) + randomMark(random);
+    this.#backoff = createBackoff({ ...retryPauses, random });
+  }
+
+  get standing(): Standing {
+    return this.#standing.kind === 'registered' && this.#isOutdated() ? notYetRegistered : this.#standing;
+  }
+
+  get mayBeKnown(): boolean {
+    return this.#wasAccepted && this.#standing.kind !== 'refused';
+  }
+
+  update(): void {
+    if (!this.#isOutdated()) return;
+    this.#backoff.reset();
+    this.#send();
+  }
+
+  drain(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onDrained = resolve;
+      this.update();
+    });
+  }
+
+  async close(patienceMs: number): Promise<void> {
+    const { agent, clock, log } = this.#options;
+    this.#isClosed = true;
+    this.#next?.cancel();
+    if (this.#sent === undefined) return;
+    // A report that arrived after the removal would register the instance again.
+    const removed = Promise.resolve(this.#sending).then(() => agent.end(this.#wrapper));
+    await withDeadline(clock, patienceMs, removed).catch((error: unknown) => {
+      if (!this.#wasAccepted) return;
+      log.warn('could not deregister; the agent removes the instance by itself', { error: messageOf(error) });
+    });
+  }
+
+  #report(): Omit<RunReport, 'isFirst'> | undefined {
+    const [service] = this.#options.table.list();
+    if (service === undefined) return undefined;
+    const ttl = formatDuration(this.#options.ttlMs);
+    return {
+      service: fieldsOf(service.definition),
+      ttl,
+      ...checkOf(service),
+      isDraining: this.#onDrained !== undefined,
+    };
+  }
+
+  #isOutdated(): boolean {
+    return essenceOf(this.#report()) !== this.#sent;
+  }
+
+  #send(): void {
+    const { clock, ttlMs } = this.#options;
+    const report = this.#report();
+    if (report === undefined || this.#sending !== undefined || this.#isClosed) return;
+    this.#next?.cancel();
+    if (this.#standing.kind === 'registered' && this.#isOutdated()) this.#standing = notYetRegistered;
+    this.#sent = essenceOf(report);
+    this.#sending = this.#exchange({ ...report, isFirst: !this.#wasAccepted }).then(() => {
+      this.#sending = undefined;
+      if (this.#isClosed) return;
+      const isRegistered = this.standing.kind === 'registered';
+      if (isRegistered) this.#backoff.reset();
+      if (isRegistered) this.#onDrained?.();
+      const pauseMs = Math.min(ttlMs / reportsPerTtl, isRegistered ? reportPauseMsMax : this.#backoff.nextMs());
+      this.#next = clock.after(pauseMs, () => this.#send());
+      this.update();
+      // While an agent restarts, the cluster keeps its instances: nothing can be said about them.
+      if (!this.#isAgentSilent) this.#options.onChange();
+    });
+  }
+
+  /** Never rejects. */
+  async #exchange(report: RunReport): Promise<void> {
+    const { agent, hasAddress, log, onFacts } = this.#options;
+    try {
+      const isReport = hasAddress();
+      const answer = isReport
+        ? await agent.report(this.#wrapper, report)
+        : { ...(await agent.facts()), standing: homeless };
+      if (this.#isAgentSilent) log.info('the agent answers', { agent: agent.url });
+      this.#wasAccepted ||= isReport;
+      this.#isAgentSilent = false;
+      this.#standing = isReport || answer.address === '' ? answer.standing : notYetRegistered;
+      onFacts(answer);
+    } catch (error) {
+      if (error instanceof AgentRefusal) {
+        this.#isAgentSilent = false;
+        this.#standing = { kind: 'refused', problem: error.message };
+        return;
+      }
+      if (!this.#isAgentSilent && !this.#isClosed) {
+        log.warn('the agent does not answer; retrying', { agent: agent.url, error: messageOf(error) });
+      }
+      this.#isAgentSilent = true;
+      this.#standing = { kind: 'pending', problem: `the agent at ${agent.url} does not answer` };
+    }
+  }
+}
+
+/** Another wording of the check's output can wait for the next regular report. */
+function essenceOf(report: Omit<RunReport, 'isFirst'> | undefined): string | undefined {
+  return report && JSON.stringify({ ...report, check: [report.check?.status, Boolean(report.check?.output)] });
+}
+
+function fieldsOf(definition: ServiceDefinition): DefinitionFields {
+  const { service, id, address, port, tags, meta, weight, priority, zone, dropExpired } = definition;
+  return {
+    service,
+    id,
+    address,
+    port: port || undefined,
+    tags,
+    meta,
+    weight,
+    priority,
+    zone,
+    drop_expired: dropExpired,
+  };
+}
+
+/** The check does not run before the address of the host is known. */
+function checkOf({ checks, definition, status }: LocalService): Pick<RunReport, 'check'> {
+  const [check] = definition.checks;
+  return check === undefined ? {} : { check: { name: check.name, status, output: checks[0]?.state.summary ?? '' } };
+}

@@ -1,0 +1,103 @@
+// Adapter: the requests of `rollcall run` to the agent of its host.
+
+import { request } from 'node:http';
+import { connect } from 'node:net';
+import type { EndpointAddress } from '../../common/client/endpoint-address.ts';
+import { printableLine } from '../../common/printable-text.ts';
+import { type ClientTls, connectTls } from '../../common/tls/client-tls.ts';
+import { type AgentFacts, type RunAnswer, type RunReport, runPath } from '../api/run-messages.ts';
+import { isMapping } from '../definitions/field-reader.ts';
+
+const timeoutMs = 2_000;
+const answerBytesMax = 64 * 1024;
+const reasonCharsMax = 300;
+
+/** The agent has answered, and will answer the same until somebody acts. */
+export class AgentRefusal extends Error {}
+
+/** Its methods reject with an AgentRefusal, or with another error if there is no answer. */
+export interface LocalAgent {
+  readonly url: string;
+  facts(): Promise<AgentFacts>;
+  report(wrapper: string, report: RunReport): Promise<RunAnswer>;
+  end(wrapper: string): Promise<void>;
+}
+
+export interface AgentPlace {
+  readonly address: EndpointAddress;
+  /** Empty for none. */
+  readonly token: string;
+  /** Undefined for an address without TLS. */
+  readonly tls: ClientTls | undefined;
+}
+
+export function localAgent(place: AgentPlace): LocalAgent {
+  const { url } = place.address;
+  const stranger = (): Error => new AgentRefusal(`${url} is not an agent of Rollcall, or one of an older release`);
+  const ask = async (question: Question): Promise<string> => {
+    const { status, text } = await exchange(place, question);
+    if (status === 200) return text;
+    if (status === 404 || status === 405) throw stranger();
+    const reason = printableLine(text.trim().slice(0, reasonCharsMax));
+    if (status >= 500 || status === 408) throw new Error(`HTTP ${status}: ${reason}`);
+    const advice = status === 403 ? '; give a token that may write with --agent-token-file or CONSUL_HTTP_TOKEN' : '';
+    throw new AgentRefusal(`the agent at ${url} refuses it: ${reason}${advice}`);
+  };
+  const askFacts = async (question: Question): Promise<AgentFacts & { readonly standing?: unknown }> => {
+    const answer = parsed(await ask(question));
+    if (!isMapping(answer) || typeof answer.node !== 'string' || typeof answer.address !== 'string') throw stranger();
+    return { ...answer, node: answer.node, address: answer.address, usesCredentials: answer.usesCredentials === true };
+  };
+  return {
+    url,
+    facts: () => askFacts({ method: 'GET', path: runPath }),
+    async report(wrapper, report) {
+      const answer = await askFacts({ method: 'PUT', path: `${runPath}/${wrapper}`, body: JSON.stringify(report) });
+      if (!isMapping(answer.standing)) throw stranger();
+      return answer as RunAnswer;
+    },
+    end: async (wrapper) => void (await ask({ method: 'DELETE', path: `${runPath}/${wrapper}` })),
+  };
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+interface Question {
+  readonly method: string;
+  readonly path: string;
+  readonly body?: string;
+}
+
+function exchange(
+  { address, tls, token }: AgentPlace,
+  { body, method, path }: Question,
+): Promise<{ readonly status: number; readonly text: string }> {
+  const { authority, host, port } = address;
+  const place = address.path === undefined ? { host, port } : { path: address.path };
+  return new Promise((resolve, reject) => {
+    const outgoing = request({
+      method,
+      path,
+      headers: { host: authority, ...(token === '' ? {} : { 'x-consul-token': token }) },
+      createConnection: () => (tls === undefined ? connect(place) : connectTls(place, host, tls, 'http/1.1')),
+    });
+    const timer = setTimeout(() => outgoing.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
+    outgoing.once('close', () => clearTimeout(timer)).on('error', reject);
+    outgoing.once('response', (response) => {
+      let text = '';
+      response.setEncoding('utf8').on('error', reject);
+      response.on('data', (chunk: string) => {
+        text += chunk;
+        if (text.length > answerBytesMax) outgoing.destroy(new Error('the answer is too long'));
+      });
+      response.once('end', () => resolve({ status: response.statusCode ?? 0, text }));
+    });
+    outgoing.end(body);
+  });
+}

@@ -1,0 +1,117 @@
+// A permission is one range of keys, so "any service, but only my instances" cannot be granted in
+// advance. When the cluster denies a write to this host's own instances, the host asks for the right
+// to those services, and writes once more.
+
+import type { MaybePromise } from '../../common/api/call.ts';
+import { isApiError } from '../../common/api/errors.ts';
+import type { TxnRequest } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { withCalls } from '../../common/client/with-calls.ts';
+import type { RightsAnswer } from '../../common/join/join-routes.ts';
+import type { Logger } from '../../common/log.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { keyOfDrained } from '../../registry/model/drained-instances.ts';
+import { parseKey } from '../../registry/model/key-layout.ts';
+
+export interface RightsOptions {
+  readonly node: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly ask: (services: readonly string[]) => Promise<RightsAnswer>;
+}
+
+export const notAllowedText = 'the join token of this host does not allow this service';
+
+/** Their names fit one request. */
+const batchMax = 100;
+const answersMax = 10_000;
+const aheadAttemptsMax = 5;
+const aheadPauseMs = 5_000;
+
+/** The same client. */
+export function withRightsOnDemand<Client extends Service>(client: Client, options: RightsOptions): Client {
+  const rights = new Rights(options);
+  return withCalls(client, {
+    put: (request, call) => rights.run([request.key], () => client.put(request, call)),
+    deleteRange: (request, call) => rights.run([request.key], () => client.deleteRange(request, call)),
+    txn: (request, call) => rights.run(writtenKeys(request), () => client.txn(request, call)),
+  });
+}
+
+class Rights {
+  readonly #options: RightsOptions;
+  /** By service. What the token allows does not change while the process runs. */
+  readonly #answers = new Map<string, 'asked' | 'refused'>();
+  /** The services for the next request, which begins when the last one has ended. */
+  #next: { readonly services: Set<string>; readonly done: Promise<void> } | undefined;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(options: RightsOptions) {
+    this.#options = options;
+  }
+
+  async run<T>(keys: readonly Buffer[], write: () => MaybePromise<T>): Promise<T> {
+    const services = keys.flatMap((key) => this.#serviceOf(key.toString()));
+    try {
+      const result = await write();
+      for (const service of services) if (!this.#answers.has(service)) this.#askAhead(service);
+      return result;
+    } catch (error) {
+      if (!isApiError(error, 'permissionDenied')) throw error;
+      const hopeful = (): string[] => services.filter((service) => this.#answers.get(service) !== 'refused');
+      await Promise.all(hopeful().map((service) => this.#ask(service)));
+      if (hopeful().length === 0) throw error;
+      return write();
+    }
+  }
+
+  /**
+   * Authentication may be off. When it is enabled, a lease with a key that this host may not write
+   * could not be renewed any more.
+   */
+  #askAhead(service: string, attemptsLeft = aheadAttemptsMax): void {
+    this.#answers.set(service, 'asked');
+    this.#ask(service).catch(() => {
+      if (attemptsLeft > 1) this.#options.clock.after(aheadPauseMs, () => this.#askAhead(service, attemptsLeft - 1));
+      else this.#answers.delete(service);
+    });
+  }
+
+  /** Empty unless it is an instance of this host, or its drain mark. */
+  #serviceOf(key: string): string[] {
+    const parsed = parseKey(keyOfDrained(key) ?? key);
+    return parsed.kind === 'instance' && parsed.id.startsWith(`${this.#options.node}~`) ? [parsed.service] : [];
+  }
+
+  #ask(service: string): Promise<void> {
+    if (this.#next === undefined || this.#next.services.size >= batchMax) {
+      const services = new Set<string>();
+      const done = this.#last.then(() => this.#send(services));
+      this.#next = { services, done };
+      // The writes that wait for `done` get its error.
+      this.#last = done.catch(() => {});
+    }
+    this.#next.services.add(service);
+    return this.#next.done;
+  }
+
+  async #send(services: ReadonlySet<string>): Promise<void> {
+    const { ask, log } = this.#options;
+    if (this.#next?.services === services) this.#next = undefined;
+    const { allowed, refused } = await ask([...services]);
+    if (this.#answers.size > answersMax) this.#answers.clear();
+    for (const service of services) {
+      const answer = refused.includes(service) ? 'refused' : 'asked';
+      if (answer === 'refused' && this.#answers.get(service) !== answer) {
+        log.warn(notAllowedText, { service, allowed: allowed.join() });
+      }
+      this.#answers.set(service, answer);
+    }
+  }
+}
+
+function writtenKeys({ failure, success }: TxnRequest): Buffer[] {
+  return [...success, ...failure].flatMap(({ requestDeleteRange, requestPut, requestTxn }) =>
+    requestTxn === undefined ? ((requestPut ?? requestDeleteRange)?.key ?? []) : writtenKeys(requestTxn),
+  );
+}

@@ -1,0 +1,191 @@
+// Opens what `rollcall run` registers with: the cluster, or the agent of its host. Either one also
+// tells the address of the host. exec/choose-way.ts decides which.
+
+import { RangeRequest } from '../common/api/generated/messages.ts';
+import { type EndpointAddress, parseEndpoint } from '../common/client/endpoint-address.ts';
+import { OpenSockets } from '../common/client/open-sockets.ts';
+import { outgoingCall } from '../common/client/outgoing-call.ts';
+import { createRoleClient } from '../common/client/role-client.ts';
+import { isLoopback } from '../common/config/host-port.ts';
+import type { OptionValues } from '../common/config/option.ts';
+import { readSecretLine } from '../common/files/user-file.ts';
+import { chosenAddress, followHostAddress, type HostAddress } from '../common/host/host-address.ts';
+import { hostNetwork } from '../common/host/host-network.ts';
+import { silentLogger } from '../common/log.ts';
+import { messageOf } from '../common/runtime/error-text.ts';
+import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
+import { readClientTls } from '../common/tls/client-tls.ts';
+import { withFormatGuard } from '../registry/model/format-guard.ts';
+import { keeperKey } from '../registry/model/keeper-keys.ts';
+import type { AgentFacts } from './api/run-messages.ts';
+import { AgentPublication } from './exec/agent-publication.ts';
+import { chooseWay, type HostSecurity, type WayEvidence } from './exec/choose-way.ts';
+import { LeasePublication } from './exec/lease-publication.ts';
+import { type LocalAgent, localAgent } from './exec/local-agent.ts';
+import type { Publication, PublicationParts } from './exec/publication.ts';
+import type { Identity } from './identity.ts';
+import { defaultAgent, type options } from './run-options.ts';
+
+const clusterProbeMs = 500;
+
+type RunValues = OptionValues<typeof options>;
+
+/** What the flags, the variables and the settings of the host say besides the values. */
+export interface RunSurroundings {
+  readonly named: WayEvidence['named'];
+  readonly host: HostSecurity;
+  /** The variable CONSUL_HTTP_ADDR, or empty. */
+  readonly consulAddress: string;
+  /** Why the settings of the host are not used. That matters only without the agent. */
+  readonly settingsProblem: string | undefined;
+}
+
+export interface RunTarget {
+  readonly node: string;
+  readonly hostAddress: HostAddress;
+  /** The address is still being looked for, and may be known in a moment. */
+  readonly seeksAddress: boolean;
+  readonly usesAgent: boolean;
+  publish(parts: PublicationParts): Publication;
+  close(): Promise<void>;
+}
+
+interface TargetParts {
+  readonly values: RunValues;
+  readonly identity: Identity;
+  readonly environment: RoleEnvironment;
+}
+
+/** Neither has to answer. Rejects with a UsageError or StartError for invalid settings. */
+export async function openTarget(parts: TargetParts, surroundings: RunSurroundings): Promise<RunTarget> {
+  const { environment, values } = parts;
+  let opened: LocalAgent | undefined;
+  const agent = (): LocalAgent => (opened ??= openAgentLink(values, surroundings));
+  const way = await chooseWay({
+    ...surroundings,
+    node: values.node,
+    askAgent: () =>
+      agent()
+        .facts()
+        .catch(() => undefined),
+    isClusterOpen: () => isClusterOpen(parts),
+  });
+  if (way.kind === 'agent') return agentTarget(parts, agent(), way.facts);
+  if (surroundings.settingsProblem !== undefined) environment.log.warn(surroundings.settingsProblem);
+  return clusterTarget(parts);
+}
+
+function clusterTarget({ environment, identity: { address, node }, values }: TargetParts): RunTarget {
+  const sockets = new OpenSockets();
+  const client = withFormatGuard(createRoleClient(values, environment, { sockets }), environment);
+  const hostAddress =
+    address === undefined
+      ? followHostAddress({ ...environment, client, sockets, network: hostNetwork, flag: '--address' })
+      : chosenAddress(address);
+  const { dropExpired, leaseTtl: leaseTtlMs } = values;
+  const hasUser = values.user !== '';
+  return {
+    node,
+    hostAddress,
+    seeksAddress: true,
+    usesAgent: false,
+    publish: (parts) =>
+      new LeasePublication({ ...environment, ...parts, client, node, leaseTtlMs, dropExpired, hasUser }),
+    close() {
+      hostAddress.close();
+      return client.close();
+    },
+  };
+}
+
+function agentTarget(
+  { environment, identity, values }: TargetParts,
+  agent: LocalAgent,
+  first: AgentFacts | undefined,
+): RunTarget {
+  const { log } = environment;
+  const listeners: (() => void)[] = [];
+  let current = identity.address;
+  let hasWarned = false;
+  const onFacts = ({ address, node }: AgentFacts): void => {
+    if (values.node !== '' && values.node !== node && !hasWarned) {
+      hasWarned = true;
+      log.warn(`--node has no effect: the agent registers the instance on its own node, ${node}`);
+    }
+    if (identity.address !== undefined || address === '' || address === current) return;
+    current = address;
+    for (const listener of listeners) listener();
+  };
+  log.info('registering through the agent', { agent: agent.url });
+  if (first !== undefined) onFacts(first);
+  return {
+    node: first?.node ?? identity.node,
+    hostAddress: {
+      get current() {
+        return current;
+      },
+      problem: undefined,
+      onChange: (listener) => void listeners.push(listener),
+      close: () => {},
+    },
+    seeksAddress: false,
+    usesAgent: true,
+    publish: (parts) =>
+      new AgentPublication({
+        ...environment,
+        ...parts,
+        agent,
+        ttlMs: values.leaseTtl,
+        hasAddress: () => current !== undefined,
+        onFacts,
+      }),
+    close: async () => {},
+  };
+}
+
+function openAgentLink(values: RunValues, { consulAddress }: RunSurroundings): LocalAgent {
+  const address =
+    values.agent === '' ? (ownAgentAt(consulAddress) ?? parseEndpoint(defaultAgent)) : named(values.agent);
+  const token = values.agentTokenFile === '' ? values.agentToken : readToken(values.agentTokenFile);
+  if (/[^ -~]/.test(token)) throw new UsageError("the agent's token may only have printable ASCII characters");
+  return localAgent({ address, token, tls: address.scheme === 'https' ? readClientTls(values) : undefined });
+}
+
+function named(text: string): EndpointAddress {
+  try {
+    return parseEndpoint(text);
+  } catch (error) {
+    throw new UsageError(`--agent: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** The variable may be meant for a Consul elsewhere, which must not get in the way. */
+function ownAgentAt(text: string): EndpointAddress | undefined {
+  try {
+    const address = parseEndpoint(text);
+    return address.host === 'localhost' || isLoopback(address.host) ? address : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function readToken(path: string): string {
+  try {
+    return readSecretLine(path);
+  } catch (error) {
+    throw new UsageError(`--agent-token-file ${path}: cannot be read: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+async function isClusterOpen({ environment, values }: TargetParts): Promise<boolean> {
+  const client = createRoleClient(values, { ...environment, log: silentLogger }, { follow: false });
+  try {
+    const request = RangeRequest.create({ key: Buffer.from(keeperKey()), serializable: true });
+    await client.range(request, outgoingCall({ timeoutMs: clusterProbeMs }));
+    return true;
+  } catch {
+    return false;
+  } finally {
+    await client.close();
+  }
+}

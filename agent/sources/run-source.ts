@@ -1,0 +1,127 @@
+// Turns the reports of `rollcall run` into a registration of the API with two TTL checks. One shows
+// that the wrapper lives, and removes the service once it has been silent for long. The other
+// repeats the wrapper's own check, which may fail for any time without removing it.
+
+import { formatDuration } from '../../common/config/units.ts';
+import { holderText } from '../../registry/model/holder-text.ts';
+import { checkStatuses } from '../../registry/model/instance.ts';
+import { requestSource } from '../api/consul-registration.ts';
+import { Refusal } from '../api/refusal.ts';
+import type { RunReport } from '../api/run-messages.ts';
+import { FieldReader, formatProblem, isMapping } from '../definitions/field-reader.ts';
+import { readService } from '../definitions/read-service.ts';
+import { deregisterAfterMinMs, type ServiceDefinition } from '../definitions/service-definition.ts';
+import type { Registered } from '../state/row.ts';
+import type { ServiceTable } from '../state/service-table.ts';
+import type { Publisher } from '../sync/publisher.ts';
+import type { Standing } from '../sync/standing.ts';
+import type { ApiSource } from './api-source.ts';
+
+const drainReason = 'rollcall run is stopping the process';
+const wrapperPattern = /^[a-z0-9]{1,64}$/;
+const aliveCheckPattern = /^run:[a-z0-9]+$/;
+
+export interface RunSourceOptions {
+  readonly table: ServiceTable;
+  readonly registrations: ApiSource;
+  readonly publisher: Publisher;
+  readonly node: string;
+}
+
+export class RunSource {
+  readonly #options: RunSourceOptions;
+
+  constructor(options: RunSourceOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects with a Refusal. It does not wait for the disk: the next report repeats everything. */
+  async report(wrapper: string, body: unknown): Promise<Standing> {
+    const { node, publisher, registrations, table } = this.#options;
+    const aliveId = aliveCheckId(wrapper);
+    const report = readReport(body);
+    const api = registrationOf(report, { aliveId, node });
+    const { id } = api.definition;
+    const own = this.#serviceOf(aliveId);
+    if (own !== undefined && own !== id) throw new Refusal(409, `this wrapper has registered the id "${own}"`);
+    if (own === undefined && !report.isFirst && this.#isTaken(id)) {
+      throw new Refusal(409, `another process has registered the id "${id}"; give each one an --id of its own`);
+    }
+    if (JSON.stringify(table.row(id).api?.fields) !== JSON.stringify(api.fields)) {
+      table.submit(id, { kind: 'register', api, renews: new Set() });
+    }
+    const { check, isDraining } = report;
+    // The store logs what it cannot save.
+    void Promise.allSettled([
+      registrations.report(aliveId, 'passing', ''),
+      check && registrations.report(`${aliveId}:check`, check.status, check.output),
+    ]);
+    // A maintenance that somebody else has begun stays as it is.
+    const { maintenance } = table.row(id);
+    if (isDraining ? maintenance === undefined : maintenance?.reason === drainReason) {
+      table.submit(id, { kind: 'maintenance', reason: isDraining ? drainReason : undefined });
+    }
+    const standing = await publisher.standingOf(id);
+    const withheld = standing.kind === 'registered' ? this.#withheld(id) : undefined;
+    return withheld === undefined ? standing : { kind: 'registered', withheld };
+  }
+
+  /** Does nothing if another process has taken the id. */
+  async end(wrapper: string): Promise<void> {
+    const { node, registrations } = this.#options;
+    const id = this.#serviceOf(aliveCheckId(wrapper));
+    if (id === undefined) return;
+    await registrations.deregister(id, { by: holderText({ node, holder: 'run' }), why: 'its process has ended' });
+  }
+
+  #serviceOf(aliveId: string): string | undefined {
+    return this.#options.table.checks(aliveId).at(-1)?.service?.definition.id;
+  }
+
+  /** A wrapper that has gone silent has no claim to its id. */
+  #isTaken(id: string): boolean {
+    const service = this.#options.table.get(id);
+    const alive = service?.checks.find(({ definition }) => aliveCheckPattern.test(definition.id));
+    return service !== undefined && alive?.state.status !== 'critical';
+  }
+
+  #withheld(id: string): string | undefined {
+    const { table } = this.#options;
+    const service = table.get(id);
+    if (service?.maintenance !== undefined) return 'it is in maintenance';
+    const ofNode = table.nodeReports.find(({ status }) => status !== 'passing');
+    if (ofNode !== undefined) return `its node is ${ofNode.status}: ${ofNode.name}`;
+    return service?.status === 'passing' ? undefined : 'one of its checks fails';
+  }
+}
+
+function aliveCheckId(wrapper: string): string {
+  if (wrapperPattern.test(wrapper)) return `run:${wrapper}`;
+  throw new Refusal(400, 'the name of a wrapper has up to 64 small letters and digits');
+}
+
+/** `registrationOf` validates the service and the TTL. */
+function readReport(body: unknown): RunReport {
+  const { service, check, ttl, isDraining, isFirst } = isMapping(body) ? body : {};
+  const isCheck =
+    check === undefined ||
+    (isMapping(check) && checkStatuses.some((it) => it === check.status) && typeof check.output === 'string');
+  const areFlags = typeof isDraining === 'boolean' && typeof isFirst === 'boolean';
+  if (isMapping(service) && typeof ttl === 'string' && isCheck && areFlags) return body as RunReport;
+  throw new Refusal(400, `${requestSource}: expected a report of "rollcall run"`);
+}
+
+function registrationOf(
+  { check, service, ttl }: RunReport,
+  { aliveId, node }: { readonly aliveId: string; readonly node: string },
+): Registered<ServiceDefinition> {
+  const checks = [
+    { id: aliveId, name: 'rollcall run', ttl, deregister_critical_after: formatDuration(deregisterAfterMinMs) },
+    ...(check === undefined ? [] : [{ id: `${aliveId}:check`, name: check.name, ttl }]),
+  ];
+  const fields = { ...service, checks };
+  const reader = new FieldReader(requestSource);
+  const definition = readService(fields, [], reader, { node, lenientNames: true });
+  if (definition === undefined) throw new Refusal(400, reader.problems.map(formatProblem).join('\n'));
+  return { fields, definition };
+}
