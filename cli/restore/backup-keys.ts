@@ -1,0 +1,131 @@
+// The keys of a snapshot file at its newest revision. The first pass checks the whole file, and
+// keeps a digest of each value. The second pass reads the values that are needed, so memory grows
+// with the number of keys, and not with their values.
+
+import { KeyValue } from '../../common/api/generated/messages.ts';
+import { BoltReader, type BoltRow } from '../../common/bbolt/bolt-reader.ts';
+import type { RandomAccess } from '../../common/bbolt/random-access.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { buckets, decodeRevision, metaKeys } from '../../common/snapshot/etcd-schema.ts';
+import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity-hash.ts';
+import { storageRefusal } from '../../common/snapshot/storage-version.ts';
+import { decode } from '../../common/wire/protobuf/codec.ts';
+import { formatKey, formatRefusal } from '../../registry/model/key-format.ts';
+import type { KeyBudget } from './key-budget.ts';
+import { digestOf, isCoordination, type Saved, savedState } from './key-rules.ts';
+
+export interface BackupKey {
+  readonly saved: Saved;
+  /** The position of its newest change among the rows of the file. */
+  readonly position: number;
+  readonly valueBytes: number;
+}
+
+export interface BackupOptions {
+  /** In latin1. */
+  readonly prefix: string;
+  readonly budget: KeyBudget;
+  /** Gets the number of changes that have been read. */
+  readonly onProgress: (changes: number) => void;
+}
+
+interface Change {
+  /** In latin1. */
+  readonly key: string;
+  readonly kv: KeyValue;
+  readonly isDeletion: boolean;
+  readonly position: number;
+}
+
+export class BackupKeys {
+  /** The keys with the prefix, except those for coordination. */
+  readonly keys: ReadonlyMap<string, BackupKey>;
+  readonly #file: RandomAccess;
+
+  /** Rejects if the file is damaged, is not a snapshot, or has a newer format. */
+  static async read(file: RandomAccess, options: BackupOptions): Promise<BackupKeys> {
+    if (!hasHash(file.size)) throw new Error(`${file.name} has no hash: it is cut short, or not from "snapshot save"`);
+    await checkHash(file).catch((error: unknown) => {
+      throw new Error(`${file.name} is damaged: ${messageOf(error)}`, { cause: error });
+    });
+    await checkOtherBuckets(file);
+    return new BackupKeys(file, await newestKeys(file, options));
+  }
+
+  private constructor(file: RandomAccess, keys: ReadonlyMap<string, BackupKey>) {
+    this.#file = file;
+    this.keys = keys;
+  }
+
+  /** Yields the newest values of the wanted keys, in the order in which they were written. */
+  async *values(wanted: { has(key: string): boolean }): AsyncGenerator<readonly [string, Buffer]> {
+    for await (const { key, kv, position } of changesOf(this.#file)) {
+      const known = this.keys.get(key);
+      if (known?.position !== position || !wanted.has(key)) continue;
+      if (known.saved.kind !== 'value' || known.saved.digest !== digestOf(key, kv.value)) {
+        throw new Error(`${this.#file.name} has changed since it was checked`);
+      }
+      // A copy, so that a small value does not keep a window of the file in memory.
+      yield [key, Buffer.from(kv.value)];
+    }
+  }
+}
+
+async function checkOtherBuckets(file: RandomAccess): Promise<void> {
+  const reader = await BoltReader.open(withoutHash(file));
+  for (const bucket of await reader.buckets()) {
+    const name = bucket.name.toString('latin1');
+    if (name === buckets.key) continue;
+    for await (const rows of reader.rows(bucket)) {
+      if (name !== buckets.meta) continue;
+      const version = rows.find(({ key }) => key.toString('latin1') === metaKeys.storageVersion);
+      const refusal = storageRefusal(file.name, version?.value);
+      if (refusal !== undefined) throw new Error(refusal);
+    }
+  }
+}
+
+async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<Map<string, BackupKey>> {
+  const { prefix, budget, onProgress } = options;
+  const keys = new Map<string, BackupKey>();
+  const keyOfFormat = formatKey();
+  let hasNewerFormat = false;
+  for await (const { key, kv, isDeletion, position } of changesOf(file)) {
+    onProgress(position);
+    if (key === keyOfFormat) hasNewerFormat = !isDeletion && formatRefusal(kv) !== undefined;
+    if (!key.startsWith(prefix) || isCoordination(key)) continue;
+    if (keys.delete(key)) budget.release(key);
+    if (isDeletion) continue;
+    budget.take(key);
+    keys.set(key, { saved: savedState(key, kv), position, valueBytes: kv.value.length });
+  }
+  if (hasNewerFormat) throw new Error(`the keys in ${file.name} have a newer format: restore it with a newer rollcall`);
+  return keys;
+}
+
+/** All puts and deletions, the oldest first. */
+async function* changesOf(file: RandomAccess): AsyncGenerator<Change> {
+  const reader = await BoltReader.open(withoutHash(file));
+  const bucket = (await reader.buckets()).find(({ name }) => name.toString('latin1') === buckets.key);
+  if (bucket === undefined) throw new Error(`${file.name} is not an etcd snapshot: it has no bucket "${buckets.key}"`);
+  let position = 0;
+  for await (const rows of reader.rows(bucket)) {
+    for (const row of rows) {
+      // etcdutl's --bump-revision records the new revision as a row without a key.
+      if (row.value.length > 0) yield changeOf(file.name, row, ++position);
+    }
+  }
+}
+
+function changeOf(file: string, row: BoltRow, position: number): Change {
+  const revision = decodeRevision(row.key);
+  if (revision === undefined) throw new Error(`${file}: bucket "key": ${row.key.toString('hex')} is not a revision`);
+  let kv: KeyValue;
+  try {
+    kv = decode(KeyValue, row.value);
+  } catch (error) {
+    throw new Error(`${file}: revision ${revision.main}: ${messageOf(error)}`, { cause: error });
+  }
+  if (kv.key.length === 0) throw new Error(`${file}: revision ${revision.main} changes a key without a name`);
+  return { key: kv.key.toString('latin1'), kv, isDeletion: revision.tombstone, position };
+}

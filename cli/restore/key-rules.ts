@@ -1,0 +1,97 @@
+// Decides what an online restore does with one key, given its state in the backup and in the
+// cluster. Keys are texts in latin1, which keeps every byte and their order. Pure.
+
+import { createHash } from 'node:crypto';
+import type { KeyValue } from '../../common/api/generated/messages.ts';
+import { readersPrefix } from '../../registry/catalog/reader-presence.ts';
+import { journalPrefix } from '../../registry/journal/journal-batch.ts';
+import { joinPrefix } from '../../registry/model/join-records.ts';
+import { registryPrefix } from '../../registry/model/keeper-keys.ts';
+import { type KeyLayout, nodesPrefix, servicesPrefix } from '../../registry/model/key-layout.ts';
+import { readStoredValue, storedValue } from '../../registry/model/kv-entry.ts';
+import { dataPrefix, kvPrefix } from '../../registry/model/kv-layout.ts';
+
+/** Old records of tokens and joined machines would undo revocations. */
+const coordinationPrefixes: readonly string[] = [registryPrefix(), journalPrefix(), readersPrefix(), joinPrefix];
+
+/**
+ * Consul's clients give these flags to the keys of a semaphore (`SemaphoreFlagValue`). One of them
+ * lists the holders, and has no session itself.
+ */
+const semaphoreFlags = 0xe0f6_9a2b_aa41_4de0n;
+
+type Row = Pick<KeyValue, 'value' | 'lease' | 'modRevision'>;
+
+/** A key in the backup. `transient`: it would have ended with its lease or session. */
+export type Saved = { readonly kind: 'transient' } | { readonly kind: 'value'; readonly digest: string };
+
+export interface Write {
+  readonly action: 'create' | 'replace' | 'delete';
+  readonly key: string;
+  /** The revision of the key that the decision is based on; 0 if it was absent. */
+  readonly modRevision: number;
+  /** How often an entry of Consul's KV has been locked; 0 for other keys. */
+  readonly lockIndex: number;
+}
+
+/** `equal`: it has the value of the backup. `inUse`: it differs, but has a lease or a lock. */
+export type Decision = Write | { readonly action: 'equal' | 'inUse' | 'ignore' };
+
+export interface KeyStates {
+  readonly saved: Saved | undefined;
+  readonly current: Row | undefined;
+  readonly isRegistration: boolean;
+}
+
+/** Whether the key describes the running cluster, so that an older value would be false. */
+export function isCoordination(key: string): boolean {
+  if (key.startsWith(kvPrefix)) return !key.startsWith(dataPrefix);
+  return coordinationPrefixes.some((prefix) => key.startsWith(prefix));
+}
+
+/** Whether all keys with this prefix are for coordination. */
+export function hasOnlyCoordination(prefix: string): boolean {
+  return isCoordination(prefix) && !dataPrefix.startsWith(prefix);
+}
+
+/** The prefixes of instances and nodes, in our layout and in those of other systems. */
+export function registrationPrefixes(foreign: readonly KeyLayout[]): readonly string[] {
+  return [servicesPrefix(), nodesPrefix(), ...foreign.map(({ prefix }) => Buffer.from(prefix).toString('latin1'))];
+}
+
+export function savedState(key: string, { value, lease }: Row): Saved {
+  const entry = key.startsWith(dataPrefix) ? readStoredValue(value) : undefined;
+  const isTransient = lease !== 0n || entry?.holder?.behavior === 'delete' || entry?.flags === semaphoreFlags;
+  return isTransient ? { kind: 'transient' } : { kind: 'value', digest: digestOf(key, value) };
+}
+
+export function decide(key: string, { saved, current, isRegistration }: KeyStates): Decision {
+  if (saved?.kind === 'transient') return { action: 'ignore' };
+  if (current === undefined) {
+    return saved === undefined ? { action: 'ignore' } : { action: 'create', key, modRevision: 0, lockIndex: 0 };
+  }
+  const entry = key.startsWith(dataPrefix) ? readStoredValue(current.value) : undefined;
+  const isInUse = current.lease !== 0n || entry?.holder !== undefined || entry?.flags === semaphoreFlags;
+  const basis = { key, modRevision: current.modRevision, lockIndex: entry?.lockIndex ?? 0 };
+  if (saved === undefined) return isInUse || isRegistration ? { action: 'ignore' } : { action: 'delete', ...basis };
+  if (saved.digest === digestOf(key, current.value)) return { action: 'equal' };
+  return isInUse ? { action: 'inUse' } : { action: 'replace', ...basis };
+}
+
+/**
+ * The bytes to store for a value of the backup. An entry of Consul's KV comes back without its
+ * lock, and its count of locks never decreases, because clients use it for fencing.
+ */
+export function restoredValue({ key, lockIndex }: Write, saved: Buffer): Buffer {
+  if (!key.startsWith(dataPrefix)) return saved;
+  const entry = readStoredValue(saved);
+  return storedValue({ ...entry, lockIndex: Math.max(entry.lockIndex, lockIndex), holder: undefined });
+}
+
+/** Covers what a restore brings back: of an entry of Consul's KV, only value and flags. */
+export function digestOf(key: string, value: Buffer): string {
+  const content = key.startsWith(dataPrefix)
+    ? storedValue({ ...readStoredValue(value), lockIndex: 0, holder: undefined })
+    : value;
+  return createHash('sha256').update(content).digest('binary');
+}

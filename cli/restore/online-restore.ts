@@ -1,0 +1,112 @@
+// `snapshot restore --online`: checks the file, compares it with the cluster, says what will change,
+// asks at a terminal, and writes. It keeps no state of its own: a second run finds the differences
+// that are left.
+
+import { openFileAccess } from '../../common/bbolt/file-access.ts';
+import type { RandomAccess } from '../../common/bbolt/random-access.ts';
+import { silentLogger } from '../../common/log.ts';
+import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
+import { withFormatGuard } from '../../registry/model/format-guard.ts';
+import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
+import { bytesOf } from '../format/byte-text.ts';
+import { goQuote } from '../format/go-quote.ts';
+import { createLineReader } from '../line-reader.ts';
+import { unsupported } from '../printers/printer.ts';
+import { isTerminal } from '../secret-prompt.ts';
+import type { Session } from '../session.ts';
+import { BackupKeys } from './backup-keys.ts';
+import { ClusterKeys } from './cluster-keys.ts';
+import { KeyBudget } from './key-budget.ts';
+import { hasOnlyCoordination, registrationPrefixes } from './key-rules.ts';
+import { PlanWriter } from './plan-writer.ts';
+import { ProgressReport } from './progress-report.ts';
+import { planRestore, type RestorePlan } from './restore-plan.ts';
+import { outcomeLines, outcomeProblem, planLines } from './restore-text.ts';
+
+export interface OnlineRestore {
+  readonly file: string;
+  readonly prefix: string;
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+}
+
+interface Comparison {
+  readonly backup: BackupKeys;
+  readonly cluster: ClusterKeys;
+  readonly plan: RestorePlan;
+}
+
+/** Resolves with the exit code. Rejects if a key of the plan was not written. */
+export async function restoreOnline(session: Session, request: OnlineRestore): Promise<number> {
+  const { format } = session.printer;
+  if (format !== 'simple' && format !== 'table') unsupported(format)();
+  const prefix = bytesOf(request.prefix).toString('latin1');
+  if (hasOnlyCoordination(prefix)) {
+    throw badArgs(
+      `--prefix: keys below ${goQuote(request.prefix)} describe the running cluster, and are never restored`,
+    );
+  }
+  const file = await openFileAccess(request.file);
+  try {
+    const comparison = await compare(session, file, prefix);
+    print(session, planLines(comparison.plan, request.dryRun));
+    if (request.dryRun) return 0;
+    if (!request.yes) await confirm(session, comparison.plan);
+    await write(session, comparison);
+    return 0;
+  } finally {
+    await file.close();
+  }
+}
+
+async function compare(session: Session, file: RandomAccess, prefix: string): Promise<Comparison> {
+  const registrations = registrationPrefixes(foreignLayoutsOf(session.global));
+  const progress = new ProgressReport(session);
+  const budget = new KeyBudget();
+  const backup = await progress.during(
+    (changes) => `Checking ${file.name}: ${changes} changes read`,
+    (onProgress) => BackupKeys.read(file, { prefix, budget, onProgress }),
+  );
+  if (backup.keys.size === 0) {
+    session.out.complain(`Warning: ${file.name} has no keys to restore${prefix === '' ? '' : ' with this prefix'}`);
+  }
+  const client = withFormatGuard(session.client, { clock: session.clock, log: silentLogger });
+  const cluster = new ClusterKeys(client, session);
+  const plan = await progress.during(
+    (keys) => `Comparing: ${keys} keys of the cluster read`,
+    (onProgress) => planRestore({ backup: backup.keys, cluster, prefix, registrations, budget, onProgress }),
+  );
+  return { backup, cluster, plan };
+}
+
+/** Asks only at a terminal, and only if a value would be lost. */
+async function confirm({ input, out }: Session, { puts, deletions }: RestorePlan): Promise<void> {
+  const losesValues = deletions.length > 0 || [...puts.values()].some(({ action }) => action === 'replace');
+  if (!losesValues || !isTerminal(input)) return;
+  // On stderr, so that the question is seen if stdout goes to a file.
+  out.complain('Make these changes? Type yes or no.');
+  const answer = (await createLineReader(input).next()) ?? '';
+  if (!/^y(es)?$/i.test(answer.trim())) throw new ExitError(exitCodes.error, 'not confirmed; nothing was changed');
+}
+
+async function write(session: Session, { backup, cluster, plan }: Comparison): Promise<void> {
+  const writer = new PlanWriter(cluster);
+  const total = plan.puts.size + plan.deletions.length;
+  try {
+    await new ProgressReport(session).during(
+      (keys) => `Writing: ${keys} of ${total} keys`,
+      (onProgress) => writer.write(plan, backup, onProgress),
+    );
+  } catch (error) {
+    session.out.complain('The restore has stopped early. The same command continues it.');
+    throw error;
+  } finally {
+    print(session, outcomeLines(writer.outcome));
+  }
+  const problem = outcomeProblem(writer.outcome);
+  if (problem !== undefined) throw new ExitError(exitCodes.error, problem);
+}
+
+function print({ out }: Session, lines: Iterable<string>): void {
+  for (const line of lines) out.write(`${line}\n`);
+}

@@ -1,0 +1,80 @@
+// What an online restore says and refuses before its first write.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import test from 'ava';
+import { rollcallEndpoint } from '../../harness/endpoints.ts';
+import { runToEnd } from '../verb-run.ts';
+import { BackedUpCluster, numberedKeys } from './backed-up-cluster.ts';
+
+test('a dry run lists every change and makes none; a real run lists the first deletions', async (t) => {
+  const cluster = new BackedUpCluster(t, await rollcallEndpoint(t));
+  await cluster.put({ 'gone\x1b\xff': '1', other: '1' });
+  await cluster.save();
+  await cluster.deleteTree('gone');
+  await cluster.put({ other: '2', ...numberedKeys('new/', 25) });
+  const revision = await cluster.revision();
+
+  const dry = await cluster.restore('--dry-run');
+
+  t.is(await cluster.revision(), revision);
+  t.regex(dry.stdout, /^create "gone\\x1b\\xff"\nreplace "other"\n(delete "new\/\d+"\n){25}Keys to create: 1, .*\n$/);
+  t.regex((await cluster.restore()).stdout, /^(delete "new\/\d+"\n){20}and 5 more to delete; --dry-run lists all\n/);
+  t.regex((await cluster.restore('--prefix=typo/')).stderr, /^Warning: .* has no keys to restore with this prefix/);
+});
+
+test('at a terminal, only a yes or --yes deletes keys', async (t) => {
+  const cluster = new BackedUpCluster(t, await rollcallEndpoint(t));
+  await cluster.put({ old: '1' });
+  await cluster.save();
+  await cluster.put({ new: '1' });
+  const verb = await cluster.restoreUntilAsked();
+  t.regex(verb.stdout, /^delete "new"\n/);
+
+  verb.input.end('\n');
+
+  t.is((await verb.done).exitCode, 1);
+  t.deepEqual(await cluster.keys(), { new: '1', old: '1' });
+  t.is((await cluster.restoreAtTerminal('--yes').done).exitCode, 0);
+  t.deepEqual(await cluster.keys(), { old: '1' });
+});
+
+test('a damaged file, and keys of a newer format on either side, change nothing', async (t) => {
+  const cluster = new BackedUpCluster(t, await rollcallEndpoint(t));
+  const refuses = async (pattern: RegExp): Promise<void> => {
+    const revision = await cluster.revision();
+    const { exitCode, stderr } = await cluster.restore();
+    t.regex(stderr, pattern);
+    t.deepEqual([exitCode, await cluster.revision()], [1, revision]);
+  };
+  await refuses(/no such file/);
+  await cluster.put({ key: 'saved' });
+  await cluster.save();
+  await cluster.deleteTree('');
+  const whole = readFileSync(cluster.file);
+
+  writeFileSync(cluster.file, whole.subarray(0, -4096 - 32));
+  await refuses(/has no hash/);
+  writeFileSync(cluster.file, Buffer.from(whole).fill('x', whole.indexOf('saved'), whole.indexOf('saved') + 1));
+  await refuses(/is damaged: expected sha256/);
+  writeFileSync(cluster.file, whole);
+  await cluster.put({ '/rollcall/registry/format': '2', other: '1' });
+  await refuses(/the keys in the cluster have format 2/);
+  await cluster.save();
+  await cluster.deleteTree('');
+  await refuses(/backup.db have a newer format/);
+});
+
+test('flags of the other kind of restore, and a prefix that is never restored, are refused', async (t) => {
+  const cases = [
+    [['--online', '--data-dir=d'], '--data-dir cannot be used with --online'],
+    [['--online', '--skip-hash-check'], '--skip-hash-check cannot be used with --online'],
+    [['--prefix='], '--prefix requires --online'],
+    [['--dry-run'], '--dry-run requires --online'],
+    [['--online', '--prefix=/rollcall-join/'], 'describe the running cluster, and are never restored'],
+  ] as const;
+  for (const [flags, message] of cases) {
+    const { exitCode, stderr } = await runToEnd(['snapshot', 'restore', 'absent.db', ...flags]);
+    t.is(exitCode, 128);
+    t.true(stderr.includes(message), stderr);
+  }
+});
