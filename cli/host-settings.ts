@@ -1,7 +1,7 @@
 // Finds the cluster of this host for client commands and `rollcall run`, in the environment file
 // that its units read: endpoints and files for TLS, never a user, because a person must not act as
 // one of the services. On a core node, commands go to its own member, as some are about one member
-// only.
+// only. On a machine that has joined, its own file takes the place of those settings.
 
 import type { Origin } from '../common/config/assignment.ts';
 import { environmentName } from '../common/config/environment.ts';
@@ -13,6 +13,7 @@ import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { type GlobalValues, globalOptions } from './global-options.ts';
+import type { FoundMachine } from './join/own-machine.ts';
 
 export const hostSettingsPath = '/etc/rollcall/rollcall.env';
 const prefix = 'ROLLCALL_';
@@ -48,10 +49,16 @@ export interface HostSettings<Values = GlobalValues> {
   readonly global: Values;
   /** The variables of the file that are in use, by the names of their flags. */
   readonly used: ReadonlyMap<string, string>;
+  /** The file that has them, if it is not `hostSettingsPath`. */
+  readonly path?: string;
+  /** All variables of `hostSettingsPath`. */
+  readonly variables?: Readonly<Record<string, string>>;
   /** The file names a user, which is not used. */
   readonly hasUser: boolean;
   /** `denied`: there is a file, but this user may not read it. */
   readonly access: 'none' | 'read' | 'denied';
+  /** Why the cluster is not known. That matters only to commands that use it. */
+  readonly problem?: string;
   /** About lines that do not do what they seem to. */
   readonly warnings?: readonly string[];
 }
@@ -98,8 +105,32 @@ export function withHostSettings<Values extends ClusterValues>(
     ),
     hasUser: (env.ROLLCALL_USER ?? '') !== '',
     access: 'read',
+    variables: env,
     warnings: warnings.map(({ line, message }) => `${hostSettingsPath}:${line}: ${message}`),
   };
+}
+
+/** Finds the file that a joined machine has written, given the variables of the host's settings. */
+export type FindMachine = (variables: Readonly<Record<string, string>>) => FoundMachine;
+
+/** Replaces the endpoints and certificates of `host` by those of the machine, if it has joined. */
+export function withMachineSettings(
+  host: HostSettings,
+  given: ReadonlyMap<string, Origin>,
+  find: FindMachine,
+): HostSettings {
+  if (given.has('endpoints') || given.has('discovery-srv')) return host;
+  const machine = find(host.variables ?? {});
+  if (machine === undefined) return host;
+  if ('problem' in machine) return { ...host, problem: machine.problem };
+  const { endpoints, cacert, cert, key } = loadFile(readEnvironmentFile(machine.text).variables, new Map()).values;
+  const found = {
+    endpoints,
+    ...(given.has('cacert') ? {} : { cacert }),
+    ...(given.has('cert') || given.has('key') ? {} : { cert, key }),
+  };
+  const used = new Map(Object.keys(found).map((name) => [name, environmentName(prefix, name)]));
+  return { ...host, global: { ...host.global, ...found, discoverySrv: '' }, used, path: machine.path };
 }
 
 /** The client URL of this host's core node, on loopback if it listens there. */

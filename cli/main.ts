@@ -12,11 +12,11 @@ import { printableLine, printableText } from '../common/printable-text.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
 import { type GlobalValues, globalOptions } from './global-options.ts';
-import { withHostSettings } from './host-settings.ts';
+import { withHostSettings, withMachineSettings } from './host-settings.ts';
 import type { Output } from './output.ts';
 import { withPassword } from './secret-prompt.ts';
 import { createSession, type SessionEnvironment } from './session.ts';
-import { withSettingsHint } from './settings-hint.ts';
+import { machineAdvice, withSettingsHint } from './settings-hint.ts';
 import type { Verb } from './verb.ts';
 import { groupNames, groupSummaries, registryVerbs, verbs } from './verbs.ts';
 
@@ -132,7 +132,8 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
     return 0;
   }
   const values: unknown = loaded.values;
-  const host = withHostSettings(values as GlobalValues, loaded.origins, environment.readFile);
+  const shared = withHostSettings(values as GlobalValues, loaded.origins, environment.readFile);
+  const host = withMachineSettings(shared, loaded.origins, environment.findMachine ?? (() => undefined));
   const { global } = host;
   if (verb.name === 'doctor')
     for (const warning of host.warnings ?? []) environment.out.complain(`Warning: ${warning}`);
@@ -145,14 +146,16 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
     global,
     endpoints,
     credentials,
+    problem: host.problem,
     usesRegistry: registryVerbs.includes(verb),
   });
+  const given = loaded.origins.get('endpoints') ?? loaded.origins.get('discovery-srv');
+  const settings = { host, endpoints: given, isAnonymous: credentials === undefined };
   try {
-    const { positionals: args, afterDashes } = loaded;
-    return await verb.run({ args, afterDashes, values: loaded.values, given: loaded.origins, session });
+    const { positionals: args, afterDashes, origins, values } = loaded;
+    return await verb.run({ args, afterDashes, values, given: origins, session, advice: machineAdvice(settings) });
   } catch (error) {
-    const given = loaded.origins.get('endpoints') ?? loaded.origins.get('discovery-srv');
-    throw withSettingsHint(error, { host, endpoints: given, isAnonymous: credentials === undefined });
+    throw withSettingsHint(error, settings);
   } finally {
     await session.close();
   }

@@ -10,4 +10,6 @@ export interface Output {
    * clears it.
    */
   progress(text: string): void;
+  /** Whether `progress` shows anything. */
+  readonly showsProgress?: boolean;
 }

@@ -3,8 +3,15 @@
 
 import type { Member } from '../common/api/generated/messages.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
-import type { ClientTls } from '../common/tls/client-tls.ts';
+import { printableLine } from '../common/printable-text.ts';
+import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import type { LeaseRecord } from '../registry/model/lease-record.ts';
+import type { Session } from './session.ts';
+
+/** Older agents do not tell their release. */
+export const oldHostRelease = 'before 0.3.0';
+/** A dead member must not hold up a list. */
+const listPatienceMs = 800;
 
 export interface RunningRelease {
   readonly kind: 'member' | 'host';
@@ -23,9 +30,21 @@ export function memberReleases(members: readonly Member[], tls: ClientTls): Prom
   );
 }
 
+/** The release at each URL; undefined for an etcd or a server that does not answer. */
+export async function listedReleases(
+  global: Session['global'],
+  urls: readonly (string | undefined)[],
+): Promise<(string | undefined)[]> {
+  const tls = readClientTls(global);
+  const facts = await Promise.all(
+    urls.map((url) => (url === undefined ? undefined : serverFacts(url, tls, listPatienceMs))),
+  );
+  return facts.map((each) => each?.release && printableLine(each.release));
+}
+
 /** Sorted by name. After an upgrade, the lease of the last agent may still be there. */
 export function hostReleases(leases: readonly LeaseRecord[]): RunningRelease[] {
   const agents = leases.filter(({ holder }) => holder === 'agent').sort((a, b) => a.since - b.since);
-  const newest = new Map(agents.map(({ node, release = 'before 0.3.0' }) => [node, release]));
+  const newest = new Map(agents.map(({ node, release = oldHostRelease }) => [node, release]));
   return [...newest.keys()].sort().map((name) => ({ kind: 'host', name, release: newest.get(name)! }));
 }

@@ -1,17 +1,11 @@
-// Adapter: new passwords and tokens, and the files that keep them.
+// Adapter: the files that keep passwords and tokens.
 
 import { appendFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { readUserBytesLater, readUserTextLater } from '../common/files/user-file.ts';
 import { encodedLike } from '../common/files/user-text.ts';
 import { makeDirectory, replaceFile } from '../common/runtime/durable-files.ts';
-import type { Random } from '../common/runtime/random.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
-
-/** 32 hexadecimal digits: 128 random bits. */
-export function newSecret(random: Random): string {
-  return [random.bits64(), random.bits64()].map((bits) => bits.toString(16).padStart(16, '0')).join('');
-}
 
 /** Undefined if there is no such file. */
 export async function textOfFile(path: string): Promise<string | undefined> {

@@ -65,7 +65,7 @@ function secretReader({ input, out }: Pick<SessionEnvironment, 'input' | 'out'>)
   };
 }
 
-function isTerminal(input: Readable): input is Terminal {
+export function isTerminal(input: Readable): input is Terminal {
   return 'isTTY' in input && input.isTTY === true;
 }
 

@@ -11,11 +11,13 @@ import type { Credentials } from '../common/client/token-keeper.ts';
 import { type Logger, silentLogger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
+import { UsageError } from '../common/runtime/role.ts';
 import type { RestoreSnapshot } from '../common/snapshot/restore.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { createDebugLog } from './debug-log.ts';
 import type { GlobalValues } from './global-options.ts';
+import type { FindMachine } from './host-settings.ts';
 import type { Output } from './output.ts';
 import { createPrinter } from './printers/create-printer.ts';
 import type { Printer } from './printers/printer.ts';
@@ -44,6 +46,8 @@ export interface SessionEnvironment {
   readonly lookupSrv: LookupSrv;
   /** Reads a text file. Throws the system's error. */
   readonly readFile: (path: string) => string;
+  /** Absent: this machine has not joined a cluster. */
+  readonly findMachine?: FindMachine;
   /** HTTP GET. Rejects if there is no response or its status is not 2xx. */
   readonly fetchText: (url: string, timeoutMs: number) => Promise<string>;
   /** Creates a data directory from a snapshot. This is server code, which bin/ loads on demand. */
@@ -77,13 +81,15 @@ export interface SessionOptions {
   readonly global: GlobalValues;
   readonly endpoints: readonly string[];
   readonly credentials: Credentials | undefined;
+  /** Why `endpoints` may be wrong. A verb that uses them ends with this error. */
+  readonly problem?: string | undefined;
   /** Whether `client` refuses keys of a newer format, because the verb interprets them. */
   readonly usesRegistry?: boolean;
 }
 
 export function createSession(
   environment: SessionEnvironment,
-  { global, endpoints, credentials, usesRegistry = false }: SessionOptions,
+  { global, endpoints, credentials, problem, usesRegistry = false }: SessionOptions,
 ): Session {
   const printer = createPrinter(global.writeOut, { hex: global.hex, out: environment.out });
   const clients: ClusterClient[] = [];
@@ -112,16 +118,22 @@ export function createSession(
     clients.push(client);
     return client;
   };
+  const knownEndpoints = (): readonly string[] => {
+    if (problem !== undefined) throw new UsageError(problem);
+    return endpoints;
+  };
   let shared: ClusterClient | undefined;
   return {
     ...environment,
     global,
-    endpoints,
+    get endpoints() {
+      return knownEndpoints();
+    },
     printer,
     get client() {
       shared ??= usesRegistry
-        ? withFormatGuard(connect(endpoints), { ...environment, log: silentLogger })
-        : connect(endpoints);
+        ? withFormatGuard(connect(knownEndpoints()), { ...environment, log: silentLogger })
+        : connect(knownEndpoints());
       return shared;
     },
     connect,

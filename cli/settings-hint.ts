@@ -16,6 +16,12 @@ export interface CommandSettings {
   readonly isAnonymous: boolean;
 }
 
+/** Advice for an endpoint that does not answer, and for one that refuses the certificate. */
+export interface MachineAdvice {
+  readonly silent?: string | undefined;
+  readonly refused?: string;
+}
+
 /** Returns other errors unchanged. */
 export function withSettingsHint(error: unknown, { host, endpoints, isAnonymous }: CommandSettings): unknown {
   if (!(error instanceof Error)) return error;
@@ -31,16 +37,38 @@ export function withSettingsHint(error: unknown, { host, endpoints, isAnonymous 
   return new ExitError(error.exitCode, `${error.message}; ${hint}`, { cause: error });
 }
 
+/** For `doctor`: what an endpoint that cannot be asked may have to do with this machine. */
+export function machineAdvice({ endpoints, host }: CommandSettings): MachineAdvice {
+  if (endpoints !== undefined) return {};
+  if (host.path?.endsWith('client.env') === true) {
+    return {
+      refused:
+        'the log of this host says why it has no valid certificate; if it was removed with "node forget", ' +
+        'give it a new token in ROLLCALL_JOIN, and restart it',
+    };
+  }
+  const isClosed = host.used.size === 0 && (host.access === 'denied' || hasJoined(host));
+  return isClosed ? { silent: endpointHint(host, undefined) } : {};
+}
+
+function hasJoined({ variables = {} }: HostSettings): boolean {
+  return variables.ROLLCALL_JOIN !== undefined || variables.ROLLCALL_INIT !== undefined;
+}
+
 function isFromNoEndpoint({ cause }: ExitError): boolean {
   return cause instanceof Error && cause.message.includes(noEndpointText);
 }
 
-function endpointHint({ used, access }: HostSettings, endpoints: Origin | undefined): string | undefined {
+function endpointHint(host: HostSettings, endpoints: Origin | undefined): string | undefined {
+  const { used, access, path = hostSettingsPath } = host;
   if (endpoints !== undefined) {
     return endpoints.kind === 'environment' ? `the endpoints are those of ${endpoints.name}` : undefined;
   }
   const variable = used.get('endpoints') ?? used.get('discovery-srv');
-  if (variable !== undefined) return `the endpoints are those of ${variable} in ${hostSettingsPath}`;
+  if (variable !== undefined) return `the endpoints are those of ${variable} in ${path}`;
+  if (hasJoined(host)) {
+    return 'only root may read the certificate of this machine, once it has joined: run the command as root';
+  }
   switch (access) {
     case 'none':
       return `no endpoints were given: ${howToName}`;
@@ -57,12 +85,12 @@ function userHint({ hasUser }: HostSettings): string {
 }
 
 /** For an error that names a flag whose value is from the file. */
-function tlsFileHint(message: string, { used }: HostSettings): string | undefined {
+function tlsFileHint(message: string, { used, path = hostSettingsPath }: HostSettings): string | undefined {
   const [, flag = '', rest = ''] = /^--(cacert|cert|key) (.*)/s.exec(message) ?? [];
   const variable = used.get(flag);
   if (variable === undefined) return undefined;
   const advice = /EACCES/.test(message)
     ? '; run the command as root, or use a certificate of your own: --endpoints, --cacert, --cert, --key'
     : '';
-  return `${variable} in ${hostSettingsPath}: ${rest}${advice}`;
+  return `${variable} in ${path}: ${rest}${advice}`;
 }

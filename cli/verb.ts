@@ -3,6 +3,7 @@
 
 import { defineOptions, type OptionTable, type OptionValues } from '../common/config/option.ts';
 import type { Session } from './session.ts';
+import type { MachineAdvice } from './settings-hint.ts';
 
 export interface Invocation<T extends OptionTable = OptionTable> {
   /** The words after the verb, without flags. */
@@ -13,6 +14,7 @@ export interface Invocation<T extends OptionTable = OptionTable> {
   /** Names of the flags that were given, or set by a variable. */
   readonly given: { has(name: string): boolean };
   readonly session: Session;
+  readonly advice: MachineAdvice;
 }
 
 export interface Verb {

@@ -1,5 +1,7 @@
 // The table of client verbs: dispatch and help are loops over it.
 
+import { certRotate } from './join/cert-rotate.ts';
+import { joinTokenCreate, joinTokenList, joinTokenPrepare, joinTokenRevoke } from './join/join-token.ts';
 import { serviceDeregister } from './service/deregister.ts';
 import { nodeDrain, serviceDrain } from './service/drain.ts';
 import { explain } from './service/explain.ts';
@@ -125,6 +127,11 @@ export const verbs: readonly Verb[] = [
   roleRevokePermission,
   certCreate,
   certRenew,
+  certRotate,
+  joinTokenCreate,
+  joinTokenList,
+  joinTokenRevoke,
+  joinTokenPrepare,
   tokenCreate,
   makeMirror,
   checkPerf,
@@ -154,6 +161,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   user: 'users and their roles',
   role: 'roles and what they may do',
   cert: 'creates and renews certificates, for TLS on every connection',
+  'join-token': 'tokens with which hosts and core nodes join a secure cluster',
   token: "tokens for the agent's HTTP API",
   check: 'measures whether the cluster is fit for a load',
 };

@@ -7,15 +7,16 @@ import type { ServerFacts } from '../../common/client/server-facts.ts';
 import { formatDuration } from '../../common/config/units.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
+import { endsSoon, type Validity } from '../../common/tls/validity.ts';
 import { type AskedMember, clusterFacts, hiddenLeader } from '../../dashboard/cluster-facts.ts';
 import type { ClusterFacts, MemberFacts } from '../../dashboard/messages.ts';
 import { timeText } from '../format/wall-time.ts';
+import type { MachineAdvice } from '../settings-hint.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 import { promoteAdvice, refusalAdvice } from './refusals.ts';
 
 /** The clock of an HTTP response has a resolution of a second, and the response takes time. */
 const clockToleranceMs = 3_000;
-const certificateSoonMs = 14 * 86_400_000;
 const spaceShareMax = 0.8;
 const majorityAdvice = 'start members until a majority runs; until then nothing can be written';
 
@@ -28,12 +29,12 @@ export interface AskedEndpoint {
   readonly askedMs: number;
 }
 
-export function endpointFindings(asked: readonly AskedEndpoint[], nowMs: number): Finding[] {
+export function endpointFindings(asked: readonly AskedEndpoint[], nowMs: number, own: MachineAdvice = {}): Finding[] {
   const findings: Finding[] = [];
   const clusters = new Map<string, string[]>();
   for (const { endpoint, status } of asked) {
     if (status instanceof Error) {
-      findings.push(failedEndpoint(endpoint, status));
+      findings.push(failedEndpoint(endpoint, status, own));
       continue;
     }
     const id = (status.header?.clusterId ?? 0n).toString(16);
@@ -51,17 +52,17 @@ export function endpointFindings(asked: readonly AskedEndpoint[], nowMs: number)
   return [...findings, ...clockFindings(asked), ...certificateFindings(asked, nowMs)];
 }
 
-function failedEndpoint(endpoint: string, error: Error): Finding {
+function failedEndpoint(endpoint: string, error: Error, own: MachineAdvice): Finding {
   if (isApiError(error, 'notSupportedForLearner')) return ok('endpoints', `${endpoint} answers, and is a learner`);
   if (isDenied(error) && !isApiError(error, 'authFailed') && !isApiError(error, 'portNotChosen')) {
     return ok('endpoints', `${endpoint} answers, but shows its status to root only`);
   }
-  const refused = refusalAdvice(error);
+  const refused = refusalAdvice(error, own);
   if (refused !== undefined) return problem('endpoints', `${endpoint} cannot be asked: ${error.message}`, refused);
   const advice =
     'start the server there, or give the address of a core node with --endpoints or ROLLCALL_ENDPOINTS; ' +
     'look at firewalls and at --cacert, --cert, --key';
-  return problem('endpoints', `${endpoint} does not answer: ${error.message}`, advice);
+  return problem('endpoints', `${endpoint} does not answer: ${error.message}`, own.silent ?? advice);
 }
 
 /** What the endpoints show of the quorum if the list of members cannot be read. */
@@ -92,18 +93,26 @@ function clockFindings(asked: readonly AskedEndpoint[]): Finding[] {
 }
 
 function certificateFindings(asked: readonly AskedEndpoint[], nowMs: number): Finding[] {
-  return asked.flatMap(({ endpoint, facts: { certificateEndsMs } }) =>
-    certificateEndsMs === undefined
-      ? []
-      : [certificateFinding(`the certificate of ${endpoint}`, certificateEndsMs, nowMs)],
-  );
+  return asked.flatMap(({ endpoint, facts }) => {
+    const validity = servedValidity(facts);
+    return validity === undefined ? [] : [certificateFinding(`the certificate of ${endpoint}`, validity, nowMs)];
+  });
 }
 
-export function certificateFinding(name: string, endsMs: number, nowMs: number): Finding {
+/** Undefined for a port without TLS. */
+export function servedValidity({
+  certificateStartsMs: startMs = 0,
+  certificateEndsMs: endMs,
+}: ServerFacts): Validity | undefined {
+  return endMs === undefined ? undefined : { startMs, endMs };
+}
+
+export function certificateFinding(name: string, validity: Validity, nowMs: number): Finding {
+  const { endMs: endsMs } = validity;
   const subject = 'certificates';
   const advice = 'renew it: "rollcall cert renew", or the tool that issued it; servers and clients read the new file';
   if (endsMs <= nowMs) return problem(subject, `${name} has expired at ${timeText(endsMs)}`, advice);
-  if (endsMs - nowMs < certificateSoonMs) return warning(subject, `${name} expires at ${timeText(endsMs)}`, advice);
+  if (endsSoon(validity, nowMs)) return warning(subject, `${name} expires at ${timeText(endsMs)}`, advice);
   return ok(subject, `${name} is valid until ${timeText(endsMs)}`);
 }
 
@@ -136,7 +145,7 @@ function memberFinding(member: MemberFacts, status: StatusResponse | Error): Fin
   const { name, id, url, role, problem: why = '' } = member;
   const subject = `member ${name || id} (${url || 'not started yet'})`;
   if (role === 'silent') {
-    const advice = 'start it, or remove it with "rollcall member remove" if it is gone for good';
+    const advice = 'start it; if it is gone for good, see "Replace a member" in docs/recovery.md';
     return problem('quorum', `${subject} does not answer: ${why}`, advice);
   }
   if (isTlsProblem(status))
@@ -153,7 +162,7 @@ function majorityFinding({ leader, members, spare }: ClusterFacts, voters: reado
   if (spare >= 1) return ok('quorum', `${leads}; ${spare} of ${voters.length} members may fail`);
   if (members.length === 1) {
     const text = `${members[0]!.name || members[0]!.id} is the only member: if it fails, nothing can be written`;
-    return warning('quorum', text, 'add two members: "rollcall member add"');
+    return warning('quorum', text, 'add two members: "rollcall join-token create --core", or "rollcall member add"');
   }
   const advice =
     answering < voters.length ? 'start the members that are down' : 'add or promote members until three of them vote';

@@ -4,12 +4,13 @@
 import { isApiError } from '../../common/api/errors.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
+import type { MachineAdvice } from '../settings-hint.ts';
 
 export const promoteAdvice = (id = 'ID'): string =>
   `when it has caught up, promote it: "rollcall member promote ${id}"`;
 
 /** Undefined if the error does not show that the member runs. */
-export function refusalAdvice(error: unknown): string | undefined {
+export function refusalAdvice(error: unknown, { refused }: MachineAdvice = {}): string | undefined {
   if (isApiError(error, 'notSupportedForLearner')) {
     return `this member is a learner: give --endpoints a voting member, or ${promoteAdvice()}`;
   }
@@ -18,5 +19,6 @@ export function refusalAdvice(error: unknown): string | undefined {
   if (isDenied(error)) {
     return 'name a user who may read the registry, with --user and --password-file: "rollcall auth setup" creates one';
   }
-  return isTlsProblem(error) ? 'the server runs: correct --cacert, --cert and --key, or its certificate' : undefined;
+  if (!isTlsProblem(error)) return undefined;
+  return refused ?? 'the server runs: correct --cacert, --cert and --key, or its certificate';
 }

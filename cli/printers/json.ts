@@ -7,7 +7,7 @@ import type { MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { jsonArray, jsonBytes, jsonObject, jsonString, messageFields, messageJson } from '../format/go-json.ts';
 import { hexId } from '../format/go-number.ts';
 import { memberChangeTypes } from './names.ts';
-import type { EndpointAnswer, Printer, PrinterOptions } from './printer.ts';
+import type { EndpointAnswer, Printer, PrinterOptions, Releases } from './printer.ts';
 
 export function createJsonPrinter({ hex, out }: PrinterOptions): Printer {
   const line = (json: string): void => out.write(`${json}\n`);
@@ -18,13 +18,19 @@ export function createJsonPrinter({ hex, out }: PrinterOptions): Printer {
   /** For Go structs that embed the header: its fields are on the same level as their own. */
   const withHeader = (header: m.ResponseHeader | undefined, fields: readonly (readonly [string, string])[]): void =>
     line(jsonObject([...(header === undefined ? [] : messageFields(m.ResponseHeader, header)), ...fields]));
-  const perEndpoint = <T>(name: string, type: MessageType<T>, answers: readonly EndpointAnswer<T>[]): void =>
+  const perEndpoint = <T>(
+    name: string,
+    type: MessageType<T>,
+    answers: readonly EndpointAnswer<T>[],
+    releases: Releases = [],
+  ): void =>
     line(
       jsonArray(
-        answers.map(({ endpoint, response }) =>
+        answers.map(({ endpoint, response }, index) =>
           jsonObject([
             ['Endpoint', jsonString(endpoint)],
             [name, messageJson(type, response)],
+            ...releaseField('Release', releases[index]),
           ]),
         ),
       ),
@@ -58,7 +64,7 @@ export function createJsonPrinter({ hex, out }: PrinterOptions): Printer {
       ]),
     leaseList: ({ header, leases }) =>
       withHeader(header, [['leases', jsonArray(leases.map(({ id }) => jsonObject([['id', String(id)]])))]]),
-    memberList: (response) => line(hex ? hexMembersJson(response) : messageJson(m.MemberListResponse, response)),
+    memberList: (response, releases = []) => line((hex ? hexMembersJson : membersJson)(response, releases)),
     memberChange: (change, _, response) => line(messageJson(memberChangeTypes[change], response)),
     alarms: message(m.AlarmResponse),
     endpointHealth: (health) =>
@@ -74,7 +80,7 @@ export function createJsonPrinter({ hex, out }: PrinterOptions): Printer {
           ),
         ),
       ),
-    endpointStatus: (answers) => perEndpoint('Status', m.StatusResponse, answers),
+    endpointStatus: (answers, releases) => perEndpoint('Status', m.StatusResponse, answers, releases),
     endpointHashKv: (answers) => perEndpoint('HashKV', m.HashKVResponse, answers),
     roleGet: (_, response) => line(messageJson(m.AuthRoleGetResponse, response)),
     roleList: message(m.AuthRoleListResponse),
@@ -93,17 +99,30 @@ function watchJson({ header, events, compactRevision, canceled, created }: m.Wat
   ]);
 }
 
+function releaseField(name: string, release: string | undefined): (readonly [string, string])[] {
+  return release === undefined ? [] : [[name, jsonString(release)]];
+}
+
+function membersJson(response: m.MemberListResponse, releases: Releases): string {
+  const list = response.members.map((member, index) =>
+    jsonObject([...messageFields(m.Member, member), ...releaseField('release', releases[index])]),
+  );
+  const fields = messageFields(m.MemberListResponse, response);
+  return jsonObject(fields.map(([name, json]) => [name, name === 'members' ? jsonArray(list) : json]));
+}
+
 /**
  * `member list --hex`: ids as hexadecimal strings and no learner flag, like etcdctl 3.5 and newer.
  */
-function hexMembersJson({ header, members }: m.MemberListResponse): string {
+function hexMembersJson({ header, members }: m.MemberListResponse, releases: Releases): string {
   const id = (value: bigint): string => `"${hexId(value)}"`;
-  const list = members.map((member) =>
+  const list = members.map((member, index) =>
     jsonObject([
       ['ID', id(member.id)],
       ['name', jsonString(member.name)],
       ['peerURLs', jsonArray(member.peerUrls.map(jsonString))],
       ['clientURLs', jsonArray(member.clientUrls.map(jsonString))],
+      ...releaseField('release', releases[index]),
     ]),
   );
   return jsonObject([

@@ -20,6 +20,9 @@ export interface EndpointAnswer<T> {
   readonly response: T;
 }
 
+/** The release of Rollcall for each row of a list, where it is known. */
+export type Releases = readonly (string | undefined)[];
+
 export type OutputFormat = 'simple' | 'json' | 'table' | 'fields' | 'protobuf';
 export type MemberChange = 'added' | 'removed' | 'updated' | 'promoted';
 
@@ -50,11 +53,11 @@ export interface Printer {
   leaseKeepAlive(response: m.LeaseKeepAliveResponse): void;
   leaseTimeToLive(response: m.LeaseTimeToLiveResponse, keys: boolean): void;
   leaseList(response: m.LeaseLeasesResponse): void;
-  memberList(response: m.MemberListResponse): void;
+  memberList(response: m.MemberListResponse, releases?: Releases): void;
   memberChange(change: MemberChange, id: bigint, response: MemberChangeResponse): void;
   alarms(response: m.AlarmResponse): void;
   endpointHealth(health: readonly EndpointHealth[]): void;
-  endpointStatus(answers: readonly EndpointAnswer<m.StatusResponse>[]): void;
+  endpointStatus(answers: readonly EndpointAnswer<m.StatusResponse>[], releases?: Releases): void;
   endpointHashKv(answers: readonly EndpointAnswer<m.HashKVResponse>[]): void;
   roleGet(role: string, response: m.AuthRoleGetResponse): void;
   roleList(response: m.AuthRoleListResponse): void;

@@ -3,7 +3,7 @@
 
 import type { HashKVResponse, MemberListResponse, StatusResponse } from '../../common/api/generated/messages.ts';
 import { hexId, sizeText } from '../format/go-number.ts';
-import type { EndpointAnswer, EndpointHealth } from './printer.ts';
+import type { EndpointAnswer, EndpointHealth, Releases } from './printer.ts';
 
 export interface Rows {
   readonly header: readonly string[];
@@ -82,4 +82,10 @@ export function hashRows(answers: readonly EndpointAnswer<HashKVResponse>[]): Ro
     header: ['endpoint', 'hash', 'hash_revision'],
     rows: answers.map(({ endpoint, response }) => [endpoint, String(response.hash), String(response.hashRevision)]),
   };
+}
+
+/** The rows of an etcd stay those of etcdctl. */
+export function withReleases({ header, rows }: Rows, releases: Releases = []): Rows {
+  if (releases.every((release) => release === undefined)) return { header, rows };
+  return { header: [...header, 'release'], rows: rows.map((row, index) => [...row, releases[index] ?? '']) };
 }

@@ -7,7 +7,7 @@ import { hex16 } from '../format/go-number.ts';
 import { alarmName, eventName, memberSentence } from './names.ts';
 import { roleText } from './permissions.ts';
 import type { Printer, PrinterOptions } from './printer.ts';
-import { hashRows, memberRows, type Rows, statusRows } from './rows.ts';
+import { hashRows, memberRows, type Rows, statusRows, withReleases } from './rows.ts';
 
 const newline = Buffer.from('\n');
 
@@ -70,7 +70,7 @@ export function createSimplePrinter({ hex, out }: PrinterOptions): Printer {
       line(`found ${leases.length} leases`);
       for (const { id } of leases) line(hex16(id));
     },
-    memberList: (response) => joined(memberRows(response)),
+    memberList: (response, releases) => joined(withReleases(memberRows(response), releases)),
     memberChange: (change, id, response) => line(memberSentence(change, id, response)),
     alarms({ alarms }) {
       for (const { memberId, alarm } of alarms) {

@@ -3,7 +3,7 @@
 
 import { textTable } from '../format/text-table.ts';
 import { type Printer, type PrinterOptions, unsupported } from './printer.ts';
-import { hashRows, healthRows, memberRows, type Rows, statusRows } from './rows.ts';
+import { hashRows, healthRows, memberRows, type Rows, statusRows, withReleases } from './rows.ts';
 
 export function createTablePrinter({ out }: PrinterOptions): Printer {
   const draw = ({ header, rows }: Rows): void => out.write(textTable(header, rows));
@@ -25,9 +25,9 @@ export function createTablePrinter({ out }: PrinterOptions): Printer {
     roleGet: refuse,
     roleList: refuse,
     plain: refuse,
-    memberList: (response) => draw(memberRows(response)),
+    memberList: (response, releases) => draw(withReleases(memberRows(response), releases)),
     endpointHealth: (health) => draw(healthRows(health)),
-    endpointStatus: (answers) => draw(statusRows(answers)),
+    endpointStatus: (answers, releases) => draw(withReleases(statusRows(answers), releases)),
     endpointHashKv: (answers) => draw(hashRows(answers)),
   };
 }

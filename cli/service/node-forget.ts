@@ -1,9 +1,21 @@
-// `node forget`: takes a host that is gone for good out of the lists of failed hosts.
+// `node forget`: takes a host that is gone for good out of the lists of failed hosts. A host that has
+// joined also loses its access, even while it runs.
 
+import { isDenied } from '../../common/client/is-denied.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
+import { removeJoinedHost } from '../../registry/access/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
+import {
+  type HostRecord,
+  hostRecordKey,
+  type TokenRecord,
+  tokenRecordKey,
+  tokenState,
+} from '../../registry/model/join-records.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { readRecord } from '../join/cluster-records.ts';
+import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { usageError } from './arguments.ts';
 import { readJournalIfPossible } from './journal-read.ts';
@@ -15,19 +27,14 @@ export const nodeForget = defineVerb({
   name: 'node forget',
   usage: 'NODE',
   summary: 'removes a failed host, with its instances, from the lists of members, nodes and health',
-  details: 'If its agent returns, the host registers again. A drain of the node stays until it is taken back.',
+  details:
+    'A host that has joined also loses its access, even if it still runs, and needs a new token to return. Any other\n' +
+    'host registers again if its agent returns. A drain of the node stays until it is taken back.',
   options: noOptions,
   async run({ args, session }) {
     const [node, ...more] = args;
     if (!node || more.length > 0) throw usageError('node forget needs one argument, the name of the node');
-    const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
-    const nodes = await readNodes(session, { instances: [], entries });
-    const status = nodes.find((listed) => listed.node === node)?.status;
-    if (status === 'up') throw new ExitError(exitCodes.error, `node "${node}" is registered; stop its agent first`);
-    if (status !== 'gone') {
-      const gone = nodes.filter((listed) => listed.status === 'gone').map((listed) => listed.node);
-      throw new ExitError(exitCodes.error, `no node "${node}" has failed${suggestion(nearestNames(node, gone, 3))}`);
-    }
+    if (!(await endAccess(session, node))) await refuseUnlessFailed(session, node);
     await orExit(forgetNode(session.client, node, () => session.call()));
     session.out.write(`forgot ${node}\n`);
     const { instances } = await readRegistry(session);
@@ -40,3 +47,30 @@ export const nodeForget = defineVerb({
     return 0;
   },
 });
+
+async function refuseUnlessFailed(session: Session, node: string): Promise<void> {
+  const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
+  const nodes = await readNodes(session, { instances: [], entries });
+  const status = nodes.find((listed) => listed.node === node)?.status;
+  if (status === 'up') throw new ExitError(exitCodes.error, `node "${node}" is registered; stop its agent first`);
+  if (status !== 'gone') {
+    const gone = nodes.filter((listed) => listed.status === 'gone').map((listed) => listed.node);
+    throw new ExitError(exitCodes.error, `no node "${node}" has failed${suggestion(nearestNames(node, gone, 3))}`);
+  }
+}
+
+/** False if the host has not joined, or if this user may not know that. */
+async function endAccess(session: Session, node: string): Promise<boolean> {
+  const host = await readRecord<HostRecord>(session, hostRecordKey(node)).catch((error: Error) => {
+    if (isDenied(error.cause)) return undefined;
+    throw error;
+  });
+  if (host === undefined) return false;
+  await orExit(removeJoinedHost(session.client, node, () => session.call()));
+  const token = await readRecord<TokenRecord>(session, tokenRecordKey(host.tokenId));
+  if (token !== undefined && tokenState(token, session.clock.wallMs()) === 'valid') {
+    const remedy = `rollcall join-token revoke ${host.tokenId}`;
+    session.out.complain(`Warning: whoever has the token of this host can still join with it; "${remedy}" ends that`);
+  }
+  return true;
+}

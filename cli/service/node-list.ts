@@ -20,8 +20,8 @@ export const nodeList = defineVerb({
     const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
     const rows = await readNodes(session, { instances, entries });
     printService(session, {
-      header: ['NODE', 'ADDRESS', 'STATUS', 'SINCE', 'PASSING', 'TOTAL', 'PROBLEM'],
-      rows: rows.map(({ node, address, status, since, passing, total, cause }) => [
+      header: ['NODE', 'ADDRESS', 'STATUS', 'SINCE', 'PASSING', 'TOTAL', 'PROBLEM', 'RELEASE'],
+      rows: rows.map(({ node, address, status, since, passing, total, cause, release }) => [
         node,
         address || '-',
         status,
@@ -29,6 +29,7 @@ export const nodeList = defineVerb({
         String(passing),
         String(total),
         cause || '-',
+        release ?? '-',
       ]),
       json: rows,
     });

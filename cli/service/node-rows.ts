@@ -6,6 +6,7 @@ import { hasEnded, type JournalEntry } from '../../registry/model/journal-entry.
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
 import { isInMaintenance, problemOf, verdictOf } from '../../registry/model/verdict.ts';
+import { hostReleases } from '../releases.ts';
 
 export interface ListedNode {
   readonly node: string;
@@ -21,6 +22,8 @@ export interface ListedNode {
   readonly end?: 'expired' | 'deregistered';
   /** Why it is gone, that it is drained, or the problem of one of its instances; otherwise empty. */
   readonly cause: string;
+  /** Only while its agent has a lease. */
+  readonly release?: string;
 }
 
 export interface NodeFacts {
@@ -40,6 +43,7 @@ export interface NodeFacts {
 export function nodeRows(facts: NodeFacts): ListedNode[] {
   const { nodes, leases, instances, entries, drained = new Set(), nowMs } = facts;
   const agents = new Map(leases.filter(({ holder }) => holder === 'agent').map((lease) => [lease.node, lease]));
+  const releases = new Map(hostReleases(leases).map(({ name, release }) => [name, { release }]));
   const known = new Map(nodes.map((node) => [node.name, node]));
   const failed = new Map(facts.failed?.map((node) => [node.name, node]));
   const last = new Map<string, JournalEntry>();
@@ -70,6 +74,7 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
         ? {}
         : { end: hasFailed || end?.event === 'expired' ? 'expired' : 'deregistered' }),
       cause: [why, drained.has(name) && 'the node is drained'].filter(Boolean).join('; '),
+      ...releases.get(name),
     };
   });
 }

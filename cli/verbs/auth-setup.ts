@@ -1,12 +1,8 @@
 // `auth setup`: users and roles for hosts, agents, DNS responders, proxies and readers, each
-// limited to its part of the registry (access/wanted-access.ts).
+// limited to its part of the registry (registry/access/wanted-access.ts).
 
 import { printableLine } from '../../common/printable-text.ts';
-import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
-import { nodeNameProblem } from '../../registry/model/node-name.ts';
-import { type AccessStep, planAccess } from '../access/access-plan.ts';
-import { carryOut, existingAccess, passwordFile } from '../access/cluster-access.ts';
-import { registeredAgents } from '../access/registered-agents.ts';
+import { type AccessStep, planAccess } from '../../registry/access/access-plan.ts';
 import {
   type AgentServices,
   agentAccess,
@@ -16,7 +12,11 @@ import {
   keeperRole,
   rootName,
   sharedAccess,
-} from '../access/wanted-access.ts';
+} from '../../registry/access/wanted-access.ts';
+import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
+import { nodeNameProblem } from '../../registry/model/node-name.ts';
+import { carryOut, existingAccess, passwordFile } from '../access/cluster-access.ts';
+import { registeredAgents } from '../access/registered-agents.ts';
 import { badArgs } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
@@ -74,7 +74,10 @@ const nextSteps = `
 Next:
 1. Start each part with --user NAME --password-file FILE. This works before authentication is on.
    The user of "rollcall host" is rollcall-agent-NODE.
-2. Turn it on: rollcall auth enable
+2. Give backups a user with the role root, or they fail after the next step. With the package,
+   set ROLLCALL_USER and ROLLCALL_PASSWORD_FILE in /etc/rollcall/rollcall-backup.env; the user
+   rollcall must be able to read that password file.
+3. Turn it on: rollcall auth enable
 `;
 
 interface Chosen {

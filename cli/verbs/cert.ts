@@ -42,6 +42,7 @@ export const certCreate = defineVerb({
       section: 'Flags',
       help: 'clients that get a certificate with this common name',
     },
+    replace: flag('give names that exist a new certificate and key, for example for other addresses'),
     days: { ...integerFlag('how long the certificates are valid'), default: 365, min: 1, max: 3650 },
     'ca-days': { ...integerFlag('how long the CA is valid'), default: 3650, min: 1, max: 36_500 },
   },
@@ -49,10 +50,15 @@ export const certCreate = defineVerb({
     const wanted = [...args.map(memberOf), ...values.client.map(clientOf)];
     if (wanted.length === 0) throw badArgs('cert create needs MEMBER=HOST or --client');
     const directory = new CertificateDirectory(values.dir);
-    const taken = new Set((await directory.list()).map(({ name }) => name));
+    const existing = new Set((await directory.list()).map(({ name }) => name));
+    const named = new Set<string>();
     for (const { name } of wanted) {
-      if (taken.has(name)) throw badArgs(`${join(values.dir, name)} exists; renew it with: rollcall cert renew`);
-      taken.add(name);
+      if (named.has(name)) throw badArgs(`"${name}" is named twice`);
+      named.add(name);
+      if (existing.has(name) && !values.replace) {
+        const advice = 'renew it with: rollcall cert renew; to give it other addresses, add --replace';
+        throw badArgs(`${join(values.dir, name)} exists; ${advice}`);
+      }
     }
     const lifetimes: Lifetimes = {
       nowMs: session.clock.wallMs(),
@@ -63,6 +69,9 @@ export const certCreate = defineVerb({
     for (const { name, hosts, usages } of wanted) {
       await directory.add(name, newRequest({ commonName: name, names: hosts, usages }, lifetimes), authority);
       session.out.write(`${join(values.dir, name)}: ca.pem cert.pem key.pem\n`);
+    }
+    if (wanted.some(({ name }) => existing.has(name))) {
+      session.out.write(`A replaced certificate stays valid until it expires.\n${copyAdvice(values.dir)}`);
     }
     session.out.write(
       `Keep ${join(values.dir, 'ca-key.pem')} safe: it can sign certificates that every member accepts.\n`,
@@ -83,12 +92,14 @@ export const certRenew = defineVerb({
     if (list.length === 0) throw badArgs(`${values.dir} has no certificates; create them with: rollcall cert create`);
     const nowMs = session.clock.wallMs();
     let authority = await directory.authority({ nowMs, authorityMs: 0, certificateMs: 0 });
-    if (isDue(authority.certificate, nowMs)) {
+    let hasChanged = isDue(authority.certificate, nowMs);
+    if (hasChanged) {
       authority = await directory.renewAuthority(authority, nowMs);
       session.out.write(`renewed the CA: copy ca.pem to every host; valid until ${authority.certificate.validTo}\n`);
     }
     for (const { name, certificate } of list) {
       const isRenewed = values.all || isDue(certificate, nowMs);
+      hasChanged ||= isRenewed;
       if (isRenewed) await directory.add(name, requestOf(certificate, nowMs), authority);
       else await directory.distribute(name, authority);
       const until = isRenewed ? requestOf(certificate, nowMs).toMs : Date.parse(certificate.validTo);
@@ -97,9 +108,18 @@ export const certRenew = defineVerb({
         `${join(values.dir, name)}: ${what}, valid until ${new Date(until).toISOString().slice(0, 10)}\n`,
       );
     }
+    if (hasChanged) session.out.write(copyAdvice(values.dir));
     return 0;
   },
 });
+
+/** `scp -r` of the directory would put it inside the one that exists, where no role looks. */
+function copyAdvice(directory: string): string {
+  return (
+    'Copy the files, not their directory, to each host; its roles notice them within seconds:\n' +
+    `  scp ${join(directory, 'NAME')}/* HOST:/etc/rollcall/tls/\n`
+  );
+}
 
 function memberOf(text: string): Wanted {
   const [name = '', hosts] = text.split('=', 2);

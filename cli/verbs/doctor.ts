@@ -17,12 +17,11 @@ import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { apiVersion } from '../../common/version.ts';
-import type { AskedMember } from '../../dashboard/cluster-facts.ts';
+import { type AskedMember, isRefusal } from '../../dashboard/cluster-facts.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { keeperKey } from '../../registry/model/keeper-keys.ts';
-import { certificateEnd } from '../doctor/certificate-end.ts';
 import {
   type AskedEndpoint,
   certificateFinding,
@@ -32,9 +31,10 @@ import {
 } from '../doctor/cluster-findings.ts';
 import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
-import { loadFindings, type MemberMetrics } from '../doctor/load-findings.ts';
+import { loadFindings } from '../doctor/load-findings.ts';
 import { nodeFindings, serviceFindings } from '../doctor/loss-findings.ts';
 import { namesakeFindings } from '../doctor/namesake-findings.ts';
+import { ownCertificates } from '../doctor/own-certificates.ts';
 import { refusalAdvice } from '../doctor/refusals.ts';
 import {
   agentClockFindings,
@@ -45,13 +45,21 @@ import {
   unreadableFindings,
 } from '../doctor/registry-findings.ts';
 import { siteFindings } from '../doctor/site-findings.ts';
+import {
+  backupFindings,
+  type MemberReport,
+  memberCertificateFindings,
+  releaseFindings,
+} from '../doctor/upkeep-findings.ts';
 import { exitCodes } from '../exit-error.ts';
+import { hostReleases, type RunningRelease } from '../releases.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
 import { readNodes, recordedLeases, recordedNodes } from '../service/node-read.ts';
 import { probePorts } from '../service/port-probes.ts';
 import { type ListedInstance, readRegistry } from '../service/registry-read.ts';
 import { judgedServices } from '../service/service-rows.ts';
 import type { Session } from '../session.ts';
+import type { MachineAdvice } from '../settings-hint.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 
 const answerMs = 3_000;
@@ -63,8 +71,10 @@ export const doctor = defineVerb({
   summary: 'looks for problems of the cluster, the registry and this host, and says what to do',
   details: 'Exits with 1 if there is a problem; warnings alone do not count.',
   options: { domain: textFlag('rollcall.internal', 'DOMAIN', 'the domain of the service names') },
-  async run({ values, session }) {
-    const findings = [...(await clusterFindings(session)), ...(await registryFindings(session, values.domain))];
+  async run({ advice, values, session }) {
+    const cluster = await clusterFindings(session, advice);
+    const registry = await registryFindings(session, { ...values, members: cluster.releases, advice });
+    const findings = [...cluster.findings, ...registry];
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(findings)}\n`);
     else session.out.write(findings.map(lineOf).join(''));
     return findings.some(({ state }) => state === 'problem') ? exitCodes.error : 0;
@@ -77,7 +87,13 @@ function lineOf({ state, subject, text, advice }: Finding): string {
   return advice === '' ? line : `${line}         what to do: ${printableLine(advice)}\n`;
 }
 
-async function clusterFindings(session: Session): Promise<Finding[]> {
+interface ClusterFindings {
+  readonly findings: readonly Finding[];
+  /** The members that run Rollcall and answer. */
+  readonly releases: readonly RunningRelease[];
+}
+
+async function clusterFindings(session: Session, advice: MachineAdvice): Promise<ClusterFindings> {
   const { clock, endpoints, global } = session;
   const tls = readClientTls(global);
   const asked = await Promise.all(
@@ -89,18 +105,15 @@ async function clusterFindings(session: Session): Promise<Finding[]> {
     }),
   );
   const nowMs = clock.wallMs();
-  const own = global.cert === '' ? undefined : certificateEnd(global.cert);
-  return [
-    ...endpointFindings(asked, nowMs),
-    ...(own === undefined ? [] : [certificateFinding(`the client certificate ${global.cert}`, own, nowMs)]),
-    ...(await quorumFindings(session, asked)),
-  ];
+  const own = ownCertificates(global).map(({ name, validity }) => certificateFinding(name, validity, nowMs));
+  const { findings, releases } = await quorumFindings(session, asked);
+  return { findings: [...endpointFindings(asked, nowMs, advice), ...own, ...findings], releases };
 }
 
-async function quorumFindings(session: Session, asked: readonly AskedEndpoint[]): Promise<Finding[]> {
+async function quorumFindings(session: Session, asked: readonly AskedEndpoint[]): Promise<ClusterFindings> {
   const running = asked.filter(({ status }) => !(status instanceof Error) || isDenied(status) || isLearner(status));
   const reachable = (running.find(({ status }) => !isLearner(status)) ?? running[0])?.endpoint;
-  if (reachable === undefined) return [];
+  if (reachable === undefined) return { findings: [], releases: [] };
   const client = session.connect([reachable]);
   try {
     // The view of any member is sufficient, and the only one without a majority.
@@ -108,25 +121,34 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
     const { members } = await client.memberList(request, session.call(answerMs));
     const statuses = await Promise.all(members.map((member) => memberStatus(session, member)));
     const versions = etcdVersions(asked, statuses);
-    return [
-      ...memberFindings(statuses, session.clock.wallMs()),
-      ...(versions.length === 0 ? loadFindings(await memberMetrics(session, statuses)) : []),
+    const reports = await Promise.all(statuses.map((each) => memberReport(session, each, versions.length > 0)));
+    const nowMs = session.clock.wallMs();
+    const findings = [
+      ...memberCertificateFindings(reports, nowMs),
+      ...memberFindings(statuses, nowMs),
+      ...loadFindings(reports),
+      ...backupFindings(reports, nowMs),
       ...etcdVersionFindings(versions),
       ...(versions.length === 0 ? [] : await historyFindings(session, client)),
     ];
+    const releases = reports.flatMap(({ facts: { release }, member: name }): RunningRelease[] =>
+      release === undefined ? [] : [{ kind: 'member', name, release }],
+    );
+    return { findings, releases };
   } catch (error) {
-    return unlistedFindings(asked, error);
+    return { findings: unlistedFindings(asked, error), releases: [] };
   }
 }
 
-function memberMetrics({ global }: Session, asked: readonly AskedMember[]): Promise<MemberMetrics[]> {
-  const tls = readClientTls(global);
-  const running = asked.filter(
-    ({ member, status }) => member.clientUrls.length > 0 && (!(status instanceof Error) || isDenied(status)),
-  );
-  return Promise.all(
-    running.map(async ({ member }) => ({ member: member.name, text: await serverMetrics(member.clientUrls[0]!, tls) })),
-  );
+/** The metrics of an etcd have nothing for us. */
+async function memberReport(session: Session, { member, status }: AskedMember, isEtcd: boolean): Promise<MemberReport> {
+  const [url] = member.clientUrls;
+  const known = { member: member.name || member.id.toString(16), isEndpoint: session.endpoints.includes(url ?? '') };
+  // A member whose certificate has expired still shows it.
+  if (url === undefined || (status instanceof Error && !isRefusal(status))) return { ...known, facts: {}, text: '' };
+  const tls = readClientTls(session.global);
+  const [facts, text] = await Promise.all([serverFacts(url, tls), isEtcd ? '' : serverMetrics(url, tls)]);
+  return { ...known, facts, text };
 }
 
 function isLearner(status: StatusResponse | Error): boolean {
@@ -171,19 +193,30 @@ async function statusOf(session: Session, urls: readonly string[]): Promise<Stat
   }
 }
 
-async function registryFindings(session: Session, domain: string): Promise<Finding[]> {
+interface RegistryContext {
+  readonly domain: string;
+  readonly members: readonly RunningRelease[];
+  readonly advice: MachineAdvice;
+}
+
+async function registryFindings(
+  session: Session,
+  { advice: own, domain, members }: RegistryContext,
+): Promise<Finding[]> {
   const { clock } = session;
   try {
     const { instances, unreadable } = await readRegistry(session);
     const all = instances.map(({ instance }) => instance);
     const serving = all.filter(isServing);
     const nodes = await recordedNodes(session).catch(() => []);
+    const leases = await recordedLeases(session).catch(() => []);
     return [
+      ...releaseFindings([...members, ...hostReleases(leases)]),
       ...unreadableFindings(unreadable),
       ...(await lossFindings(session, instances)),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
-      ...namesakeFindings(await recordedLeases(session).catch(() => []), clock.wallMs()),
+      ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),
       ...portFindings(await probePorts(serving, probesMax)),
@@ -191,9 +224,10 @@ async function registryFindings(session: Session, domain: string): Promise<Findi
     ];
   } catch (error) {
     const advice =
-      refusalAdvice((error as Error).cause ?? error) ??
+      refusalAdvice((error as Error).cause ?? error, own) ??
+      own.silent ??
       'solve the problems of the cluster first; DNS and proxies answer from their last known state';
-    return [problem('registry', `cannot be read: ${messageOf(error)}`, advice)];
+    return [...releaseFindings(members), problem('registry', `cannot be read: ${messageOf(error)}`, advice)];
   }
 }
 
@@ -214,6 +248,7 @@ async function lossFindings(session: Session, listed: readonly ListedInstance[])
 
 async function keeperFindings(session: Session): Promise<Finding[]> {
   const { kvs } = await session.client.range(RangeRequest.create({ key: Buffer.from(keeperKey()) }), session.call());
+  // This user may not be allowed to read the journal. Then only the clock of the keeper goes unchecked.
   return keeperFinding(kvs[0]?.value, await journalEnd(session).catch(() => undefined), session.clock.wallMs());
 }
 

@@ -11,11 +11,13 @@ import {
 } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { apiVersion } from '../../common/version.ts';
 import { clusterFlag, endpointsOf } from '../cluster-endpoints.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { durationText } from '../format/go-number.ts';
 import { alarmName } from '../printers/names.ts';
 import type { EndpointAnswer, EndpointHealth } from '../printers/printer.ts';
+import { listedReleases } from '../releases.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, integerFlag } from '../verb.ts';
 
@@ -96,6 +98,7 @@ export const endpointStatus = defineVerb({
   details: [
     'Columns: endpoint, ID, version, storage version, size, size in use, unused share, quota, whether it is the leader or a',
     'learner, Raft term, Raft index, applied index, errors, target version of a downgrade and whether it is enabled.',
+    "With -w table and -w json, also each endpoint's release of Rollcall.",
   ].join('\n'),
   options: { cluster: clusterFlag },
   async run({ values, session }) {
@@ -103,7 +106,11 @@ export const endpointStatus = defineVerb({
     const { answers, failure } = await askEach(session, endpoints, 'status', (endpoint) =>
       session.client.forEndpoint(endpoint).status(StatusRequest.create(), session.call()),
     );
-    session.printer.endpointStatus(answers);
+    // A proxy in front of an etcd has a release, but the status is not its own.
+    const urls = answers.map(({ endpoint, response }) => (response.version === apiVersion ? endpoint : undefined));
+    // Scripts read the other formats, which stay those of etcdctl.
+    const hasRoom = ['table', 'json'].includes(session.printer.format);
+    session.printer.endpointStatus(answers, hasRoom ? await listedReleases(session.global, urls) : []);
     return failure === undefined ? 0 : exitCodes.error;
   },
 });

@@ -11,6 +11,7 @@ import { parseHostPort } from '../../common/config/host-port.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { parseUint64 } from '../format/go-number.ts';
 import { goQuote } from '../format/go-quote.ts';
+import { listedReleases } from '../releases.ts';
 import { defineVerb, flag, noOptions, textFlag } from '../verb.ts';
 
 const peerUrls = textFlag('', 'URL,…', 'peer URLs of the member');
@@ -49,11 +50,19 @@ export const memberList = defineVerb({
   name: 'member list',
   usage: '[flags]',
   summary: 'lists the members of the cluster',
-  details: ['Columns: ID, status, name, peer URLs, client URLs, whether it is a learner.'].join('\n'),
-  options: { consistency: textFlag('l', 'l|s', 'linearizable (l) or serializable (s)') },
+  details: 'Columns: ID, status, name, peer URLs, client URLs, whether it is a learner.',
+  options: {
+    consistency: textFlag('l', 'l|s', 'linearizable (l) or serializable (s)'),
+    releases: flag("add each member's release of Rollcall"),
+  },
   async run({ values, session }) {
+    if (values.releases && !['simple', 'table', 'json'].includes(session.printer.format)) {
+      throw badArgs('--releases needs -w simple, table or json');
+    }
     const request = MemberListRequest.create({ linearizable: values.consistency !== 's' });
-    session.printer.memberList(await orExit(session.client.memberList(request, session.call())));
+    const response = await orExit(session.client.memberList(request, session.call()));
+    const urls = response.members.map(({ clientUrls }) => clientUrls[0]);
+    session.printer.memberList(response, values.releases ? await listedReleases(session.global, urls) : []);
     return 0;
   },
 });

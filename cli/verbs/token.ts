@@ -1,9 +1,10 @@
 // `token create`: a new token for the agent's HTTP API. Its file gets only the digest, so that
 // anybody may read the file; the token itself is printed once.
 
+import { newSecret } from '../../common/runtime/random.ts';
 import { readTokenLines, tokenLine } from '../../common/serve/access-tokens.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
-import { appendToFile, newSecret, textOfFile } from '../secret-files.ts';
+import { appendToFile, textOfFile } from '../secret-files.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
 
 export const tokenCreate = defineVerb({

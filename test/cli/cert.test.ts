@@ -35,7 +35,14 @@ test('one command creates all files, which only their owner can read; a second o
   for (const name of ['10.0.0.1', '127.0.0.1', '::1']) t.truthy(read(dir, 'a', 'cert.pem').checkIP(name), name);
   const again = await runToEnd(['cert', 'create', '--dir', dir, 'a=10.0.0.1']);
   t.not(again.exitCode, 0);
-  t.regex(again.stderr, /a exists; renew it with: rollcall cert renew/);
+  t.regex(again.stderr, /a exists; renew it with: rollcall cert renew; .* add --replace/);
+  const replaced = await runToEnd(['cert', 'create', '--dir', dir, '--replace', 'a=10.0.0.7']);
+  t.true(replaced.stdout.includes(`scp ${dir}/NAME/* HOST:/etc/rollcall/tls/\n`));
+  const moved = read(dir, 'a', 'cert.pem');
+  t.deepEqual([moved.checkIP('10.0.0.7'), moved.checkIP('10.0.0.1')], ['10.0.0.7', undefined]);
+  t.true(moved.verify(ca.publicKey));
+  t.regex((await runToEnd(['cert', 'create', '--dir', dir, '--replace', 'a=x', 'a=y'])).stderr, /"a" is named twice/);
+  t.regex((await runToEnd(['cert', 'renew', '--dir', dir, '--all'])).stdout, /scp \S+\/NAME\/\* HOST:/);
 });
 
 test('renewal keeps names, usages and life; the CA keeps its key, so old certificates stay valid', async (t) => {

@@ -2,10 +2,11 @@
 // environment file of the units.
 
 import test from 'ava';
+import { endpointFindings } from '../../cli/doctor/cluster-findings.ts';
 import { ExitError } from '../../cli/exit-error.ts';
 import { globalOptions } from '../../cli/global-options.ts';
 import { withHostSettings } from '../../cli/host-settings.ts';
-import { withSettingsHint } from '../../cli/settings-hint.ts';
+import { machineAdvice, withSettingsHint } from '../../cli/settings-hint.ts';
 import { defaultValues } from '../../common/config/load-options.ts';
 import { startCoreNode } from './core-node.ts';
 import { runToEnd, type VerbOptions } from './verb-run.ts';
@@ -75,4 +76,14 @@ test('a setting that the user may not read is named, and so is the way out', asy
   const unhealthy = new ExitError(1, 'unhealthy cluster', { cause: refused });
   const explained = withSettingsHint(unhealthy, { host, endpoints: undefined, isAnonymous: true }) as ExitError;
   t.regex(explained.message, /^unhealthy cluster; no endpoints were given, and you may not read /);
+  const asked = [{ endpoint: '127.0.0.1:2379', status: refused, facts: {}, askedMs: 0 }];
+  const [finding] = endpointFindings(asked, 0, machineAdvice({ host, endpoints: undefined, isAnonymous: true }));
+  t.regex(finding!.advice, /run the command as root/);
+});
+
+test('core nodes of several clusters stop only the commands that need a cluster', async (t) => {
+  const findMachine = () => ({ problem: 'which one?' });
+  t.like(await runToEnd(['version'], { findMachine }), { exitCode: 0, stderr: '' });
+  for (const argv of [['get', 'k'], ['doctor'], ['endpoint', 'health'], ['service', 'list']])
+    t.like(await runToEnd(argv, { findMachine }), { exitCode: 1, stderr: 'Error: which one?\n' });
 });

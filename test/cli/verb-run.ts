@@ -22,6 +22,7 @@ export interface VerbOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Reads the environment file of the host; default: there is none. */
   readonly hostSettings?: () => string;
+  readonly findMachine?: SessionEnvironment['findMachine'];
 }
 
 export interface VerbResult {
@@ -58,6 +59,7 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
     fetchText: async (url) => (await fetch(url)).text(),
     restoreSnapshot: (request) => restoreSnapshot(request, { clock: realClock, log: silentLogger }),
     otherCommands: ['server'],
+    findMachine: options.findMachine ?? (() => undefined),
   };
   return {
     environment,
