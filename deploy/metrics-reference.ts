@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { settlePorts } from '../bin/dev-ports.ts';
+import { startOnPorts } from '../bin/dev-ports.ts';
 import { loadRole } from '../bin/roles.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { silentLogger } from '../common/log.ts';
@@ -31,15 +31,18 @@ export async function metricTables(): Promise<Map<string, string>> {
       await started.readiness?.reached;
     });
   try {
-    const [port] = await settlePorts('127.0.0.1', [{ flag: '--listen-client-urls', port: 0, udp: false }]);
-    const url = `http://127.0.0.1:${port}`;
-    // A setting that adds metrics must be turned on here.
-    const server = await start('server', [
-      `--listen-client-urls=${url}`,
-      `--advertise-client-urls=${url}`,
-      '--listen-peer-urls=http://127.0.0.1:0',
-      `--audit-log=${join(directory, 'audit.log')}`,
-    ]);
+    const anyPort = { flag: '--listen-client-urls', port: 0, udp: false };
+    const { url, server } = await startOnPorts('127.0.0.1', [anyPort], async ([port]) => {
+      const url = `http://127.0.0.1:${port}`;
+      // A setting that adds metrics must be turned on here.
+      const server = await start('server', [
+        `--listen-client-urls=${url}`,
+        `--advertise-client-urls=${url}`,
+        '--listen-peer-urls=http://127.0.0.1:0',
+        `--audit-log=${join(directory, 'audit.log')}`,
+      ]);
+      return { url, server };
+    });
     const listeners = ['http-addr', 'dns-listen', 'proxy-listen-addr', 'proxy-http-listen'];
     const host = await start('host', [`--endpoints=${url}`, ...listeners.map((flag) => `--${flag}=127.0.0.1:0`)]);
     return new Map([

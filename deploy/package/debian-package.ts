@@ -1,10 +1,17 @@
-// The Debian package (deb(5)): control files and the system tree. It starts nothing that has not
-// been configured; after an upgrade it restarts what was running.
+// The Debian package (deb(5)): control files and the system tree. installation.ts has what its
+// scripts do.
 
 import { createHash } from 'node:crypto';
-import { roleNames } from '../../bin/roles.ts';
 import { arArchive } from './ar.ts';
 import { FileTree, tarOf } from './file-tree.ts';
+import {
+  afterInstall,
+  afterRemoval,
+  beforeRemoval,
+  description,
+  summary,
+  withSettingsAsTemplates,
+} from './installation.ts';
 import type { Architecture } from './parts.ts';
 import { zstd } from './zstd.ts';
 
@@ -18,12 +25,9 @@ export interface DebianPackageOptions {
   readonly compression: number;
 }
 
-/** Where the package keeps what it puts into /etc/rollcall. */
-const templates = 'usr/share/rollcall/etc';
-
 export async function debianPackage(installed: FileTree, options: DebianPackageOptions): Promise<Buffer> {
   const { version, architecture, mtime, compression } = options;
-  const tree = installed.select((path) => path.replace(/^etc\/rollcall\/(?=[^/]*\.env$)/, `${templates}/`));
+  const tree = withSettingsAsTemplates(installed);
   const sizeKiB = Math.ceil(contents(tree).reduce((sum, [, content]) => sum + content.length, 0) / 1024);
   const control = new FileTree()
     .file('control', controlText(version, debianArchitecture[architecture], sizeKiB))
@@ -62,68 +66,30 @@ Depends: libc6 (>= 2.34), libstdc++6 (>= 12), passwd
 Suggests: etcd-client
 Section: net
 Priority: optional
-Description: service discovery with an etcd v3 core
- Programs register their services with an agent on their host, resolve
- services over DNS, and reach them through a local proxy. One unit,
- rollcall-host, runs all three. Three or five core nodes keep the registry
- and also serve etcd clients.
- .
- This package contains its own Node.js.
+Description: ${summary}
+${description.replace(/^$/gm, '.').replace(/^/gm, ' ')}
 `;
 }
 
-const unit = (name: string): string => `rollcall-${name}.service`;
-const units = roleNames.map(unit).join(' ');
-
-/**
- * Without systemd, for instance in a container, the units are only files.
- *
- * The settings are no conffiles. Every host changes them, and releases add options to them: dpkg
- * would ask which version to keep, and an unattended upgrade would end there, half done.
- */
+/** In an upgrade, $2 is the version before. */
 const postinst = `#!/bin/sh
 set -e
-if [ "$1" = configure ]; then
-  # Settings that were changed or deleted here stay so, and a file keeps its mode: it may hold
-  # passwords. "given" is what the package wrote last.
-  mkdir -p /var/lib/rollcall/etc
-  for new in /${templates}/*.env; do
-    file=/etc/rollcall/\${new##*/} given=/var/lib/rollcall/etc/\${new##*/}
-    if [ -e "$given" ]; then
-      cmp -s "$given" "$file" || continue
-      cp "$new" "$file"
-    else
-      [ ! -e "$file" ] || continue
-      cp -p "$new" "$file"
-    fi
-    cp "$new" "$given"
-  done
-  getent passwd rollcall >/dev/null ||
-    useradd --system --user-group --home-dir /var/lib/rollcall --no-create-home --shell /usr/sbin/nologin rollcall
-  if [ -d /run/systemd/system ]; then
-    systemctl daemon-reload
-    # An upgrade: $2 is the version before. One after the other, so that each is back soon. The core
-    # node is first, because the others use it. If it does not come back, for instance without a
-    # majority, they still answer, and systemctl has said what is wrong.
-    if [ -n "$2" ]; then
-      for unit in ${units}; do systemctl try-restart "$unit" || true; done
-    fi
-  fi
-fi
+[ "$1" = configure ] || exit 0
+${afterInstall('[ -n "$2" ]')}
 `;
 
 const prerm = `#!/bin/sh
 set -e
-if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
-  systemctl --no-reload disable --now ${units} rollcall-backup.timer
-fi
+${beforeRemoval('[ "$1" = remove ]')}
 `;
 
 const postrm = `#!/bin/sh
 set -e
 if [ "$1" = purge ]; then
   rm -rf /var/lib/rollcall /var/log/rollcall /etc/rollcall
+  # Backups stay.
+  rmdir /var/lib/rollcall-backups 2>/dev/null || true
   if getent passwd rollcall >/dev/null; then userdel rollcall; fi
 fi
-if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
+${afterRemoval}
 `;

@@ -13,9 +13,10 @@ import { containerImage } from './image.ts';
 import { npmPackages } from './npm-packages.ts';
 import { architectures, Parts } from './parts.ts';
 import { bundledProgram } from './program.ts';
+import { requireRpmbuild, rpmFileName, rpmPackage } from './rpm-package.ts';
 import { addCopyright, archiveTree, programTree, systemTree } from './system-tree.ts';
 
-const formats = ['deb', 'tar', 'image', 'npm'] as const;
+const formats = ['deb', 'rpm', 'tar', 'image', 'npm'] as const;
 const root = join(import.meta.dirname, '../../..');
 
 const { values } = parseArgs({
@@ -35,6 +36,7 @@ const wanted = <T extends string>(all: readonly T[], option: 'only' | 'arch'): T
 };
 const chosen = wanted(formats, 'only');
 const targets = wanted(architectures, 'arch');
+if (chosen.includes('rpm')) await requireRpmbuild();
 
 const parts = await Parts.open(root, join(root, 'dist/package-parts'));
 if (process.versions.node !== parts.nodeVersion) {
@@ -75,15 +77,18 @@ const version = productVersion;
 for (const architecture of targets) {
   const target = { version, architecture, mtime };
   const sources = { root, parts, architecture };
-  if (chosen.includes('deb') || chosen.includes('tar')) {
+  if (chosen.includes('deb') || chosen.includes('rpm') || chosen.includes('tar')) {
     const tree = await systemTree(root, parts, program, architecture);
     if (chosen.includes('deb')) {
       const deb = await debianPackage(tree, { ...target, compression: zstd });
       await write(`rollcall_${version}_${debianArchitecture[architecture]}.deb`, deb);
     }
+    const files = chosen.includes('rpm') || chosen.includes('tar') ? await archiveTree(tree, sources) : tree;
+    if (chosen.includes('rpm')) {
+      await write(rpmFileName(target), await rpmPackage(files, { ...target, compression: zstd }));
+    }
     if (chosen.includes('tar')) {
       const name = `rollcall-${version}-linux-${architecture}`;
-      const files = await archiveTree(tree, sources);
       await write(`${name}.tar.gz`, gzipSync(await tarOf(files, { mtime, prefix: `${name}/` }), { level: gzip }));
     }
   }

@@ -1,6 +1,6 @@
 // The files of an installed host: the program with its own Node.js below /usr/lib/rollcall, units,
-// settings, manual page and completion. The Debian package, the archive and the image are made of
-// this tree.
+// settings, manual page and completion. The Debian package, the RPM, the archive and the image are
+// made of this tree.
 
 import { execFileSync } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
@@ -115,8 +115,9 @@ export async function addCopyright(
 }
 
 /**
- * The files of the archive. The store needs the C++ library of GCC 12, and RHEL 9 has that of
- * GCC 11. Node.js loads the library before the store does, so only the launcher can choose another.
+ * The files of the archive and the RPM. The store needs the C++ library of GCC 12, and RHEL 9 has
+ * that of GCC 11. Node.js loads the library before the store does, so only the launcher can choose
+ * another.
  */
 export async function archiveTree(system: FileTree, sources: Sources): Promise<FileTree> {
   const { architecture, parts } = sources;

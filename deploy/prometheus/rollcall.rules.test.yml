@@ -66,3 +66,20 @@ tests:
           - { labels: '{alertname="RollcallChecksLate", instance="a"}', value: 1 }
           - { labels: '{alertname="RollcallDnsFailures", instance="a"}', value: 1 }
           - { labels: '{alertname="RollcallRouteFailing", instance="a"}', value: 1 }
+  - name: certificates with 13 and 15 days left of a year, and with 19 and 28 percent of ten days
+    interval: 1m
+    input_series:
+      - { series: 'rollcall_certificate_start_timestamp_seconds{file="a"}', values: -30412800x10 }
+      - { series: 'rollcall_certificate_expiry_timestamp_seconds{file="a"}', values: 1123200x10 }
+      - { series: 'rollcall_certificate_start_timestamp_seconds{file="b"}', values: -30240000x10 }
+      - { series: 'rollcall_certificate_expiry_timestamp_seconds{file="b"}', values: 1296000x10 }
+      - { series: 'rollcall_certificate_start_timestamp_seconds{file="c"}', values: -699840x10 }
+      - { series: 'rollcall_certificate_expiry_timestamp_seconds{file="c"}', values: 164160x10 }
+      - { series: 'rollcall_certificate_start_timestamp_seconds{file="d"}', values: -622080x10 }
+      - { series: 'rollcall_certificate_expiry_timestamp_seconds{file="d"}', values: 241920x10 }
+    promql_expr_test:
+      - expr: count by (alertname, file) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RollcallCertificateExpiring", file="a"}', value: 1 }
+          - { labels: '{alertname="RollcallCertificateExpiring", file="c"}', value: 1 }

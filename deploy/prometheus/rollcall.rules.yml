@@ -1,5 +1,6 @@
-# Alerts for services, checks, DNS and proxy routes. The core nodes have etcd's metrics, so etcd's
-# own alerts cover them. Test: promtool test rules rollcall.rules.test.yml
+# Alerts for services, checks, DNS, proxy routes, certificates, backups and releases. The core nodes
+# have etcd's metrics, so etcd's own alerts cover the rest.
+# Test: promtool test rules *.test.yml
 groups:
   - name: rollcall
     rules:
@@ -80,3 +81,29 @@ groups:
         annotations:
           summary: "The proxy {{ $labels.instance }} fails to reach instances of {{ $labels.service }}"
           description: "GET /proxy/status lists the recent failures and their causes."
+      # Less than 14 days and less than a fifth of its life are left. A certificate that renews
+      # itself does so earlier.
+      - alert: RollcallCertificateExpiring
+        expr: |
+          rollcall_certificate_expiry_timestamp_seconds - time() < clamp_max(
+            (rollcall_certificate_expiry_timestamp_seconds - rollcall_certificate_start_timestamp_seconds) / 5,
+            14 * 86400)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.file }} on {{ $labels.instance }} expires soon, or has expired"
+          description: "Renew it, or see in the log why it does not renew itself. Run: rollcall doctor"
+      - alert: RollcallBackupOld
+        expr: time() - max by (job) (rollcall_last_backup_timestamp_seconds) > 2 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "No member has sent a backup for two days"
+          description: "With authentication, a backup needs a user. See: journalctl -u rollcall-backup"
+      - alert: RollcallReleasesMixed
+        expr: count(count by (version) (rollcall_build_info)) > 1
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} releases of Rollcall have been in use for a day"
+          description: "Finish the upgrade. Run: rollcall version --cluster"

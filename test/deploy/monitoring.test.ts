@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { registerAgentMetrics, registerProbeMetrics } from '../../agent/agent-metrics.ts';
 import { MetricsRegistry } from '../../common/operations/metrics.ts';
+import { realClock } from '../../common/runtime/real-clock.ts';
 import { registerDnsMetrics } from '../../dns/dns-metrics.ts';
 import { createStats } from '../../dns/stats.ts';
 import { createHttpMetrics } from '../../proxy/http/http-metrics.ts';
@@ -14,6 +15,7 @@ import { registerServiceMetrics } from '../../proxy/routes/status-report.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { registerRegistryMetrics } from '../../registry/resolve/registry-metrics.ts';
 import { registerSiteMetrics } from '../../registry/resolve/site-metrics.ts';
+import { ServerMetrics } from '../../server/metrics/server-metrics.ts';
 import { execute } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
@@ -24,6 +26,7 @@ withTools('promtool')('the alerts fire when they should, and not otherwise', asy
     'test',
     'rules',
     join(deploy, 'prometheus/rollcall.rules.test.yml'),
+    join(deploy, 'prometheus/rollcall.days.test.yml'),
   ]);
   t.is(code, 0, stdout + stderr);
 });
@@ -41,7 +44,10 @@ function metricNames(): ReadonlySet<string> {
   registerProbeMetrics(agent, { gate: { running: 0, queued: 0 }, late: { count: 0 } } as unknown as Parameters<
     typeof registerProbeMetrics
   >[1]);
-  const text = registry.text() + dns.text() + printAgent();
+  const server = new ServerMetrics(realClock);
+  server.observeBackups({ atMs: undefined });
+  server.stop();
+  const text = server.registry.text() + registry.text() + dns.text() + printAgent();
   return new Set([...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name!));
 }
 

@@ -4,6 +4,7 @@
 import { readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
+import { missingRpm, RpmRoot } from '../deploy/rpm-root.ts';
 import { admittedGlibc, newestVersion } from '../deploy/symbol-versions.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { execute, type Scope, serverArgs, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
@@ -55,10 +56,21 @@ async function needsOnlyGlibc(t: ExecutionContext, unpacked: string): Promise<vo
   await server.end('SIGTERM');
 }
 
+/** The RPM has the files of the archive, but its scripts put the settings in place. */
+async function installsLikeArchive(t: ExecutionContext, rpm: string, unpacked: string): Promise<void> {
+  const root = new RpmRoot(t);
+  await root.rpm('--install', '--nodeps', '--noscripts', rpm);
+  await run('diff', ['-r', '--exclude=etc', '--exclude=zsh', join(unpacked, 'usr'), root.at('usr')]);
+  await run('diff', ['-r', '--exclude=services', join(unpacked, 'etc/rollcall'), root.at('usr/share/rollcall/etc')]);
+  t.true((await root.rpm('--query', '--requires', 'rollcall')).includes(`(GLIBC_2.${admittedGlibc()})`));
+  t.is(await serves(t, root.at('usr/bin/rollcall')), 'b\n');
+}
+
 testUnless(missingBuilder)('packages are built, installed and run', async (t) => {
   t.timeout(2 * buildMs);
   const out = temporaryDirectory(t);
-  await buildPackages(out);
+  // test/deploy/rpm-package.test.ts is reported as skipped if the RPM is left out here.
+  await buildPackages(out, ...(missingRpm === undefined ? [] : ['--only=deb,tar,image,npm']));
   const files = readdirSync(out);
   const fileOf = (pattern: RegExp): string => join(out, files.find((name) => pattern.test(name))!);
   await run('sh', ['-c', 'cd "$0" && sha256sum --check --quiet SHA256SUMS', out]);
@@ -68,6 +80,10 @@ testUnless(missingBuilder)('packages are built, installed and run', async (t) =>
   t.is(await serves(t, join(unpacked, 'usr/bin/rollcall')), 'b\n');
   await needsOnlyGlibc(t, unpacked);
   t.regex(readFileSync(join(unpacked, 'usr/share/doc/rollcall/copyright'), 'utf8'), /GCC RUNTIME LIBRARY EXCEPTION/);
+  if (missingRpm === undefined) {
+    t.regex(readFileSync(join(out, 'SHA256SUMS'), 'utf8'), /\.rpm$/m);
+    await installsLikeArchive(t, fileOf(/\.rpm$/), unpacked);
+  }
 
   const npm = async (...names: RegExp[]): Promise<string> => {
     const home = temporaryDirectory(t);

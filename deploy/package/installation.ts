@@ -1,0 +1,69 @@
+// What the Debian package and the RPM both do on a host, as lines of a POSIX shell. They start
+// nothing that has not been configured; after an upgrade they restart what was running. Without
+// systemd, for instance in a container, the units are only files. Each format says when a part runs.
+
+import { roleNames } from '../../bin/roles.ts';
+import type { FileTree } from './file-tree.ts';
+
+export const summary = 'service discovery with an etcd v3 core';
+export const description = `Programs register their services with an agent on their host, resolve
+services over DNS, and reach them through a local proxy. One unit,
+rollcall-host, runs all three. Three or five core nodes keep the registry
+and also serve etcd clients.
+
+This package contains its own Node.js.`;
+
+/** Where a package keeps what it puts into /etc/rollcall. */
+const templates = 'usr/share/rollcall/etc';
+const units = roleNames.map((name) => `rollcall-${name}.service`).join(' ');
+
+/**
+ * The settings are not files of the package. Every host changes them, and releases add options to
+ * them: dpkg would ask which version to keep, and an unattended upgrade would end there, half done.
+ * rpm would rename them at removal.
+ */
+export function withSettingsAsTemplates(installed: FileTree): FileTree {
+  return installed.select((path) => path.replace(/^etc\/rollcall\/(?=[^/]*\.env$)/, `${templates}/`));
+}
+
+/** Runs when the new files are in place. `isUpgrade` is a shell condition. */
+export function afterInstall(isUpgrade: string): string {
+  return `# Settings that were changed or deleted here stay so, and a file keeps its mode: it may hold
+# passwords. "given" is what the package wrote last.
+mkdir -p /var/lib/rollcall/etc
+for new in /${templates}/*.env; do
+  file=/etc/rollcall/\${new##*/} given=/var/lib/rollcall/etc/\${new##*/}
+  if [ -e "$given" ]; then
+    cmp -s "$given" "$file" || continue
+    cp "$new" "$file"
+  else
+    [ ! -e "$file" ] || continue
+    cp -p "$new" "$file"
+  fi
+  cp "$new" "$given"
+done
+getent passwd rollcall >/dev/null ||
+  useradd --system --user-group --home-dir /var/lib/rollcall --no-create-home --shell /usr/sbin/nologin rollcall
+# The units of hosts hide these directories only if they exist at their start.
+for private in /var/lib/rollcall/server /var/lib/rollcall-backups; do
+  [ -e "$private" ] || install -d -m 700 -o rollcall "$private"
+done
+if [ -d /run/systemd/system ]; then
+  systemctl daemon-reload
+  # One after the other, so that each is back soon. The core node is first, because the others use
+  # it. If it does not come back, for instance without a majority, they still answer, and systemctl
+  # has said what is wrong.
+  if ${isUpgrade}; then
+    for unit in ${units}; do systemctl try-restart "$unit" || true; done
+  fi
+fi`;
+}
+
+/** Runs before the old files go, also in an upgrade. `isRemoval` is a shell condition. */
+export function beforeRemoval(isRemoval: string): string {
+  return `if ${isRemoval} && [ -d /run/systemd/system ]; then
+  systemctl --no-reload disable --now ${units} rollcall-backup.timer
+fi`;
+}
+
+export const afterRemoval = 'if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi';

@@ -1,0 +1,97 @@
+// The RPM of a small tree, from its installation to its removal. test/smoke/packages.test.ts runs
+// the program from the real one.
+
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { roleNames } from '../../bin/roles.ts';
+import { FileTree, sha256 } from '../../deploy/package/file-tree.ts';
+import { type RpmPackageOptions, rpmFileName, rpmPackage } from '../../deploy/package/rpm-package.ts';
+import { execute, type Scope, temporaryDirectory } from '../harness/rollcall.ts';
+import { testUnless, withTools } from '../harness/tools.ts';
+import { missingRpm, RpmRoot } from './rpm-root.ts';
+
+const target: RpmPackageOptions = { version: '1.0.0', architecture: 'x64', mtime: 1_700_000_000, compression: 1 };
+const units = roleNames.map((name) => `rollcall-${name}.service`);
+
+/** Each file contains the version. */
+function treeOf(version: string): FileTree {
+  return new FileTree()
+    .file('usr/lib/rollcall/bin/rollcall', version, 0o755)
+    .link('usr/bin/rollcall', '../lib/rollcall/bin/rollcall')
+    .file('etc/rollcall/rollcall.env', version)
+    .file('etc/rollcall/rollcall-host.env', version, 0o640)
+    .directory('etc/rollcall/services');
+}
+
+async function build(t: Scope, changes: Partial<RpmPackageOptions>): Promise<string> {
+  const options = { ...target, ...changes };
+  const path = join(temporaryDirectory(t), rpmFileName(options));
+  writeFileSync(path, await rpmPackage(treeOf(options.version), options));
+  return path;
+}
+
+testUnless(missingRpm)('an RPM makes its user, keeps changed settings, restarts units and stops them', async (t) => {
+  const root = new RpmRoot(t);
+  await root.addPrograms('sh', 'mkdir', 'cp', 'cmp', 'install', 'getent', 'useradd');
+  for (const file of ['etc/passwd', 'etc/group', 'dev/null', 'calls']) root.write(file, '');
+  // No systemd runs in this root. booted-debian.test.ts runs the same lines with a real one.
+  root.write('bin/systemctl', '#!/bin/sh\necho "$*" >> /calls\n', 0o755);
+  mkdirSync(root.at('run/systemd/system'), { recursive: true });
+  const callsOf = async (...args: string[]): Promise<string[]> => {
+    root.write('calls', '');
+    await root.rpm(...args, '--nodeps');
+    return root.read('calls').trim().split('\n');
+  };
+  const settings = (): string[] =>
+    ['rollcall.env', 'rollcall-host.env'].map((name) => root.read(`etc/rollcall/${name}`));
+
+  t.deepEqual(await callsOf('-U', '--ignorearch', await build(t, { version: '1.0.0-rc.1' })), ['daemon-reload']);
+  t.regex(root.read('etc/passwd'), /^rollcall:.*:\/var\/lib\/rollcall:\/usr\/sbin\/nologin$/m);
+  t.is(statSync(root.at('etc/rollcall/rollcall-host.env')).mode & 0o777, 0o640);
+  t.is(statSync(root.at('var/lib/rollcall-backups')).mode & 0o777, 0o700);
+
+  root.write('etc/rollcall/rollcall.env', 'changed');
+  root.write('var/lib/rollcall/server/data', 'data');
+  const restarts = units.map((unit) => `try-restart ${unit}`);
+  t.deepEqual(await callsOf('-U', '--ignorearch', await build(t, {})), ['daemon-reload', ...restarts, 'daemon-reload']);
+  t.deepEqual([root.read('usr/bin/rollcall'), ...settings()], ['1.0.0', 'changed', '1.0.0']);
+  t.is(await root.rpm('--verify', '--nodeps', 'rollcall'), '');
+
+  const stop = `--no-reload disable --now ${units.join(' ')} rollcall-backup.timer`;
+  t.deepEqual(await callsOf('-e', 'rollcall'), [stop, 'daemon-reload']);
+  t.false(existsSync(root.at('usr/lib/rollcall')));
+  t.deepEqual([root.read('var/lib/rollcall/server/data'), ...settings()], ['data', 'changed', '1.0.0']);
+});
+
+withTools('rpm', 'rpmbuild')(
+  'an RPM for another architecture is reproducible, and owns no shared directory',
+  async (t) => {
+    const [first, second] = await Promise.all([1, 2].map(() => build(t, { architecture: 'arm64' })));
+    const format =
+      '%{ARCH} %{BUILDTIME} %{BUILDHOST}\n[%{FILEMODES:perms} %{FILEUSERNAME} %{FILEMTIMES} %{FILENAMES}\n]';
+
+    const { stdout } = await execute('rpm', [
+      `--dbpath=${temporaryDirectory(t)}`,
+      '-qp',
+      `--queryformat=${format}`,
+      first!,
+    ]);
+
+    t.is(sha256(readFileSync(first!)), sha256(readFileSync(second!)));
+    t.regex(stdout, /^aarch64 1700000000 localhost\n(\S+ root 1700000000 \S*rollcall\S*\n){10}$/);
+    t.regex(stdout, /^-rwxr-xr-x .* \/usr\/lib\/rollcall\/bin\/rollcall$/m);
+  },
+);
+
+test('without rpmbuild, the build says what to install and leaves earlier packages alone', async (t) => {
+  const out = temporaryDirectory(t);
+  writeFileSync(join(out, 'earlier'), '');
+  const program = join(import.meta.dirname, '../../deploy/package/package.js');
+
+  const { code, stderr } = await execute(process.execPath, [program, `--out=${out}`], { env: { PATH: out } });
+
+  t.is(code, 1);
+  t.regex(stderr, /Error: the RPM needs rpmbuild: install the package "rpm"/);
+  t.true(existsSync(join(out, 'earlier')));
+});
