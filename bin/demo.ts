@@ -64,13 +64,16 @@ async function until(what: string, condition: () => boolean | Promise<boolean>):
   return performance.now() - begun;
 }
 
-async function instances(resolver: Resolver): Promise<{ name: string; port: number }[]> {
+async function instances(dnsPort: number): Promise<{ name: string; port: number }[]> {
+  // A new one each time: in Node.js 20.19.0, it has a cache.
+  const resolver = new Resolver({ timeout: 1_000, tries: 2 });
+  resolver.setServers([`127.0.0.1:${dnsPort}`]);
   const records = await resolver.resolveSrv(name).catch(() => []);
   return records.sort((a, b) => a.port - b.port);
 }
 
-async function showInstances(resolver: Resolver): Promise<void> {
-  const records = await instances(resolver);
+async function showInstances(dnsPort: number): Promise<void> {
+  const records = await instances(dnsPort);
   if (records.length === 0) say(`  ${name}: no instances`);
   for (const record of records) say(`  ${name} -> ${record.name}:${record.port}`);
 }
@@ -86,9 +89,7 @@ async function tour(directory: string): Promise<void> {
   const [client, peer, http, dns, proxy, one, two] = await freePorts(7);
   const config = join(directory, 'services');
   mkdirSync(config);
-  const resolver = new Resolver({ timeout: 1_000, tries: 2 });
-  resolver.setServers([`127.0.0.1:${dns}`]);
-  const has = (port: number) => async () => (await instances(resolver)).some((record) => record.port === port);
+  const has = (port: number) => async () => (await instances(dns!)).some((record) => record.port === port);
 
   say('1. A core node, an agent, a DNS responder and a proxy, in one process:');
   await startDev(directory, config, [client!, peer!, http!, dns!, proxy!]);
@@ -125,7 +126,7 @@ async function tour(directory: string): Promise<void> {
   say(`  in DNS after ${Math.round(await until('web-2 is in DNS', has(two!)))} ms`);
 
   say('\n4. What DNS says:');
-  await showInstances(resolver);
+  await showInstances(dns!);
 
   say('\n5. What the registry says, through the proxy:');
   await command(['service', 'show', 'web', `--endpoints=http://127.0.0.1:${proxy}`]);
@@ -133,18 +134,18 @@ async function tour(directory: string): Promise<void> {
   say('\n6. kill -9 to the first server; its check notices:');
   first.kill('SIGKILL');
   say(`  gone from DNS after ${Math.round(await until('web-1 has left DNS', async () => !(await has(one!)())))} ms`);
-  await showInstances(resolver);
+  await showInstances(dns!);
 
   say('\n7. A second datacenter with an instance of its own, and a policy that names it:');
   const far = await startSecondDatacenter(directory);
   await command(['datacenter', 'add', 'dc2', `--urls=${far.url}`, `--endpoints=${endpoint}`]);
   await command(['service', 'policy', 'set', 'web', '--failover=dc2', `--endpoints=${endpoint}`]);
-  await showInstances(resolver);
+  await showInstances(dns!);
 
   say('\n8. SIGTERM to the wrapper; it deregisters the last instance here, and the name fails over:');
   wrapper.kill('SIGTERM');
   say(`  answered from dc2 after ${Math.round(await until('web-3 is in DNS', has(far.port)))} ms`);
-  await showInstances(resolver);
+  await showInstances(dns!);
   await command(['explain', 'web', `--endpoints=${endpoint}`]);
 }
 

@@ -1,7 +1,6 @@
 // Chooses the ports of `rollcall dev` before anything starts. Ports in use are reported together,
 // with their flags, and a port 0 is replaced by a free one, because the roles need each other's
-// addresses. Another process may take a port between this check and its use; the role then reports
-// that itself.
+// addresses.
 
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
@@ -28,6 +27,29 @@ export interface WantedPort {
 
 /** Limit for attempts to find a port that is free for both TCP and UDP. */
 const attemptsMax = 20;
+
+/** Limit for starts that fail because a port was taken after it had been found free. */
+const startsMax = 3;
+
+/**
+ * Calls `start` with the ports. Until it listens, the system may give one of them to any outgoing
+ * connection. It is then called again with others, so it must undo its work before it rejects.
+ */
+export async function startOnPorts<T>(
+  host: string,
+  wanted: readonly WantedPort[],
+  start: (ports: readonly number[]) => Promise<T>,
+): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    const ports = await settlePorts(host, wanted);
+    try {
+      return await start(ports);
+    } catch (error) {
+      const cause = error instanceof StartError ? (error.cause as NodeJS.ErrnoException | undefined) : undefined;
+      if (cause?.code !== 'EADDRINUSE' || attempt === startsMax) throw error;
+    }
+  }
+}
 
 /** Returns the ports in the requested order. Throws a StartError that names every port in use. */
 export async function settlePorts(host: string, wanted: readonly WantedPort[]): Promise<readonly number[]> {

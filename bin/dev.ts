@@ -10,7 +10,7 @@ import { versionText } from '../common/version-text.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
 import { commandName } from './command-name.ts';
 import { devGuide } from './dev-guide.ts';
-import { type DevPorts, settlePorts } from './dev-ports.ts';
+import { type DevPorts, startOnPorts } from './dev-ports.ts';
 import { devHelp } from './help.ts';
 import type { HostValues } from './host-options.ts';
 import { loadRole } from './roles.ts';
@@ -66,7 +66,7 @@ export async function runDev(argv: readonly string[], context: RunContext): Prom
   const log = loggerFor(values, clock);
   for (const warning of loaded.warnings) log.warn(warning);
   return supervise({
-    start: () => startAll(values, context, log),
+    start: () => withDevPorts(values, (ports) => startAll(values, ports, { ...context, log })),
     announce: allocateYoung,
     shell,
     log,
@@ -74,16 +74,21 @@ export async function runDev(argv: readonly string[], context: RunContext): Prom
   });
 }
 
-async function settleDevPorts(values: OptionValues<typeof devOptions>): Promise<DevPorts> {
-  const [client, peer, http, dns, proxy, services] = await settlePorts(host, [
+function withDevPorts(
+  values: OptionValues<typeof devOptions>,
+  start: (ports: DevPorts) => Promise<RunningRole>,
+): Promise<RunningRole> {
+  const wanted = [
     { flag: '--client-port', port: values.clientPort, udp: false },
     { flag: '--peer-port', port: values.peerPort, udp: false },
     { flag: '--http-port', port: values.httpPort, udp: false },
     { flag: '--dns-port', port: values.dnsPort, udp: true },
     { flag: '--proxy-port', port: values.proxyPort, udp: false },
     { flag: '--services-port', port: values.servicesPort, udp: false },
-  ]);
-  return { client: client!, peer: peer!, http: http!, dns: dns!, proxy: proxy!, services: services! };
+  ];
+  return startOnPorts(host, wanted, ([client, peer, http, dns, proxy, services]) =>
+    start({ client: client!, peer: peer!, http: http!, dns: dns!, proxy: proxy!, services: services! }),
+  );
 }
 
 /** The arguments that a user would type after `rollcall ROLE`. */
@@ -124,10 +129,9 @@ function roleArguments(
  */
 async function startAll(
   values: OptionValues<typeof devOptions>,
-  context: RunContext,
-  log: Logger,
+  ports: DevPorts,
+  { log, ...context }: RunContext & { readonly log: Logger },
 ): Promise<RunningRole> {
-  const ports = await settleDevPorts(values);
   const argv = roleArguments(values, ports);
   const running: RunningRole[] = [];
   const command = commandName({ script: process.argv[1] ?? '', directory: process.cwd(), env: context.shell.env });
@@ -138,8 +142,10 @@ async function startAll(
     command,
     dns: { port: ports.dns, domain: values.domain },
   };
+  // Printed when all roles listen: until then, the ports may change.
+  const ready: string[] = [];
   const announce = (name: string, role: RunningRole): void =>
-    void context.shell.print(`ready: ${name}: ${role.addresses.join(', ')}\n`);
+    void ready.push(`ready: ${name}: ${role.addresses.join(', ')}\n`);
   // Environment variables are for roles that run on their own; here the flags are complete.
   const load = (table: OptionTable, flags: readonly string[]) =>
     loadOptions(table, { argv: flags, env: {}, prefixes: [] }).values;
@@ -157,7 +163,7 @@ async function startAll(
     await stopAll(running);
     throw error;
   }
-  context.shell.print(devGuide({ command, ports, domain: values.domain }));
+  context.shell.print(ready.join('') + devGuide({ command, ports, domain: values.domain }));
   return {
     addresses: running.flatMap(({ addresses }) => addresses),
     failed: Promise.race(running.map(({ failed }) => failed)),

@@ -5,8 +5,11 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
+import { listenHttp } from '../../agent/listen.ts';
 import { devCommands, devGuide } from '../../bin/dev-guide.ts';
-import { settlePorts } from '../../bin/dev-ports.ts';
+import { settlePorts, startOnPorts } from '../../bin/dev-ports.ts';
+import { silentLogger } from '../../common/log.ts';
+import { realClock } from '../../common/runtime/real-clock.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import type { Hello } from '../../dashboard/messages.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -112,6 +115,25 @@ test.serial('free ports are found for TCP and UDP, each once', async (t) => {
     instanceOf: StartError,
     message: /^cannot listen: /,
   });
+});
+
+test.serial('a free port that is taken before its role listens is replaced, but not without end', async (t) => {
+  const host = '127.0.0.1';
+  const tried: number[] = [];
+  const start = (thefts: number) =>
+    startOnPorts(host, [{ flag: '--http-port', port: 0, udp: false }], async ([port = 0]) => {
+      if (tried.push(port) <= thefts) {
+        const thief = createServer();
+        await new Promise<void>((resolve) => thief.listen(port, host, resolve));
+        t.teardown(() => thief.close());
+      }
+      return listenHttp({ host, port }, '--http-addr', { clock: realClock, log: silentLogger });
+    });
+  const listener = await start(1);
+  await listener.close();
+  t.is(listener.address.port, tried[1]!);
+  await t.throwsAsync(start(Number.POSITIVE_INFINITY), { instanceOf: StartError, message: /in use/ });
+  t.is(tried.length, 5);
 });
 
 test.serial('the guide names endpoints only when the client port is not the usual one', (t) => {

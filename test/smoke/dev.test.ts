@@ -2,8 +2,8 @@
 // runs it on Node 24): `rollcall dev` starts, accepts a registration, answers over DNS and through
 // the proxy, and finds its data again after a restart.
 
-import { Resolver } from 'node:dns/promises';
 import test from 'ava';
+import { dnsClient } from '../harness/dns-client.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { execute, memoryDirectory, rollcallBin, startRollcall } from '../harness/rollcall.ts';
@@ -23,8 +23,7 @@ test('dev registers, resolves, forwards, and keeps its data over a restart', asy
   ];
   const cli = (port: number, ...rest: string[]) =>
     execute(process.execPath, [rollcallBin, ...rest, `--endpoints=http://127.0.0.1:${port}`]);
-  const resolver = new Resolver({ timeout: 1_000, tries: 2 });
-  resolver.setServers([`127.0.0.1:${dns}`]);
+  const resolver = dnsClient(dns, { timeout: 1_000, tries: 2 });
   const portsInDns = async () =>
     (await resolver.resolveSrv('_web._tcp.service.rollcall.internal').catch(() => [])).map((record) => record.port);
 
