@@ -13,19 +13,20 @@ export const suites = {
     /^(ui|proxy\/http\/differential)\/.*\.integration\./,
     /^contract\/(?!core\.)/,
     /^regular-expressions\./,
-    /^(upgrade\/interface|bin\/command-line|access\/routes|docs\/deploys)\./,
+    /^(upgrade\/interface|bin\/command-line|access\/(join-)?routes|docs\/deploys|agent\/run-secured)\./,
+    /^(cli\/restore\/|deploy\/rpm-package\.)/,
   ],
   main: [/./],
 };
 
-/** What takes longest, or waits longest, starts first. Groups are short, and start last. */
+/** What takes longest, or waits longest, starts first. Groups start before the other short files. */
 const longest = [
-  /^(simulation\/|fuzz\/|server\/process\/|upgrade\/|regular-expressions)/,
+  /^(simulation\/|fuzz\/|server\/process\/|upgrade\/|regular-expressions|smoke\/(install|packages))/,
   /^ui\/dashboard\./,
   /^compat\/(clientv3|clientv3-suite|python-etcd3|python-grpcio|kubernetes|tls|etcd3|grpc)\./,
   /^(contract|cluster|outage|access)\//,
   /\.integration\./,
-  /^(?!groups\/)/,
+  /^groups\//,
   /./,
 ];
 
@@ -35,13 +36,60 @@ export function startsBefore(one, other) {
   return rank(one) - rank(other) || (one < other ? -1 : 1);
 }
 
-/** The compiled test files of these suites. */
-export function filesOf(names) {
-  const suiteOf = (file) => Object.keys(suites).find((name) => suites[name].some((pattern) => pattern.test(file)));
+const suiteOf = (file) => Object.keys(suites).find((name) => suites[name].some((pattern) => pattern.test(file)));
+
+/** What asks harness/tools.ts whether the run is a quick one. */
+const quickSign = /\b(isQuick|isInstalled|missingTools|withTools|withEtcd|withOpenssl)\b/;
+const edgeFiles = [
+  /^(agent|dns|proxy|outage|common\/client|dashboard|registry|cli\/doctor)\//,
+  /^(compat\/grpc-proxy|access\/proxy-identity|cli\/(auth-setup|drain|explain|service))\.test\./,
+];
+
+/** Files of any suite that CI runs a second time, with other programs. */
+export const selections = {
+  /** The files of `main` that a plain `npm test` does not run whole. */
+  rest: (tests, file) =>
+    suiteOf(file) === 'main' && textsOf(tests, file, 'harness/tools.js').some((text) => quickSign.test(text)),
+  /** The proxy, with the gateway on its etcd port, but without the comparisons with other products. */
+  proxy: (_, file) =>
+    /^(proxy|common\/gateway)\/(?!http\/(differential|nginx)|routes\/postgres)/.test(file) && !needsV2(file),
+  /** The tests of agent, DNS and proxy that start an etcd. */
+  'edge-on-etcd': (tests, file) =>
+    edgeFiles.some((pattern) => pattern.test(file)) &&
+    /withEtcd|withTools\('etcd'/.test(textOf(tests, file)) &&
+    !needsV2(file) &&
+    !needsAnyEtcd(file),
+};
+
+/** etcd 3.6 removed that API. */
+const needsV2 = (file) => file.includes('v2-forwarding');
+/** They test the agent's data directory, or the links between datacenters. */
+const needsAnyEtcd = (file) => /^(agent\/(restart|unsaved)|registry\/sites\/datacenters)\./.test(file);
+
+/** The test files of these suites and selections, which are compiled into `tests`. */
+export function filesOf(tests, names) {
   return readdirSync('test', { recursive: true })
-    .filter((file) => file.endsWith('.test.ts') && names.includes(suiteOf(file)))
+    .filter((file) => file.endsWith('.test.ts'))
     .map((file) => file.replace(/ts$/, 'js'))
+    .filter((file) => names.some((name) => name === suiteOf(file) || selections[name]?.(tests, file)))
     .sort();
+}
+
+function textOf(tests, file) {
+  return existsSync(join(tests, file)) ? readFileSync(join(tests, file), 'utf8') : '';
+}
+
+/** The text of a file and of the helpers that it imports, directly or not, without one of them. */
+function textsOf(tests, file, without) {
+  const used = new Map([[file, textOf(tests, file)]]);
+  for (const [each, text] of used) {
+    for (const [, path] of text.matchAll(/from ['"](\.[^'"]+)/g)) {
+      const imported = join(dirname(each), path);
+      if (imported.startsWith('..') || imported === without || used.has(imported)) continue;
+      used.set(imported, textOf(tests, imported));
+    }
+  }
+  return [...used.values()];
 }
 
 /** Signs that a file does more than compute, and could disturb another or be disturbed by it. */
@@ -65,24 +113,13 @@ const groupMax = 16;
  * files in `tests`/groups that import several of them.
  */
 export function grouped(tests, files) {
-  const textOf = (file) => (existsSync(join(tests, file)) ? readFileSync(join(tests, file), 'utf8') : '');
-  const onlyComputes = (file) => {
-    const used = new Set([file]);
-    for (const each of used) {
-      const text = textOf(each);
-      if (ownProcessSigns.some((sign) => sign.test(text))) return false;
-      for (const [, path] of text.matchAll(/from ['"](\.[^'"]+)/g)) {
-        const imported = join(dirname(each), path);
-        if (!imported.startsWith('..') && imported !== processHarness) used.add(imported);
-      }
-    }
-    return true;
-  };
+  const onlyComputes = (file) =>
+    !textsOf(tests, file, processHarness).some((text) => ownProcessSigns.some((sign) => sign.test(text)));
   const shared = files.filter((file) => !file.includes('.integration.') && onlyComputes(file));
   const groups = [];
   for (const file of shared) {
     // Ava refuses a title that a process has already.
-    const titles = [...textOf(file).matchAll(/\btest(?:\.serial)?\(\s*(.+?['"`]),/g)].map(([, title]) => title);
+    const titles = [...textOf(tests, file).matchAll(/\btest(?:\.serial)?\(\s*(.+?['"`]),/g)].map(([, title]) => title);
     const last = groups.at(-1);
     if (last === undefined || last.files.length === groupMax || titles.some((title) => last.titles.includes(title)))
       groups.push({ files: [], titles: [] });

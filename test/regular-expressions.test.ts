@@ -24,6 +24,9 @@ function sources(): string[] {
   );
 }
 
+/** Many patterns stand in several files. */
+const verdicts = new Map<string, Awaited<ReturnType<typeof check>>>();
+
 async function slowOnes(file: string, code: string): Promise<string[]> {
   const literals: { pattern: string; flags: string }[] = [];
   simple(parse(code, { ecmaVersion: 'latest', sourceType: 'module' }), {
@@ -33,7 +36,8 @@ async function slowOnes(file: string, code: string): Promise<string[]> {
   });
   const slow: string[] = [];
   for (const { pattern, flags } of literals) {
-    const verdict = await check(pattern, flags, { timeout: 60_000 });
+    const verdict = verdicts.get(`${pattern}/${flags}`) ?? (await check(pattern, flags, { timeout: 60_000 }));
+    verdicts.set(`${pattern}/${flags}`, verdict);
     if (verdict.status === 'vulnerable') slow.push(`${file}: /${pattern}/: ${verdict.attack.pattern}`);
   }
   return slow;

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
-import { filesOf, grouped, suites } from './groups.mjs';
+import { filesOf, grouped, selections, suites } from './groups.mjs';
 
 const ava = join(import.meta.dirname, '../node_modules/.bin/ava');
 const { ROLLCALL_TEST_COUNTS: countsFile, ROLLCALL_TEST_SKIPS: skipsFile, ...env } = process.env;
@@ -24,7 +24,7 @@ const expectedSkips = skipsFile ? linesOf(skipsFile).map((line) => new RegExp(li
 
 const scratch = mkdtempSync(join(tmpdir(), 'rollcall-run-'));
 process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
-// Each test file appends `MILLISECONDS FILE` when its process ends.
+// Each test file appends `ELAPSED-MS PROCESSOR-MS FILE` when its process ends.
 const times = join(scratch, 'times');
 writeFileSync(times, '');
 const dist = env.ROLLCALL_DIST ?? 'dist';
@@ -35,12 +35,17 @@ const run = String(process.pid);
 
 let given = process.argv.slice(2);
 const full = /^--full(?:=(.+))?$/.exec(given[0] ?? '');
-if (given.length === 0) env.ROLLCALL_TEST_QUICK = '1';
+if (given.length === 0) {
+  env.ROLLCALL_TEST_QUICK = '1';
+  // These tests download nothing, and Node 20 would read the file at each of their many starts.
+  delete env.NODE_EXTRA_CA_CERTS;
+}
 if (given.length === 0 || full !== null) {
   const names = full === null ? ['main'] : (full[1]?.split(',') ?? Object.keys(suites));
-  if (!names.every((name) => name in suites)) throw new Error(`the suites are ${Object.keys(suites).join(', ')}`);
+  const known = Object.keys({ ...suites, ...selections });
+  if (!names.every((name) => known.includes(name))) throw new Error(`the suites are ${known.join(', ')}`);
   env.ROLLCALL_TEST_GROUPS = '1';
-  given = [...given.slice(1), ...grouped(tests, filesOf(names)).map((file) => `${tests}/${file}`)];
+  given = [...given.slice(1), ...grouped(tests, filesOf(tests, names)).map((file) => `${tests}/${file}`)];
 }
 const child = spawn(process.execPath, [ava, '--no-color', ...given], {
   stdio: ['ignore', 'pipe', 'inherit'],
@@ -81,12 +86,13 @@ const summary = [...failed.map((name) => `failed: ${name}`), ...reasons];
 if (countsFile)
   appendFileSync(countsFile, `${passed} ${failed.length}\n${summary.map((line) => `0 0 ${line}\n`).join('')}`);
 const slowest = linesOf(times)
-  .map((line) => [Number.parseInt(line, 10), line.slice(line.indexOf(' ') + 1)])
+  .map((line) => line.split(' '))
   .sort(([one], [other]) => other - one)
   .slice(0, 10);
 if (slowest.length > 1) {
-  console.log('slowest files, in seconds:');
-  for (const [ms, file] of slowest) console.log(`${(ms / 1000).toFixed(1).padStart(6)} ${file}`);
+  console.log('slowest files, with their elapsed and processor time in seconds:');
+  const seconds = (ms) => (ms / 1000).toFixed(1).padStart(6);
+  for (const [ms, busyMs, file] of slowest) console.log(`${seconds(ms)} ${seconds(busyMs)} ${file}`);
 }
 for (const line of summary) console.log(line);
 console.log(`${passed} passed, ${failed.length} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);

@@ -1,9 +1,9 @@
 // Node names with dots, as DNS, the API, commands and roles see them.
 
-import { Resolver } from 'node:dns/promises';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { runToEnd } from '../cli/verb-run.ts';
+import { dnsClient } from '../harness/dns-client.ts';
 import { rollcallEndpoint } from '../harness/endpoints.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
@@ -27,8 +27,7 @@ test('each node has its own names, services and drains', async (t) => {
   const { agent, endpoints, run } = await cluster(t);
   const [port] = await freePorts(1);
   await startRollcall(t, ['dns', endpoints, `--listen=127.0.0.1:${port}`]);
-  const resolver = new Resolver({ tries: 1, timeout: 30_000 });
-  resolver.setServers([`127.0.0.1:${port}`]);
+  const resolver = dnsClient(port);
   const nodes = ['DB1.East', 'db1-east', longest];
   for (const [index, node] of nodes.entries()) {
     const address = `192.0.2.${index + 1}`;

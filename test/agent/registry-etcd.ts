@@ -15,7 +15,7 @@ import { systemRandom } from '../../common/runtime/system-random.ts';
 import { journalPrefix } from '../../registry/journal/journal-batch.ts';
 import { addressesPrefix } from '../../registry/model/address-hints.ts';
 import { notesPrefix } from '../../registry/model/change-note.ts';
-import { indexedKey, progressKey } from '../../registry/model/keeper-keys.ts';
+import { backlogKey, indexedKey, progressKey } from '../../registry/model/keeper-keys.ts';
 import { parseInstance } from '../../registry/model/key-layout.ts';
 import { labelHashesPrefix, labelsPrefix } from '../../registry/model/service-labels.ts';
 import { namesPrefix } from '../../registry/model/service-names.ts';
@@ -51,7 +51,7 @@ export class RegistryEtcd extends Etcd {
    */
   async registered(): Promise<Readonly<Record<string, string>>> {
     const indexes = [namesPrefix(), labelsPrefix(), labelHashesPrefix(), addressesPrefix('/rollcall/'), indexedKey('')];
-    const lasting = [journalPrefix(), notesPrefix(), progressKey(), ...indexes];
+    const lasting = [journalPrefix(), notesPrefix(), progressKey(), backlogKey(), ...indexes];
     const keys = Object.entries(await this.keys('/rollcall/'));
     return Object.fromEntries(keys.filter(([key]) => !lasting.some((prefix) => key.startsWith(prefix))));
   }

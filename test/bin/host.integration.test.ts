@@ -1,6 +1,5 @@
 // `rollcall host` as its users run it: real processes on loopback, with a core node of their own.
 
-import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -8,6 +7,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { runToEnd } from '../cli/verb-run.ts';
+import { dnsClient } from '../harness/dns-client.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { memoryDirectory, serverArgs, spawnRollcall, startRollcall } from '../harness/rollcall.ts';
@@ -52,8 +52,7 @@ async function register(t: ExecutionContext, { api }: HostPlan, port: number): P
 
 /** Empty for any error. */
 async function resolvedPorts({ dns }: HostPlan): Promise<number[]> {
-  const resolver = new Resolver({ tries: 1 });
-  resolver.setServers([`127.0.0.1:${dns}`]);
+  const resolver = dnsClient(dns);
   const records = await resolver.resolveSrv('web.service.rollcall.internal').catch(() => []);
   return records.map(({ port }) => port);
 }

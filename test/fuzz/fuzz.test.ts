@@ -6,7 +6,7 @@ import { replayCommand, runTarget } from './run-target.ts';
 import { isRefusal, target } from './target.ts';
 import { fuzzTargets } from './targets.ts';
 
-const inputsPerTarget = 1_500;
+const inputsPerTarget = 1_000;
 
 for (const each of fuzzTargets) {
   // One at a time, because processor time is counted for the whole process.

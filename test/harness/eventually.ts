@@ -1,7 +1,8 @@
 // Waiting for a condition of real processes, sockets and files: asks again and again instead of
 // sleeping for a guessed time.
 
-const pauseMs = 10;
+const pauseMsMin = 10;
+const pauseMsMax = 250;
 /** Generous, because test machines are busy: a test that passes never waits this long. */
 const deadlineMs = 60_000;
 
@@ -21,6 +22,7 @@ export async function eventually<T>(
   const startMs = performance.now();
   let cause: unknown;
   for (;;) {
+    const askedMs = performance.now();
     try {
       const result = await condition();
       if (result !== undefined && result !== false) return result as Exclude<T, undefined | false>;
@@ -29,10 +31,13 @@ export async function eventually<T>(
       if (error instanceof Hopeless) throw error;
       cause = error;
     }
-    if (performance.now() - startMs > withinMs) {
+    const nowMs = performance.now();
+    if (nowMs - startMs > withinMs) {
       const awaited = typeof what === 'string' ? what : what();
       throw new Error(`not within ${withinMs} ms: ${awaited}`, { cause });
     }
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    // In a long wait, a costly question would take the processor from what it waits for.
+    const pauseMs = Math.min(pauseMsMax, (nowMs - startMs) / 5, (nowMs - askedMs) * 10);
+    await new Promise((resolve) => setTimeout(resolve, Math.max(pauseMsMin, pauseMs)));
   }
 }

@@ -2,7 +2,6 @@
 // start it, promote it, remove an old member, kill it. The clients' settings name only the first
 // three. Rollcall's server and etcd take the same flags.
 
-import { Resolver } from 'node:dns/promises';
 import { join } from 'node:path';
 import {
   LeaseTimeToLiveRequest,
@@ -19,6 +18,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import { dnsClient } from './dns-client.ts';
 import { eventually } from './eventually.ts';
 import { freePorts } from './free-ports.ts';
 import { memoryDirectory, type Running, type Scope, spawnProgram } from './rollcall.ts';
@@ -154,8 +154,7 @@ async function planMember(name: string): Promise<MovingMember> {
 
 /** Asks for a service's address again and again; each answer without it counts. */
 export function askForever(scope: Scope, dnsPort: number, name: string): { missing: number; answers: number } {
-  const resolver = new Resolver({ timeout: 5_000, tries: 2 });
-  resolver.setServers([`127.0.0.1:${dnsPort}`]);
+  const resolver = dnsClient(dnsPort, { timeout: 5_000, tries: 2 });
   const counts = { missing: 0, answers: 0 };
   let isOver = false;
   scope.teardown(() => {

@@ -2,7 +2,8 @@
 // directories. Everything that a test starts ends with the test.
 
 import { type ChildProcess, type ChildProcessByStdio, execFile, spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import { existsSync, mkdtempSync, statfsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -219,7 +220,8 @@ export function serverArgs(directory: string, ports: { client: number; peer: num
 
 export function temporaryDirectory(t: Scope, parent: string = tmpdir()): string {
   const directory = mkdtempSync(join(parent, `rollcall-test-${process.env.TEST_RUN ?? 0}-`));
-  t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  // What was closed a moment ago may still be finishing a write.
+  t.teardown(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }));
   return directory;
 }
 

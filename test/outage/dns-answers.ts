@@ -1,12 +1,13 @@
 // The ports that a DNS responder returns for a service, asked as any client does.
 
-import { promises, type SrvRecord } from 'node:dns';
+import type { SrvRecord } from 'node:dns';
+import { dnsClient } from '../harness/dns-client.ts';
 
 export class DnsAnswers {
-  readonly #resolver = new promises.Resolver({ timeout: 2_000, tries: 3 });
+  readonly #resolver;
 
   constructor(port: number) {
-    this.#resolver.setServers([`127.0.0.1:${port}`]);
+    this.#resolver = dnsClient(port, { timeout: 2_000, tries: 3 });
   }
 
   /** Sorted; empty if the service does not exist. */

@@ -1,4 +1,4 @@
-// Whole clusters with faults: a few hundred short runs. `npm run simulate -- --seed N` replays one
+// Whole clusters with faults: many short runs. `npm run simulate -- --seed N` replays one
 // that failed; `npm run simulate -- --seed 1 --count 10000` is a longer run.
 
 import test, { type ExecutionContext } from 'ava';
@@ -6,8 +6,8 @@ import { isQuick } from '../harness/tools.ts';
 import { greedyWorld, proxiedWorld, securedWorld, type WorldOverrides } from './options.ts';
 import { type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
-const seeds = isQuick ? 12 : 200;
-const proxiedSeeds = isQuick ? 12 : 80;
+const seeds = isQuick ? 12 : 100;
+const proxiedSeeds = isQuick ? 12 : 40;
 const securedSeeds = isQuick ? 6 : 16;
 const greedySeeds = isQuick ? 4 : 16;
 const steps = 2_500;

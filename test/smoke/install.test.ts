@@ -1,7 +1,7 @@
 // npm's usual ways to install, from a repository with the files of this checkout. Each downloads
 // and builds everything, so these tests run only with ROLLCALL_TEST_INSTALL=1, as in CI.
 
-import { cpSync, existsSync, readdirSync, realpathSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { eventually } from '../harness/eventually.ts';
@@ -26,12 +26,14 @@ async function must(directory: string, ...argv: readonly string[]): Promise<stri
 }
 
 /** A repository that has nothing installed or built, and an empty directory outside it. */
-async function prepared(t: ExecutionContext) {
+async function prepared(t: ExecutionContext, change: (source: string) => void = dropTestTools) {
   t.timeout(installMs);
   const source = temporaryDirectory(t);
+  // No package contains the tests, and to compile them takes most of the time of a build.
   const filter = (path: string) =>
-    !/^(\.git|node_modules|dist[^/]*|coverage|rollcall-data)$/.test(relative(root, path));
+    !/^(\.git|node_modules|dist[^/]*|coverage|rollcall-data|test)$/.test(relative(root, path));
   cpSync(root, source, { recursive: true, filter });
+  change(source);
   await must(source, 'git', 'init', '--quiet');
   await must(source, 'git', 'add', '--all');
   const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgsign=false'];
@@ -63,13 +65,33 @@ async function works(t: ExecutionContext, program: string, commit: string): Prom
   t.is((await fetch(`http://127.0.0.1:${http}/ui/page.js`)).status, 200);
 }
 
-test('npm install -g --install-links from git; without that flag, the error has the command', async (t) => {
-  const { commit, target, url } = await prepared(t);
-  const program = join(target, 'bin/rollcall');
+/** They are most of what npm would unpack, and the build does not use them. */
+function dropTestTools(source: string): void {
+  const manifest = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
+  const { esbuild, typescript, '@types/node': types } = manifest.devDependencies;
+  const devDependencies = { esbuild, typescript, '@types/node': types };
+  writeFileSync(join(source, 'package.json'), JSON.stringify({ ...manifest, devDependencies }));
+}
+
+/** Saves the time that npm takes to install them before it runs `prepare`. */
+function dropDependencies(source: string): void {
+  const { bin, files, name, scripts, version } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
+  const manifest = { name, version, bin, files, scripts: { prepare: scripts.prepare, build: 'true' } };
+  writeFileSync(join(source, 'package.json'), JSON.stringify(manifest));
+  writeFileSync(join(source, 'package-lock.json'), JSON.stringify({ name, lockfileVersion: 3, packages: {} }));
+}
+
+test('npm install -g from git leaves no dead link: its error has the right command', async (t) => {
+  const { target, url } = await prepared(t, dropDependencies);
   const plain = await runIn(target, 'npm', 'install', '-g', `--prefix=${target}`, url);
   // Which of the two happens depends on the version of npm.
-  if (plain.code === 0) t.true(existsSync(program));
+  if (plain.code === 0) t.true(existsSync(join(target, 'bin/rollcall')));
   else t.true(plain.stderr.includes(`npm install -g --install-links ${url}`), plain.stderr);
+});
+
+test('npm install -g --install-links from git', async (t) => {
+  const { commit, target, url } = await prepared(t);
+  const program = join(target, 'bin/rollcall');
   await must(target, 'npm', 'install', '-g', '--install-links', `--prefix=${target}`, url);
   await works(t, program, commit);
 });

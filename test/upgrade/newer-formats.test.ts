@@ -1,11 +1,11 @@
 // Data of a newer format is refused with a clear message, and stays as it is.
 
-import { Resolver } from 'node:dns/promises';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
 import { dataFormat } from '../../common/runtime/data-format.ts';
+import { dnsClient } from '../harness/dns-client.ts';
 import { eventually } from '../harness/eventually.ts';
 import { memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
 import { base64, Installation } from './installation.ts';
@@ -109,8 +109,7 @@ test('a DNS responder keeps its last answers when the format of the keys is rais
   await at.start('server');
   await at.put('/rollcall/services/web/web-1', '127.0.0.1:8080');
   const dns = await at.start('dns');
-  const resolver = new Resolver();
-  resolver.setServers([at.address('dns')]);
+  const resolver = dnsClient(at.address('dns').split(':')[1]!);
   const addresses = () => resolver.resolve4('web.service.rollcall.internal');
   await eventually('the first answer', async () => (await addresses()).length === 1);
   const put = (key: string, value: string) => ({ request_put: { key: base64(key), value: base64(value) } });

@@ -1,11 +1,11 @@
 // `--follow used` as clients see it: DNS, the agent's API and the proxy of one host.
 
-import { Resolver } from 'node:dns/promises';
 import { existsSync } from 'node:fs';
 import { createServer, get } from 'node:http';
 import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { dnsClient } from '../../harness/dns-client.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { memoryDirectory, serverArgs, startRollcall } from '../../harness/rollcall.ts';
@@ -30,8 +30,7 @@ async function started(t: ExecutionContext) {
       '--follow-services=idle',
       ...[`--http-addr=${api}`, `--dns-listen=${dns}`, '--proxy-listen-addr=0', `--proxy-http-listen=${http}`],
     ]);
-  const resolver = new Resolver({ tries: 1, timeout: 30_000 });
-  resolver.setServers([`127.0.0.1:${dns}`]);
+  const resolver = dnsClient(dns);
   const code = (error: NodeJS.ErrnoException) => error.code;
   const ask = (path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${api}/v1/${path}`, init);
   const overDns = (name: string) => resolver.resolve4(`${name}.service.${domain}`).then(({ length }) => length, code);

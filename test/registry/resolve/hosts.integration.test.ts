@@ -40,7 +40,7 @@ test('a drained node stays drained until --undo, and a dead one is listed as fai
 
   await ok('node drain b');
   await first.end('SIGINT');
-  t.regex(await ok('node list'), /^b .*the node is drained$/m);
+  t.regex(await ok('node list'), /^b .*the node is drained +-$/m);
   const second = await startAgent(1, 2);
   await eventually('both instances', async () => (await checks()).length === 2);
   t.is(await host.ports(), 'ENODATA');

@@ -1,12 +1,12 @@
 // Core nodes, hosts and commands as real processes on loopback.
 
-import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { ExecutionContext } from 'ava';
 import { runToEnd } from '../../cli/verb-run.ts';
+import { dnsClient } from '../../harness/dns-client.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { memoryDirectory, serverArgs, startRollcall } from '../../harness/rollcall.ts';
 
@@ -24,8 +24,7 @@ export async function startHost(t: ExecutionContext, core: string, ...flags: str
     ...[`--proxy-http-listen=127.0.0.1:${services}`, ...flags],
   ];
   const running = await startRollcall(t, args);
-  const resolver = new Resolver({ tries: 1 });
-  resolver.setServers([`127.0.0.1:${dns}`]);
+  const resolver = dnsClient(dns);
   const api = (path: string, body?: object) =>
     fetch(`http://127.0.0.1:${http}${path}`, body && { method: 'PUT', body: JSON.stringify(body) });
   return {

@@ -1,0 +1,18 @@
+// Asks a DNS server on loopback. Each question gets a new resolver, because those of Node.js 20.19.0
+// have a cache, which keeps an empty answer for an hour.
+
+import type { ResolverOptions } from 'node:dns';
+import { Resolver } from 'node:dns/promises';
+
+export function dnsClient(port: number | string, options: ResolverOptions = { tries: 1, timeout: 30_000 }) {
+  const resolver = (): Resolver => {
+    const made = new Resolver(options);
+    made.setServers([`127.0.0.1:${port}`]);
+    return made;
+  };
+  return {
+    resolve4: (name: string) => resolver().resolve4(name),
+    resolvePtr: (name: string) => resolver().resolvePtr(name),
+    resolveSrv: (name: string) => resolver().resolveSrv(name),
+  };
+}
