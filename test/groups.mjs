@@ -99,7 +99,7 @@ const ownProcessSigns = [
   /\b(eventually|realClock|RealClock|setTimeout|setInterval|fetch|t\.timeout)\b/,
   /\b(withTools|withEtcd|withOpenssl|testUnless|startRollcall|spawnRollcall|spawnProgram|execute)\(/,
   // What a whole process shares.
-  /\b(memoryUsage|collectGarbage|processorMs|plant|configureGlobal|test\.(before|after)\w*|t\.snapshot)\b/,
+  /\b(memoryUsage|collectGarbage|processorMs|plant|test\.(before|after)\w*|t\.snapshot)\b/,
   /process\.(chdir|umask|on|once|emit|exitCode|env\.\w+ = )/,
   // Ava wants all tests declared in one turn of the event loop.
   /^(\w[^\n{>]*)?\bawait /m,

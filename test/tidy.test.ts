@@ -105,6 +105,14 @@ test('only one file imports the RocksDB binding', (t) => {
   );
 });
 
+test('properties get fast-check from the harness, which seeds it', (t) => {
+  const importers = all.filter(({ imports }) => imports.includes('fast-check'));
+  t.deepEqual(
+    importers.map(({ path }) => path),
+    ['test/harness/fast-check.ts'],
+  );
+});
+
 /** Files that stand between the product and the machine, with what they bring. */
 const adapters: ReadonlyMap<string, string> = new Map([
   ['common/runtime/durable-files.ts', 'directories and small files'],

@@ -1,8 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { WatchResponse } from '../../common/api/generated/messages.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import { messageArbitrary } from '../common/api/message-arbitrary.ts';
+import fc from '../harness/fast-check.ts';
 import { countWatch, type WatchCount } from './watch-count.ts';
 
 test('the counter and the codec agree about a watch response', (t) => {

@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { argify } from '../../cli/argify.ts';
 import { ExitError } from '../../cli/exit-error.ts';
 import { bytesOf, textOf } from '../../cli/format/byte-text.ts';
@@ -8,6 +7,7 @@ import { durationText, hex16, parseInt64, parseUint64, sizeText } from '../../cl
 import { goQuote, goUnquote } from '../../cli/format/go-quote.ts';
 import { wrapWords } from '../../cli/format/text-table.ts';
 import { parseCompare } from '../../cli/txn-compare.ts';
+import fc from '../harness/fast-check.ts';
 
 const octets = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes));
 

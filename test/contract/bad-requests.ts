@@ -2,9 +2,9 @@
 // new calls and fields are covered automatically: every field missing, at its limits, too large, or
 // of another kind; and all fields with random, contradictory values.
 
-import fc from 'fast-check';
 import type { Field, MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { messageArbitrary } from '../common/api/message-arbitrary.ts';
+import fc from '../harness/fast-check.ts';
 
 export interface BadRequest {
   readonly what: string;

@@ -2,10 +2,10 @@
 
 import test from 'ava';
 import dns2 from 'dns2';
-import fc from 'fast-check';
 import { MessageWriter } from '../../dns/message-writer.ts';
 import { nameOf } from '../../dns/name.ts';
 import { Rcode, RecordType } from '../../dns/protocol.ts';
+import fc from '../harness/fast-check.ts';
 import { TestZone } from './harness/zone-view.ts';
 
 const { Packet } = dns2;

@@ -1,8 +1,8 @@
 import test from 'ava';
 import dns2 from 'dns2';
-import fc from 'fast-check';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { Query } from '../../dns/query-reader.ts';
+import fc from '../harness/fast-check.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { buildQuery } from './harness/build-query.ts';
 import { decodeMessage } from './harness/decode-message.ts';

@@ -2,7 +2,6 @@
 // first two bytes of a message's input select its type.
 
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
 import * as api from '../../common/api/generated/messages.ts';
 import { JsonError, jsonMapping } from '../../common/api/json.ts';
 import { JsonSplitter } from '../../common/gateway/json-splitter.ts';
@@ -12,6 +11,7 @@ import { grpcNamingLayout, skydnsLayout } from '../../registry/model/foreign-lay
 import { rollcallLayout } from '../../registry/model/key-layout.ts';
 import * as commands from '../../server/apply/generated/commands.ts';
 import { messageArbitrary } from '../common/api/message-arbitrary.ts';
+import fc from '../harness/fast-check.ts';
 import { type FuzzTarget, target } from './target.ts';
 
 const isMessageType = (value: unknown): value is MessageType<unknown> =>

@@ -4,7 +4,6 @@
 import assert from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { crc32, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
 import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
 import { PutRequest, RangeRequest, WatchCreateRequest, WatchRequest } from '../../common/api/generated/messages.ts';
 import { methods } from '../../common/api/generated/service.ts';
@@ -41,6 +40,7 @@ import { PlayedPeer, type Role, responseFields } from '../common/wire/http2/play
 import { buildQuery } from '../dns/harness/build-query.ts';
 import { buildReply, soa } from '../dns/harness/build-reply.ts';
 import { manyInstances, TestZone } from '../dns/harness/zone-view.ts';
+import fc from '../harness/fast-check.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { from, peerMessage, to } from '../server/peer/peer-messages.ts';
 import { type FuzzTarget, target } from './target.ts';

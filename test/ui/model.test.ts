@@ -1,7 +1,6 @@
 // The rest of what the page computes, without a browser.
 
 import test from 'ava';
-import fc from 'fast-check';
 import { instanceStates, letterOf, stateOfLetter } from '../../dashboard/instance-state.ts';
 import { bytesText } from '../../ui/model/bytes-text.ts';
 import { clusterFlags } from '../../ui/model/cli-command.ts';
@@ -14,6 +13,7 @@ import { hashOf, placeOf } from '../../ui/model/place.ts';
 import { line, lines, short } from '../../ui/model/shown-text.ts';
 import { steadyOrder } from '../../ui/model/steady-order.ts';
 import { briefText } from '../../ui/model/time-text.ts';
+import fc from '../harness/fast-check.ts';
 
 test('rows keep their places while the list is held; new ones come last', (t) => {
   t.deepEqual(steadyOrder(['a', 'b'], ['c', 'b', 'a'], false), ['c', 'b', 'a']);

@@ -1,11 +1,11 @@
 // One definition in each syntax and spelling, and files that must not hurt the agent.
 
 import test from 'ava';
-import fc from 'fast-check';
 import { stringify } from 'yaml';
 import { DefinitionFiles } from '../../../agent/definitions/definition-files.ts';
 import { formatProblem } from '../../../agent/definitions/field-reader.ts';
 import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
+import fc from '../../harness/fast-check.ts';
 
 const defaults = { node: 'host-a' };
 const parse = (name: string, text: string) => parseDefinitions(name, text, defaults);

@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { Refusal } from '../../../agent/api/refusal.ts';
 import { FieldReader } from '../../../agent/definitions/field-reader.ts';
 import { readService } from '../../../agent/definitions/read-service.ts';
 import { chosenService, isEmpty, type Row } from '../../../agent/state/row.ts';
 import { type Outcome, type RowEvent, transition } from '../../../agent/state/transition.ts';
+import fc from '../../harness/fast-check.ts';
 
 const now = { node: 'host-a', wallMs: 1, isFull: false, isUnsaved: () => false };
 

@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
 import * as m from '../../../common/api/generated/messages.ts';
 import { methods } from '../../../common/api/generated/service.ts';
 import { JsonError, jsonMapping, messageTypeOf } from '../../../common/api/json.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import type { MessageType } from '../../../common/wire/protobuf/message-type.ts';
+import fc from '../../harness/fast-check.ts';
 import { processorMs } from '../../harness/processor-ms.ts';
 import { messageArbitrary } from './message-arbitrary.ts';
 

@@ -1,7 +1,7 @@
 // Random messages of any type, from its field table, for round-trip properties.
 
-import fc from 'fast-check';
 import type { Field, MessageType } from '../../../common/wire/protobuf/message-type.ts';
+import fc from '../../harness/fast-check.ts';
 
 const depthMax = 3;
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { WatchResponse } from '../../../common/api/generated/messages.ts';
 import { WatchResponseCodec } from '../../../common/api/watch-response-codec.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
+import fc from '../../harness/fast-check.ts';
 import { messageArbitrary } from './message-arbitrary.ts';
 
 const answers = fc.array(messageArbitrary(WatchResponse), { minLength: 1, maxLength: 4 });

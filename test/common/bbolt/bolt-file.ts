@@ -1,10 +1,10 @@
 // bbolt files in memory for tests: our writer creates them from a plain model, and our reader
 // converts them back.
 
-import fc from 'fast-check';
 import { BoltReader } from '../../../common/bbolt/bolt-reader.ts';
 import { BoltWriter } from '../../../common/bbolt/bolt-writer.ts';
 import type { RandomAccess } from '../../../common/bbolt/random-access.ts';
+import fc from '../../harness/fast-check.ts';
 import { MemorySpool } from '../../harness/memory-spool.ts';
 
 /** Rows by bucket, both in order; keys and values are latin1 strings. */

@@ -2,10 +2,10 @@
 // number, without any other effect.
 
 import test from 'ava';
-import fc from 'fast-check';
 import { BoltDamaged, BoltReader } from '../../../common/bbolt/bolt-reader.ts';
 import { writtenPageSize } from '../../../common/bbolt/bolt-writer.ts';
 import { decodeMeta, encodeMeta, fnv1a64, noFreelist } from '../../../common/bbolt/page.ts';
+import fc from '../../harness/fast-check.ts';
 import { MemorySpool } from '../../harness/memory-spool.ts';
 import { boltFile, modelArbitrary, readBolt } from './bolt-file.ts';
 

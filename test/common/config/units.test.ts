@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { formatDuration, formatSize, parseDuration, parseSize } from '../../../common/config/units.ts';
+import fc from '../../harness/fast-check.ts';
 
 test('durations are read as Go reads them', (t) => {
   t.is(parseDuration('2h0m0s'), 7_200_000);

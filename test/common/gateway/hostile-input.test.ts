@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { eventually } from '../../harness/eventually.ts';
+import fc from '../../harness/fast-check.ts';
 import { base64, rawConnection, startServer } from './gateway-server.ts';
 
 const body = `{"key":"${base64('k')}","value":"${base64('v')}"}`;

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { AnswerError, AnswerReader } from '../../../common/probe/answer-reader.ts';
+import fc from '../../harness/fast-check.ts';
 
 const ok = 'HTTP/1.1 200 OK\r\n';
 /** A response, what is read of it, and whether that needs the end of the connection. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { Fifo } from '../../../common/runtime/fifo.ts';
+import fc from '../../harness/fast-check.ts';
 
 test('items come out in the order in which they went in', (t) => {
   const step = fc.oneof(fc.array(fc.nat(), { maxLength: 5 }), fc.constant('take' as const));

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { maskUrl, maskUrls } from '../../../common/runtime/mask-urls.ts';
+import fc from '../../harness/fast-check.ts';
 
 test('a URL loses its user, password, query values and fragment', (t) => {
   t.is(maskUrl('http://ann:pw@host/a?token=t&b'), 'http://***@host/a?token=***&***');

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
-import fc from 'fast-check';
 import { TransientMap } from '../../../common/runtime/transient-map.ts';
+import fc from '../../harness/fast-check.ts';
 
 const mapUrl = new URL('../../../common/runtime/transient-map.js', import.meta.url).href;
 

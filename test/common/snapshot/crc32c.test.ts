@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { crc32c } from '../../../common/snapshot/crc32c.ts';
+import fc from '../../harness/fast-check.ts';
 
 test('the examples of RFC 3720 B.4 give the expected checksums', (t) => {
   t.is(crc32c(new Uint8Array(32)), 0x8a9136aa);

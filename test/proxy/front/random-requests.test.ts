@@ -3,13 +3,13 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { RangeRequest } from '../../../common/api/generated/messages.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { namespaceService } from '../../../proxy/front/namespace-service.ts';
 import { createProxyMetrics } from '../../../proxy/proxy-metrics.ts';
 import { createProxyService } from '../../../proxy/proxy-service.ts';
+import fc from '../../harness/fast-check.ts';
 import { TestNode } from '../../harness/test-node.ts';
 import { KvModel } from '../../server/model/kv-model.ts';
 import { type Operation, operation } from '../../server/model/operations.ts';

@@ -1,8 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { MessageError } from '../../../proxy/http/header-fields.ts';
 import { MessageReader } from '../../../proxy/http/message-reader.ts';
 import { type ResponseHead, readResponseHead } from '../../../proxy/http/response-head.ts';
+import fc from '../../harness/fast-check.ts';
 
 interface Read {
   heads: ResponseHead[];

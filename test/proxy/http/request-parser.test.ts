@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { RequestParser } from '../../../proxy/http/request-parser.ts';
+import fc from '../../harness/fast-check.ts';
 
 /** The requests in these bytes, if packets end at the `cuts`. The last one may be an error. */
 function read(text, cuts = []) {

@@ -1,10 +1,10 @@
 // The attempt loop on a simulated clock. The test plays the protocol.
 
 import test from 'ava';
-import fc from 'fast-check';
 import type { AccessRecord } from '../../../proxy/access-log.ts';
 import { Attempts, type Failure, type Limits, type Repeat } from '../../../proxy/routes/attempts.ts';
 import type { Leg } from '../../../proxy/routes/leg.ts';
+import fc from '../../harness/fast-check.ts';
 import { type Registered, Registry } from './registry.ts';
 
 const minuteMs = 60_000;

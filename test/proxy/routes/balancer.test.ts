@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import type { Attempt, Fault } from '../../../proxy/routes/attempt.ts';
+import fc from '../../harness/fast-check.ts';
 import { countOf, Registry } from './registry.ts';
 
 /** The ids of `count` requests, one after the other. `faultOf` decides how each ends. */

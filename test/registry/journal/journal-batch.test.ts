@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { batchesSince, batchKey, batchTime, formatBatch, parseBatch } from '../../../registry/journal/journal-batch.ts';
 import { instanceStatuses } from '../../../registry/model/instance.ts';
 import {
@@ -9,6 +8,7 @@ import {
   journalEvents,
   journalKinds,
 } from '../../../registry/model/journal-entry.ts';
+import fc from '../../harness/fast-check.ts';
 
 test('every entry survives storing', (t) => {
   const usual = fc.record({ status: fc.constantFrom(...instanceStatuses), isServing: fc.boolean() });

@@ -1,8 +1,8 @@
 // What ends a hold besides a closed port, with a keeper and a reader over a model of etcd.
 
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import fc from '../../harness/fast-check.ts';
 import { SilentWorld } from './silent-world.ts';
 
 type Fields = Readonly<Record<string, unknown>>;

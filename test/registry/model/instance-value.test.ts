@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { formatInstance, type Instance, instanceBytesMax } from '../../../registry/model/instance.ts';
 import { parseInstanceValue, registrationProblem } from '../../../registry/model/instance-value.ts';
+import fc from '../../harness/fast-check.ts';
 
 const defaults = { service: 'web', id: 'web-1' };
 const bare: Instance = {

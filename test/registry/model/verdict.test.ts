@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { checkStatuses, type Instance, instanceStatuses, isServing } from '../../../registry/model/instance.ts';
 import { type Circumstances, type LinkName, problemOf, verdictOf } from '../../../registry/model/verdict.ts';
+import fc from '../../harness/fast-check.ts';
 
 const web: Instance = {
   service: 'web',

@@ -1,6 +1,6 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { auditLine, nameBytesMax } from '../../../server/audit/audit-line.ts';
+import fc from '../../harness/fast-check.ts';
 
 test('a line is JSON and printable ASCII, whatever bytes a client chose as a key', (t) => {
   const anyKey = fc.oneof(

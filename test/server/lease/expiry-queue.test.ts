@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { ExpiryQueue } from '../../../server/lease/expiry-queue.ts';
+import fc from '../../harness/fast-check.ts';
 
 test('expiries come out in the order of their times, whatever the order they went in', (t) => {
   const step = fc.option(fc.integer({ min: 0, max: 20 }));

@@ -2,7 +2,6 @@
 // with an independent server.
 
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
 import { errorTable } from '../../../common/api/errors.ts';
 import {
   RangeRequest,
@@ -12,6 +11,7 @@ import {
 } from '../../../common/api/generated/messages.ts';
 import { RegistryEtcd } from '../../agent/registry-etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
+import fc from '../../harness/fast-check.ts';
 import { testCall, toTheEnd } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';
 import { withTools } from '../../harness/tools.ts';

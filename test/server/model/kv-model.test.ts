@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import {
   LeaseTimeToLiveRequest,
   PutRequest,
   RangeRequest,
   RangeRequestSortTarget,
 } from '../../../common/api/generated/messages.ts';
+import fc from '../../harness/fast-check.ts';
 import { TestNode, type TestNodeOptions, testCall, toTheEnd } from '../../harness/test-node.ts';
 import { KvModel } from './kv-model.ts';
 import { type Operation, operation } from './operations.ts';

@@ -1,7 +1,6 @@
 // Random operations for the model tests, with few keys, small revisions and few leases, so that
 // requests affect each other.
 
-import fc from 'fast-check';
 import {
   Compare,
   CompareCompareTarget,
@@ -11,6 +10,7 @@ import {
   RequestOp,
   TxnRequest,
 } from '../../../common/api/generated/messages.ts';
+import fc from '../../harness/fast-check.ts';
 
 export type Operation =
   | { readonly kind: 'range'; readonly request: RangeRequest }

@@ -4,8 +4,8 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import type { WatchRequest, WatchResponse } from '../../../common/api/generated/messages.ts';
+import fc from '../../harness/fast-check.ts';
 import { TestNode } from '../../harness/test-node.ts';
 import type { TestStream } from '../../harness/test-stream.ts';
 import { KvModel } from './kv-model.ts';

@@ -1,13 +1,13 @@
 // Random watches for the model tests: few keys, small revisions and few ids, so that they affect
 // each other and match the changes.
 
-import fc from 'fast-check';
 import {
   WatchCancelRequest,
   WatchCreateRequest,
   WatchProgressRequest,
   WatchRequest,
 } from '../../../common/api/generated/messages.ts';
+import fc from '../../harness/fast-check.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 

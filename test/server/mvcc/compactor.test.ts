@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { decodeRevisionKey, revisionRange } from '../../../server/storage/keys.ts';
+import fc from '../../harness/fast-check.ts';
 import { TestNode, toTheEnd } from '../../harness/test-node.ts';
 
 /** `revision.sub` of every change that is still in the store. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { CoveredKeys } from '../../../server/mvcc/covered-keys.ts';
 import { type KeyRange, rangeContains } from '../../../server/mvcc/key-range.ts';
+import fc from '../../harness/fast-check.ts';
 
 test('the worked example: ranges that touch become one', (t) => {
   const covered = new CoveredKeys();

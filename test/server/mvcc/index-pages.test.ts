@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { type IndexedChange, IndexPageReader, IndexPageWriter } from '../../../server/mvcc/index-page.ts';
 import { everyKey } from '../../../server/mvcc/key-range.ts';
 import {
@@ -10,6 +9,7 @@ import {
   type RevisionKey,
   revisionRange,
 } from '../../../server/storage/keys.ts';
+import fc from '../../harness/fast-check.ts';
 import { TestNode, type TestNodeOptions } from '../../harness/test-node.ts';
 
 const smallPages = { indexPageBytes: 60 };

@@ -1,12 +1,12 @@
 // A range response that encodes itself equals one that is created from messages.
 
 import test from 'ava';
-import fc from 'fast-check';
 import { RangeRequest, RangeRequestSortTarget, RangeResponse } from '../../../common/api/generated/messages.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { orSelfEncoded } from '../../../common/wire/protobuf/self-encoded.ts';
 import { IndexedRange, readIndexed } from '../../../server/mvcc/indexed-range.ts';
 import { readRange } from '../../../server/mvcc/mvcc-reader.ts';
+import fc from '../../harness/fast-check.ts';
 import { prefixEnd, TestNode } from '../../harness/test-node.ts';
 
 const header = { clusterId: 7n, memberId: 2n ** 63n + 1n, revision: 300, raftTerm: 2 };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { KeyRecord, type RevisionRef } from '../../../server/mvcc/key-record.ts';
+import fc from '../../harness/fast-check.ts';
 
 interface Change {
   readonly main: number;

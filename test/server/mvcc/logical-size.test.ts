@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { LogicalSize } from '../../../server/mvcc/logical-size.ts';
 import { revisionRange } from '../../../server/storage/keys.ts';
+import fc from '../../harness/fast-check.ts';
 import { TestNode } from '../../harness/test-node.ts';
 
 test('a compaction at the successor’s revision deletes a superseded row; a tombstone needs a later one', (t) => {

@@ -2,9 +2,9 @@
 // tested with a model (test/server/model).
 
 import test from 'ava';
-import fc from 'fast-check';
 import { RangeRequest, RangeRequestSortOrder, RangeRequestSortTarget } from '../../../common/api/generated/messages.ts';
 import { readRange } from '../../../server/mvcc/mvcc-reader.ts';
+import fc from '../../harness/fast-check.ts';
 import { prefixEnd, TestNode } from '../../harness/test-node.ts';
 
 const everything = { key: Buffer.from('k'), rangeEnd: prefixEnd('k') };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import type { KeyRange } from '../../../server/mvcc/key-range.ts';
 import { SortedKeys } from '../../../server/mvcc/sorted-keys.ts';
+import fc from '../../harness/fast-check.ts';
 
 function visited(keys: SortedKeys, range: KeyRange, limit = Number.POSITIVE_INFINITY): string[] {
   const found: string[] = [];

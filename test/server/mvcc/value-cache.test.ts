@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { KeyRecord } from '../../../server/mvcc/key-record.ts';
 import { ValueCache, valueOverheadBytes } from '../../../server/mvcc/value-cache.ts';
+import fc from '../../harness/fast-check.ts';
 
 const cost = (value: Buffer): number => (value.length === 0 ? 0 : value.length + valueOverheadBytes);
 

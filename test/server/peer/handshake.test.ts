@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import {
   type Answer,
   answerHeaders,
@@ -13,6 +12,7 @@ import {
   readRefusal,
   refusalHeaders,
 } from '../../../server/peer/handshake.ts';
+import fc from '../../harness/fast-check.ts';
 
 const greeting: Greeting = {
   clusterId: 0xc1n,

@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
 import test from 'ava';
-import fc from 'fast-check';
 import { WireError } from '../../../common/wire/protobuf/codec.ts';
 import { decodeFrame, encodeFrame, messageBytesBound } from '../../../server/peer/message-codec.ts';
 import type { PeerMessage } from '../../../server/peer/peer-message.ts';
+import fc from '../../harness/fast-check.ts';
 import { append1, from, heartbeat, peerMessage, to } from './peer-messages.ts';
 
 function decoded(frame: Buffer): PeerMessage[] {

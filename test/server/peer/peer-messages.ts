@@ -1,7 +1,7 @@
 // Random peer messages of all kinds.
 
-import fc from 'fast-check';
 import type { PeerMessage } from '../../../server/peer/peer-message.ts';
+import fc from '../../harness/fast-check.ts';
 
 export const from = 0x8e9e05c52164694dn;
 export const to = 0xce1ac55777b620f9n;

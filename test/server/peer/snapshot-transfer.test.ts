@@ -1,6 +1,5 @@
 import { crc32 } from 'node:zlib';
 import test from 'ava';
-import fc from 'fast-check';
 import { WireError } from '../../../common/wire/protobuf/codec.ts';
 import type { PeerLimits } from '../../../server/peer/limits.ts';
 import { snapshotPath } from '../../../server/peer/peer-socket.ts';
@@ -8,6 +7,7 @@ import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotHeader } from '.
 import type { SnapshotSource, SnapshotTransfer } from '../../../server/peer/snapshot-sender.ts';
 import { SnapshotTransferFailed } from '../../../server/peer/snapshot-stream.ts';
 import type { Row } from '../../../server/storage/key-value-store.ts';
+import fc from '../../harness/fast-check.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { MemoryNetwork } from './memory-network.ts';
 import { TestMember, TestSink } from './test-member.ts';

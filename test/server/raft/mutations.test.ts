@@ -5,7 +5,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import fc from 'fast-check';
 import { ElectionTimer } from '../../../server/raft/election.ts';
 import type { EntryList } from '../../../server/raft/entry-list.ts';
 import { Leadership } from '../../../server/raft/leadership.ts';
@@ -17,6 +16,7 @@ import { RaftLog } from '../../../server/raft/raft-log.ts';
 import { OwnReads } from '../../../server/raft/read-index.ts';
 import { Replication } from '../../../server/raft/replication.ts';
 import type { Entry, Position } from '../../../server/raft/types.ts';
+import fc from '../../harness/fast-check.ts';
 import { countUnstable, hasten, type Inside, type Mutation, plant } from '../../harness/mutation.ts';
 import { filmFolder, replay } from './film-file.ts';
 import { Breach } from './invariants.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { majorityIndex, quorumSize, voteResult } from '../../../server/raft/quorum.ts';
+import fc from '../../harness/fast-check.ts';
 
 /** All subsets: the simplest definition of majorities. */
 function subsets<T>(items: readonly T[]): T[][] {

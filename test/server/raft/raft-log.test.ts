@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { RaftLog } from '../../../server/raft/raft-log.ts';
 import type { Entry, Position } from '../../../server/raft/types.ts';
+import fc from '../../harness/fast-check.ts';
 import { processorMs } from '../../harness/processor-ms.ts';
 
 const data = Buffer.from('x');

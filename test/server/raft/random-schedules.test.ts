@@ -3,7 +3,7 @@
 // of runs and the seed.
 
 import test from 'ava';
-import fc from 'fast-check';
+import fc from '../../harness/fast-check.ts';
 import { play, type Setup, schedules } from './schedule.ts';
 
 const runs = Number(process.env.ROLLCALL_RAFT_RUNS ?? 60);

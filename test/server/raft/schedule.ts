@@ -1,8 +1,8 @@
 // Random histories of a cluster. A list of numbers determines the events; then the faults end and
 // the cluster has to recover: elect a leader, commit, and bring every member up to date.
 
-import fc from 'fast-check';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import fc from '../../harness/fast-check.ts';
 import { Breach } from './invariants.ts';
 import { SimCluster } from './sim-cluster.ts';
 import type { Configuration, SimMember } from './sim-member.ts';

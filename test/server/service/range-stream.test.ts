@@ -1,7 +1,6 @@
 // RangeStream on a whole node: the combined parts, their revision, and flow control.
 
 import test from 'ava';
-import fc from 'fast-check';
 import { apiError } from '../../../common/api/errors.ts';
 import {
   RangeRequest,
@@ -11,6 +10,7 @@ import {
   type RangeStreamResponse,
 } from '../../../common/api/generated/messages.ts';
 import { ApiError, Status } from '../../../common/api/status.ts';
+import fc from '../../harness/fast-check.ts';
 import { prefixEnd, TestNode, testCall, toTheEnd } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';
 

@@ -2,7 +2,6 @@
 // between.
 
 import test from 'ava';
-import fc from 'fast-check';
 import {
   PutRequest,
   RangeRequest,
@@ -14,6 +13,7 @@ import {
 import { type RangeResult, readRange } from '../../../server/mvcc/mvcc-reader.ts';
 import type { SlicedWork } from '../../../server/service/read-turns.ts';
 import { isSliceable, readSliced } from '../../../server/service/sliced-range.ts';
+import fc from '../../harness/fast-check.ts';
 import { prefixEnd, TestNode, toTheEnd } from '../../harness/test-node.ts';
 
 const name = (i: number): string => `k${String(i).padStart(5, '0')}`;

@@ -3,7 +3,6 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { AlarmMember, KeyValue } from '../../../common/api/generated/messages.ts';
 import { BoltDamaged, BoltReader } from '../../../common/bbolt/bolt-reader.ts';
 import { StartError } from '../../../common/runtime/role.ts';
@@ -16,6 +15,7 @@ import type { KeyValueStore } from '../../../server/storage/key-value-store.ts';
 import { leaseRange, metaRange, revisionRange, roleRange, userRange } from '../../../server/storage/keys.ts';
 import { MemoryStore } from '../../../server/storage/memory-store.ts';
 import { boltFile, type Model } from '../../common/bbolt/bolt-file.ts';
+import fc from '../../harness/fast-check.ts';
 import { MemorySpool } from '../../harness/memory-spool.ts';
 import { TestNode } from '../../harness/test-node.ts';
 import { operation } from '../model/operations.ts';
@@ -201,8 +201,8 @@ test('rows of any bytes are read or refused', async (t) => {
       rows(fc.constantFrom('scheduledCompactRev', 'finishedCompactRev', 'storageVersion'), revision),
     ),
     alarm: fc.oneof(fc.constant([]), rows(bytes, bytes)),
-    auth: rows(fc.constantFrom('authEnabled', 'authRevision'), bytes),
-    authUsers: rows(bytes, bytes),
+    auth: fc.oneof(fc.constant([]), rows(fc.constantFrom('authEnabled', 'authRevision'), bytes)),
+    authUsers: fc.oneof(fc.constant([]), rows(bytes, bytes)),
   });
   let kept = 0;
   const property = fc.asyncProperty(anything, async (parts) => {

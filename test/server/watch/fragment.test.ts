@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { Event, KeyValue, WatchResponse } from '../../../common/api/generated/messages.ts';
 import { splitEvents } from '../../../server/watch/fragment.ts';
+import fc from '../../harness/fast-check.ts';
 
 const eventOf = (bytes: number): Event => Event.create({ kv: KeyValue.create({ value: Buffer.alloc(bytes) }) });
 

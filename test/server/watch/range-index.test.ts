@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { type KeyRange, rangeContains } from '../../../server/mvcc/key-range.ts';
 import { type Indexed, RangeIndex } from '../../../server/watch/range-index.ts';
+import fc from '../../harness/fast-check.ts';
 
 const range = (start: string, end: string | null): KeyRange => ({ start, end, single: false });
 

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import {
   DeleteRangeRequest,
   type Event,
@@ -15,6 +14,7 @@ import {
   WatchRequest,
   type WatchResponse,
 } from '../../../common/api/generated/messages.ts';
+import fc from '../../harness/fast-check.ts';
 import { prefixEnd, TestNode } from '../../harness/test-node.ts';
 import type { TestStream } from '../../harness/test-stream.ts';
 

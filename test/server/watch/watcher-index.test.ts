@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import { type KeyRange, rangeContains } from '../../../server/mvcc/key-range.ts';
 import type { Watcher } from '../../../server/watch/watcher.ts';
 import { WatcherIndex } from '../../../server/watch/watcher-index.ts';
+import fc from '../../harness/fast-check.ts';
 
 /** The index uses only a watcher's range and group. */
 const watcherOf = (range: KeyRange): Watcher => ({ range }) as Watcher;

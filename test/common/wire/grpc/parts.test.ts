@@ -1,7 +1,6 @@
 // The small pure parts of the gRPC layer.
 
 import test from 'ava';
-import fc from 'fast-check';
 import { ApiError, Status } from '../../../../common/api/status.ts';
 import { ByteBudget } from '../../../../common/wire/byte-budget.ts';
 import { MessageReader } from '../../../../common/wire/grpc/message-reader.ts';
@@ -9,6 +8,7 @@ import { readMetadata, writeMetadata } from '../../../../common/wire/grpc/metada
 import { decodeMessage, encodeMessage, httpError, readOutcome } from '../../../../common/wire/grpc/status-fields.ts';
 import { formatTimeout, parseTimeout } from '../../../../common/wire/grpc/timeout.ts';
 import { makeField } from '../../../../common/wire/http2/header-field.ts';
+import fc from '../../../harness/fast-check.ts';
 
 test('timeouts are read in all six units', (t) => {
   const cases: [string, number | undefined][] = [

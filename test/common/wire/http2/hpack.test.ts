@@ -1,5 +1,4 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { ConnectionError } from '../../../../common/wire/http2/error-code.ts';
 import { makeField } from '../../../../common/wire/http2/header-field.ts';
 import { HpackDecoder } from '../../../../common/wire/http2/hpack-decoder.ts';
@@ -11,6 +10,7 @@ import {
 } from '../../../../common/wire/http2/hpack-encoder.ts';
 import { readInteger, writeInteger } from '../../../../common/wire/http2/hpack-integer.ts';
 import { DynamicTable, staticTable } from '../../../../common/wire/http2/hpack-table.ts';
+import fc from '../../../harness/fast-check.ts';
 
 type Fields = readonly (readonly [string, string])[];
 

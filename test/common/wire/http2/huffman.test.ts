@@ -1,7 +1,7 @@
 import test from 'ava';
-import fc from 'fast-check';
 import { decodeHuffman, encodeHuffman, huffmanLength } from '../../../../common/wire/http2/huffman.ts';
 import { codeLengths, codes } from '../../../../common/wire/http2/huffman-code.ts';
+import fc from '../../../harness/fast-check.ts';
 
 function encode(text: string): Buffer {
   const target = Buffer.alloc(huffmanLength(text));

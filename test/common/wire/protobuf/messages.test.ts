@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import * as api from '../../../../common/api/generated/messages.ts';
 import { decode, encode, WireError } from '../../../../common/wire/protobuf/codec.ts';
 import type { MessageType } from '../../../../common/wire/protobuf/message-type.ts';
 import * as commands from '../../../../server/apply/generated/commands.ts';
+import fc from '../../../harness/fast-check.ts';
 import { messageArbitrary } from '../../api/message-arbitrary.ts';
 
 const isMessageType = (value: unknown): value is MessageType<unknown> =>

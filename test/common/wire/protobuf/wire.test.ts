@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
 import * as w from '../../../../common/wire/protobuf/wire.ts';
+import fc from '../../../harness/fast-check.ts';
 
 /** Varints by definition: seven bits per byte, lowest first, of the 64-bit two's complement. */
 function varint(value: bigint): Buffer {
