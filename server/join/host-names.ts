@@ -2,7 +2,7 @@
 // failed one, or move to another. host-admission.ts gives the host what follows from that.
 
 import * as m from '../../common/api/generated/messages.ts';
-import { isDenied } from '../../common/client/is-denied.ts';
+import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type HostRequest, JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
@@ -135,14 +135,6 @@ async function ownsByHand({ node: core }: NameParts, { node, password = '', user
   const login = m.AuthenticateRequest.create({ name: user, password });
   const answer = await unless(['authFailed'], () => core.service.authenticate(login, outgoingCall({ peer: 'join' })));
   if (answer === undefined) throw new JoinRefused(`the cluster does not accept the user "${user}" with this password`);
-  // Permissions are checked for both branches, and only the empty one is carried out.
-  const requestPut = m.PutRequest.create({ key: Buffer.from(nodeKey(node)) });
-  const request = m.TxnRequest.create({ failure: [m.RequestOp.create({ requestPut })] });
-  try {
-    await core.service.txn(request, outgoingCall({ peer: 'join', metadata: new Map([['token', answer.token]]) }));
-    return true;
-  } catch (error) {
-    if (isDenied(error)) return false;
-    throw error;
-  }
+  const call = outgoingCall({ peer: 'join', metadata: new Map([['token', answer.token]]) });
+  return mayWrite(core.service, nodeKey(node), call);
 }

@@ -1,0 +1,19 @@
+// Asks the cluster whether the caller may write a key, without writing it.
+
+import type { Call } from '../api/call.ts';
+import { isApiError } from '../api/errors.ts';
+import { PutRequest, RequestOp, TxnRequest } from '../api/generated/messages.ts';
+import type { Service } from '../api/generated/service.ts';
+
+/** Rejects if the cluster does not answer, or does not know the caller. */
+export async function mayWrite(cluster: Pick<Service, 'txn'>, key: string, call: Call): Promise<boolean> {
+  // Permissions are checked for both branches, and only the empty one is carried out.
+  const requestPut = PutRequest.create({ key: Buffer.from(key) });
+  try {
+    await cluster.txn(TxnRequest.create({ failure: [RequestOp.create({ requestPut })] }), call);
+    return true;
+  } catch (error) {
+    if (isApiError(error, 'permissionDenied')) return false;
+    throw error;
+  }
+}
