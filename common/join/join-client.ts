@@ -35,8 +35,8 @@ export interface Question {
   readonly failures?: number;
 }
 
-/** The server is not of this cluster. Another endpoint may be. */
-class OtherCluster extends JoinRefused {}
+/** It rests on what a server says before it has proved anything, so it is final only if all agree. */
+class UnprovedRefusal extends JoinRefused {}
 
 /** Every endpoint has taken too long. */
 export class NoAnswer extends JoinDelayed {}
@@ -51,14 +51,14 @@ export async function askCluster<Answer>(question: Question, environment: RoleEn
     try {
       return (await askCore(endpoint, question, environment)) as Answer;
     } catch (error) {
-      if (error instanceof JoinRefused && !(error instanceof OtherCluster)) throw error;
+      if (error instanceof JoinRefused && !(error instanceof UnprovedRefusal)) throw error;
       if (error instanceof JoinDelayed && error.ask !== undefined) waiting.unshift(error.ask);
       problems.set(endpoint, error);
     }
   }
   const reasons = [...problems].map(([endpoint, error]) => `${endpoint}: ${messageOf(error)}`).sort();
   const errors = [...problems.values()];
-  if (errors.length > 0 && errors.every((error) => error instanceof OtherCluster))
+  if (errors.length > 0 && errors.every((error) => error instanceof UnprovedRefusal))
     throw new JoinRefused(reasons.join('; '));
   const isUnreached = typeof question.trust !== 'string' && errors.every(isWithoutServer);
   if (isUnreached) reasons.push('if these core nodes have been replaced, create a new token');
@@ -96,7 +96,7 @@ async function askCore(endpoint: string, question: Question, environment: RoleEn
   const claims = typeof trust === 'string' ? undefined : await claimsOf(endpoint, trust, connectMs);
   const trusted = claims?.certificate ?? (trust as string);
   const clocks = claims === undefined ? undefined : clockProblem(environment.clock.wallMs() - claims.nowMs);
-  if (clocks !== undefined) throw new JoinRefused(clocks);
+  if (clocks !== undefined) throw new UnprovedRefusal(clocks);
   const reply = await exchange({ endpoint, path, connectMs, post: { body, key, trusted } }).catch((error: unknown) => {
     const isOutOfDate = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/.test((error as NodeJS.ErrnoException).code ?? '');
     throw isOutOfDate ? new Error(`its ${messageOf(error)} by the clock of this machine; is that clock right?`) : error;
@@ -110,12 +110,14 @@ export async function claimsOf(
   token: JoinToken,
   connectMs = connectMsMin,
 ): Promise<{ certificate: string; nowMs: number }> {
-  const { certificates, nowMs } = answerIn(
-    await exchange({ endpoint, path: joinPaths.authorities, connectMs }),
-  ) as AuthoritiesAnswer;
+  const { body, status } = await exchange({ endpoint, path: joinPaths.authorities, connectMs });
+  const { certificates, nowMs } = (body ?? {}) as Partial<AuthoritiesAnswer>;
+  if (!Array.isArray(certificates) || typeof nowMs !== 'number') throw withoutRoutes(status);
   const certificate = certificates.find((pem) => digestOf({ certificate: pem }) === token.authority);
   if (certificate !== undefined) return { certificate, nowMs };
-  throw new OtherCluster('the token is of another cluster: this core node does not have the CA that the token names');
+  throw new UnprovedRefusal(
+    'the token is of another cluster: this core node does not have the CA that the token names',
+  );
 }
 
 function clockProblem(aheadMs: number): string | undefined {
@@ -128,6 +130,10 @@ function clockProblem(aheadMs: number): string | undefined {
 function answerIn({ body, status }: Reply): object {
   if (status === 200 && body !== undefined) return body;
   const { ask, error } = (body ?? {}) as Partial<RefusalBody>;
-  if (typeof error !== 'string') throw new JoinDelayed(`it has no join routes (HTTP status ${status})`);
+  if (typeof error !== 'string') throw withoutRoutes(status);
   throw status === 403 ? new JoinRefused(error) : new JoinDelayed(error, ask);
+}
+
+function withoutRoutes(status: number): JoinDelayed {
+  return new JoinDelayed(`it has no join routes (HTTP status ${status})`);
 }

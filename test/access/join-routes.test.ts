@@ -161,3 +161,26 @@ test('a secret goes only to a server that has proved the CA, and only with a rig
   await t.throwsAsync(join(core.endpoint, late), { message: /the clock of this machine is 2h.* behind/ });
   t.notRegex(await core.run('user', 'list'), /host-4/);
 });
+
+test('a server that has proved nothing can neither end a join nor lead it elsewhere', async (t) => {
+  const { core, token } = await startCluster(t);
+  const trust = await token();
+  const { certificate: cert, key } = newGeneration('other', Date.now());
+  const stranger = async (status: number, body: object): Promise<string> => {
+    const listener = createServer({ cert, key }, (_, response) => response.writeHead(status).end(JSON.stringify(body)));
+    t.teardown(() => void listener.close());
+    await once(listener.listen(0, '127.0.0.1'), 'listening');
+    return `127.0.0.1:${(listener.address() as AddressInfo).port}`;
+  };
+  const inOrder = { ...environment, random: { ...systemRandom, below: () => 0 } };
+  const question = { trust, key: newKey(), path: joinPaths.host, body: { node: 'host-4', secret: trust.secret } };
+  const guide = await stranger(503, { error: 'ask the leader', ask: core.endpoint });
+  await t.throwsAsync(askCluster({ ...question, endpoints: [guide] }, inOrder), { message: /it has no join routes/ });
+  const strangers = [
+    await stranger(403, { error: 'forbidden' }),
+    await stranger(200, { certificates: ['none'] }),
+    await stranger(200, { certificates: [core.file('tls/ca.pem')], nowMs: 0 }),
+  ];
+  const answer = await askCluster<HostAnswer>({ ...question, endpoints: [...strangers, core.endpoint] }, inOrder);
+  t.regex(answer.certificate, /BEGIN CERTIFICATE/);
+});
