@@ -1,6 +1,7 @@
 // Removes passwords and tokens from the process list. A flag is visible to every user of the
 // machine, in `ps` and /proc/PID/cmdline, until this has run; a file or a variable never is.
 
+import { withoutJoinTokens } from '../common/join/join-token.ts';
 import { maskUrls } from '../common/runtime/mask-urls.ts';
 
 const secretFlags = /^(--(?:(?:dest-|new-user-)?password|(?:http|agent)-token|join))(=|$)/;
@@ -20,9 +21,4 @@ export function withoutSecrets(argv: readonly string[]): readonly string[] | und
     return mayBeUser ? word.replace(/:.*/s, `:${mask}`) : word.split(',').map(maskUrls).join(',');
   });
   return masked.some((word, at) => word !== argv[at]) ? masked : undefined;
-}
-
-/** For messages that quote an argument, which may be a token in the wrong place. */
-export function withoutJoinTokens(text: string): string {
-  return text.replace(/\brollcall\d{1,3}\.(?:core|host)\.[\w.-]*/g, mask);
 }

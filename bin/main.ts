@@ -3,13 +3,14 @@
 
 import { join } from 'node:path';
 import { nearestName } from '../common/config/nearest.ts';
+import { withoutJoinTokens } from '../common/join/join-token.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';
 import { versionText } from '../common/version-text.ts';
 import { prepareFirstProcess } from './first-process.ts';
 import { overview } from './help.ts';
-import { withoutJoinTokens, withoutSecrets } from './hidden-secrets.ts';
+import { withoutSecrets } from './hidden-secrets.ts';
 import { usersLibraryPath } from './library-path.ts';
 import { complain, failureOf, installFatalHandlers, nameProcess, processShell } from './process-shell.ts';
 import { rawArguments } from './raw-arguments.ts';

@@ -8,6 +8,7 @@ import { loadOptions } from '../common/config/load-options.ts';
 import { nearestName } from '../common/config/nearest.ts';
 import type { OptionTable } from '../common/config/option.ts';
 import { flagsHelp } from '../common/config/option-text.ts';
+import { withoutJoinTokens } from '../common/join/join-token.ts';
 import { printableLine, printableText } from '../common/printable-text.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
@@ -58,7 +59,7 @@ export async function runVerb(argv: readonly string[], surroundings: SessionEnvi
 function safeOutput(out: Output): Output {
   return {
     write: (chunk) => out.write(typeof chunk === 'string' ? printableText(chunk) : chunk),
-    complain: (line) => out.complain(printableLine(line)),
+    complain: (line) => out.complain(printableLine(withoutJoinTokens(line))),
     progress: (text) => out.progress(printableLine(text)),
   };
 }

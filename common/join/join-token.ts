@@ -59,6 +59,11 @@ export function parseToken(text: string): JoinToken | { readonly problem: string
   };
 }
 
+/** For messages that quote an argument, which may be a token in the wrong place. */
+export function withoutJoinTokens(text: string): string {
+  return text.replace(/\brollcall\d{1,3}\.(?:core|host)\.[\w.-]*/g, '***');
+}
+
 function checksumOf(body: string): string {
   return createHash('sha256').update(body).digest('hex').slice(0, checksumChars);
 }

@@ -1,6 +1,7 @@
 import test from 'ava';
 import { formatToken, type JoinToken, parseToken } from '../../../common/join/join-token.ts';
 import { allowsService } from '../../../registry/model/join-records.ts';
+import { runToEnd } from '../../cli/verb-run.ts';
 
 const token: JoinToken = {
   kind: 'host',
@@ -20,6 +21,15 @@ test('a token that is cut off or changed anywhere is refused', (t) => {
   for (let at = 0; at < text.length; at++) {
     t.true('problem' in parseToken(text.slice(0, at)));
     t.true('problem' in parseToken(text.slice(0, at) + (text[at] === '2' ? '3' : '2') + text.slice(at + 1)));
+  }
+});
+
+test('a command does not repeat a token that is in the wrong place', async (t) => {
+  const text = formatToken(token);
+  for (const argv of [['join', text], [text], ['--endpoints', text, 'member', 'list'], ['lease', 'revoke', text]]) {
+    const { stderr, stdout } = await runToEnd(argv);
+    t.regex(stderr, /\*\*\*/);
+    t.false((stdout + stderr).includes(token.secret));
   }
 });
 
