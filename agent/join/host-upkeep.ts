@@ -57,9 +57,8 @@ export class HostUpkeep {
     const isShutOut =
       endpoints.every(({ state }) => state !== 'ready') &&
       endpoints.some(({ error }) => isTlsProblem(new Error(error)));
-    return (
-      nowMs >= dueMs || nowMs < issuedMs || node !== this.#options.node || isOutdated || isShutOut || this.#isDenied
-    );
+    const isRefused = isShutOut || this.#isDenied || this.refusal !== undefined;
+    return nowMs >= dueMs || nowMs < issuedMs || node !== this.#options.node || isOutdated || isRefused;
   }
 
   /** Keeps the identity up to date from now on. */

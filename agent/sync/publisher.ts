@@ -78,7 +78,9 @@ export class Publisher {
   /** Undefined if the cluster has every service; otherwise the reason, in one line. */
   notReady(): string | undefined {
     const { hostAddress, joined, table } = this.#options;
-    if (this.#registrar?.leaseId === undefined) return `no lease: ${joined?.refusal ?? 'the cluster is not reachable'}`;
+    // Its lease may seem to live for some more seconds.
+    if (joined?.refusal !== undefined) return joined.refusal;
+    if (this.#registrar?.leaseId === undefined) return 'no lease: the cluster is not reachable';
     const keys = table.list().map(({ key }) => key);
     const homeless = keys.filter((key) => key === undefined).length;
     const { problem } = hostAddress;
@@ -93,6 +95,7 @@ export class Publisher {
   async standingOf(id: string): Promise<Standing> {
     const { clock, hostAddress, joined, table } = this.#options;
     if (this.#isDue) await new Promise<void>((resolve) => clock.atTurnEnd(resolve));
+    if (joined?.refusal !== undefined) return { kind: 'pending', problem: joined.refusal };
     const key = table.get(id)?.key;
     const state = key === undefined ? 'pending' : this.#registrar?.stateOf(key);
     if (state === 'registered') return { kind: 'registered' };
@@ -100,7 +103,7 @@ export class Publisher {
     const refusal = this.#registrar?.refusalOf(key);
     if (refusal !== undefined) return { kind: 'refused', problem: `the cluster refuses the agent: ${refusal}` };
     if (this.#registrar?.leaseId === undefined)
-      return { kind: 'pending', problem: joined?.refusal ?? 'the agent does not reach the cluster' };
+      return { kind: 'pending', problem: 'the agent does not reach the cluster' };
     const homeless = key === undefined ? hostAddress.problem : undefined;
     return homeless === undefined ? notYetRegistered : { kind: 'refused', problem: homeless };
   }

@@ -77,6 +77,7 @@ test.serial('a forgotten host stays out, also when another machine has its name'
   t.is(await core.run('node', 'forget', 'host-4'), 'forgot host-4\n');
   await core.hasInstances();
   await old.logs(/host-4.{1,2} was removed from the cluster/);
+  t.regex(await old.readiness(), /was removed from the cluster/);
   await old.process.end('SIGKILL');
   await old.start(token);
   await old.logs(/was removed from the cluster/);
