@@ -120,7 +120,7 @@ export function memberFindings(asked: readonly AskedMember[], nowMs: number): Fi
   const facts = clusterFacts({ at: nowMs, asked });
   const { alarms, members } = facts;
   const findings = [
-    ...members.flatMap((member, index) => memberFinding(member, asked[index]!.status) ?? []),
+    ...members.flatMap((member, index) => memberFinding(member, asked[index]!.status, facts.spare >= 0) ?? []),
     majorityFinding(
       facts,
       members.filter((_, index) => !asked[index]!.member.isLearner),
@@ -141,11 +141,13 @@ export function memberFindings(asked: readonly AskedMember[], nowMs: number): Fi
   return findings;
 }
 
-function memberFinding(member: MemberFacts, status: StatusResponse | Error): Finding | undefined {
+function memberFinding(member: MemberFacts, status: StatusResponse | Error, hasMajority: boolean): Finding | undefined {
   const { name, id, url, role, problem: why = '' } = member;
   const subject = `member ${name || id} (${url || 'not started yet'})`;
   if (role === 'silent') {
-    const advice = 'start it; if it is gone for good, see "Replace a member" in docs/recovery.md';
+    const start = url === '' ? 'start it, and let the others reach its peer URL' : 'start it';
+    const section = hasMajority ? 'Replace a member' : 'When the majority is lost';
+    const advice = `${start}; if it is gone for good, see "${section}" in docs/recovery.md`;
     return problem('quorum', `${subject} does not answer: ${why}`, advice);
   }
   if (isTlsProblem(status))

@@ -81,7 +81,8 @@ export function serverProblem(error: TlsError, flags: TlsFlags): string {
     // Newer versions of Node.js add advice about flags of their own.
     return `the server's certificate is not trusted: ${error.message.split(';')[0]}; name its CA with ${flags.cacert}`;
   }
-  if (code in certificateReasons) return `the server's certificate was refused: ${error.message}`;
+  const byClock = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/.test(code) ? ' by the clock of this machine' : '';
+  if (code in certificateReasons) return `the server's certificate was refused: ${error.message}${byClock}`;
   switch (code) {
     case 'ERR_TLS_CERT_ALTNAME_INVALID':
       return `the server's certificate is for another name: ${error.message}`;

@@ -112,6 +112,9 @@ test('a learner, and a member that may not be asked, are not down', (t) => {
       'ok: core-1 leads; 1 of 3 members may fail: ',
     ]);
   }
+  const down = new Error('timeout');
+  t.regex(found(fine, fine, down, fine)[0], /core-3 .* see "Replace a member"/);
+  t.regex(found(fine, down, down, fine)[0], /core-2 .* see "When the majority is lost"/);
   const flags = { cacert: '--cacert', cert: '--cert', key: '--key' };
   const tlsErrors = [
     { code: 'CERT_HAS_EXPIRED', message: '' },

@@ -88,7 +88,7 @@ withOpenssl('an untrusted server is named, with the remedy', async (t) => {
   t.regex(await refusal(client(t, url(good.port), { cacert: stranger.cert })), /not trusted: .*--cacert$/);
   t.is(
     await refusal(client(t, url(old.port), trust)),
-    `${url(old.port)}: the server's certificate was refused: certificate has expired`,
+    `${url(old.port)}: the server's certificate was refused: certificate has expired by the clock of this machine`,
   );
   t.regex(
     await refusal(client(t, url(elsewhere.port), trust)),
