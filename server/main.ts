@@ -200,7 +200,7 @@ interface Parts {
 }
 
 function running(
-  { metrics, audit }: Setup,
+  { config, entered, metrics, audit }: Setup,
   { node, transport, served, peers, dashboard, joined, unfollow }: Parts,
 ): RunningRole {
   const stop = async (): Promise<void> => {
@@ -236,9 +236,12 @@ function running(
     },
     readiness: {
       reached: node.joined.then(() => joined?.ready),
-      waitsFor: 'a leader, which takes a majority of the members',
+      waitsFor:
+        entered?.place === undefined
+          ? 'a leader, which takes a majority of the members'
+          : `the leader, which must reach this node at ${config.advertisePeerUrls.join()}`,
     },
-    failed: node.failed,
+    failed: joined === undefined ? node.failed : Promise.race([node.failed, joined.failed]),
     stop: () => {
       stopping ??= stop();
       return stopping;

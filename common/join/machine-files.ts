@@ -5,7 +5,7 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { makeDirectory, replaceFile, replaceFiles } from '../runtime/durable-files.ts';
+import { makeDirectory, removeFile, replaceFile, replaceFiles } from '../runtime/durable-files.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { StartError } from '../runtime/role.ts';
 import { objectIn } from './join-exchange.ts';
@@ -49,9 +49,11 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
     if (bytes === undefined) return undefined;
     const state = objectIn(bytes) as State | undefined;
     if (state?.kind === this.#kind) return state;
-    const problem =
-      state?.kind === undefined ? 'is damaged' : `is that of a ${state.kind}, which needs its own --data-dir`;
-    throw new StartError(`${this.pathOf(stateFile)} ${problem}; to join again, remove ${this.directory}`);
+    if (state?.kind === undefined) {
+      throw new StartError(`${this.pathOf(stateFile)} is damaged; to join again, remove ${this.directory}`);
+    }
+    const owner = state.kind === 'core' ? 'core node' : 'host';
+    throw new StartError(`--data-dir ${this.#dataDir}: belongs to a ${owner}; choose another directory`);
   }
 
   /** Creates the key if it is missing. It is on disk before the cluster learns of it. */
@@ -70,6 +72,11 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
 
   save(state: State): Promise<void> {
     return this.write({ [stateFile]: `${JSON.stringify(state, null, 2)}\n` });
+  }
+
+  /** Undoes `save`. The other files mean nothing without that one. */
+  discard(): Promise<void> {
+    return removeFile(this.pathOf(stateFile));
   }
 
   /** Replaces those files that differ, in this order. */

@@ -61,12 +61,12 @@ export class CoreAdmission {
       : await acceptToken(store, { kind: 'core', secret: secret!, key, from }, clock.wallMs());
     const namesake = recorded ?? node.membership.members.find((member) => member.name === name);
     const spend = async (): Promise<void> => token?.spend();
-    const member =
-      peerUrls === undefined
-        ? await adopt(name, namesake, spend)
-        : isKnown && recorded.name === '' && isAt(recorded, peerUrls)
-          ? recorded
-          : await this.#exclusively(() => this.#addLearner(namesake, peerUrls, spend));
+    const keepsPlace = isKnown && (peerUrls === undefined || (recorded.name === '' && isAt(recorded, peerUrls)));
+    const member = keepsPlace
+      ? recorded
+      : peerUrls === undefined
+        ? await this.#adopt(name, namesake, spend)
+        : await this.#exclusively(() => this.#addLearner(namesake, peerUrls, spend));
     if (!isKnown || member.id !== recorded.id) {
       const next = { key, signer: '', memberId: member.id.toString(16), wantsVote: peerUrls !== undefined };
       if (!(await store.swap(coreRecordKey(name), revision, next)))
@@ -129,17 +129,33 @@ export class CoreAdmission {
     return node.membership.get(member!.id)!;
   }
 
-  async #awaitDeath(member: MemberRow): Promise<void> {
-    const { node, responds } = this.#parts;
-    const answers = await Promise.all(member.clientUrls.map(responds));
-    if (member.id === node.raft.id || answers.includes(true)) {
-      this.#silences.delete(member.id);
+  /** A member that was set up by hand, or has lost its keys, keeps its data and its place. */
+  async #adopt(name: string, member: MemberRow | undefined, spend: () => Promise<void>): Promise<MemberRow> {
+    if (member === undefined) {
       throw new JoinRefused(
-        `the name "${member.name}" is taken by a member that still answers; choose another --name, or stop that member`,
+        `this node has the data of a member, but the cluster has no member "${name}"; correct --name, or use an empty --data-dir`,
       );
     }
+    // The caller does not listen yet, so a member that answers is another one.
+    await this.#refuseLive(member);
+    await spend();
+    return member;
+  }
+
+  async #awaitDeath(member: MemberRow): Promise<void> {
+    await this.#refuseLive(member);
     if (this.#silentForMs(member) < deadAfterMs)
       throw new JoinDelayed('making sure that the member with this name is dead');
+  }
+
+  async #refuseLive(member: MemberRow): Promise<void> {
+    const { node, responds } = this.#parts;
+    const answers = await Promise.all(member.clientUrls.map(responds));
+    if (member.id !== node.raft.id && !answers.includes(true)) return;
+    this.#silences.delete(member.id);
+    throw new JoinRefused(
+      `the name "${member.name}" is taken by a member that still answers; choose another --name, or stop that member`,
+    );
   }
 
   #abandoned(learners: readonly MemberRow[]): MemberRow {
@@ -167,17 +183,6 @@ export class CoreAdmission {
       throw isRisky ? new JoinDelayed(`too few other members run to remove "${name}" safely`) : error;
     }
   }
-}
-
-/** A member that was set up by hand keeps its data and its place. */
-async function adopt(name: string, member: MemberRow | undefined, spend: () => Promise<void>): Promise<MemberRow> {
-  if (member === undefined) {
-    throw new JoinRefused(
-      `this node has the data of a member, but the cluster has no member "${name}"; correct --name, or use an empty --data-dir`,
-    );
-  }
-  await spend();
-  return member;
 }
 
 function isOnLoopback(urls: readonly string[]): boolean {

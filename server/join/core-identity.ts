@@ -109,6 +109,11 @@ export class CoreIdentity {
     return this.#change((state) => ({ ...state, others }));
   }
 
+  /** The next start finds a node that has not joined. This process must end. */
+  discard(): Promise<void> {
+    return this.#writing.then(() => this.#options.files.discard());
+  }
+
   /** Also if the clock was set back, which may have made them invalid. */
   async renewIfDue(): Promise<void> {
     if (!this.#isIssued()) await this.#change((state) => state);

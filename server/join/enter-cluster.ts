@@ -36,6 +36,7 @@ export interface EnteredCluster {
   readonly firstTokens: readonly JoinToken[];
   /** From --cert-lifetime. */
   readonly certificateLifeMs: number | undefined;
+  readonly given: Pick<ServerValues, 'initDir' | 'replaceCa'>;
 }
 
 interface Start extends RoleEnvironment {
@@ -67,6 +68,12 @@ export async function enterCluster(
   if (saved !== undefined) refuseOtherCluster(token, saved.authority.cluster, 'start with an empty --data-dir');
   const hasData = await holdsMember(dataDir, given.walDir);
   const name = given.name !== 'default' ? given.name : (saved?.name ?? (hasData ? given.name : ownNodeName()));
+  if (hasData && saved !== undefined && name !== saved.name) {
+    throw new StartError(
+      `--name ${name}: this core node has joined as "${saved.name}", and keeps that name; ` +
+        'for another one, remove the member and join with an empty --data-dir',
+    );
+  }
   const address = given.address || saved?.address || hostsOfUrls(given)[0] || (await ownAddress(token, environment));
   const placed = { ...given, ...urlsAt(address, given), name, dataDir };
   const values = withOwnCertificates(placed, files.paths(), files.pathOf(clientsCaFile));
@@ -99,10 +106,12 @@ export async function enterCluster(
     place: place && firstMembersOf(place),
     firstTokens,
     certificateLifeMs: given.certLifetime,
+    given,
   };
 }
 
-function refuseJoiningOptions({ address, certLifetime, initDir }: ServerValues): undefined {
+function refuseJoiningOptions({ address, certLifetime, initDir, replaceCa }: ServerValues): undefined {
+  if (replaceCa) throw new UsageError('--replace-ca: needs --init');
   if (initDir !== '') throw new UsageError('--init-dir: needs --init');
   if (address !== '') throw new UsageError('--address: needs --init or --join');
   if (certLifetime !== undefined) throw new UsageError('--cert-lifetime: needs --init or --join');

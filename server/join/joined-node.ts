@@ -26,6 +26,8 @@ const upkeepEveryMs = 250;
 /** An election makes steps fail for a moment, which is not worth a line. */
 const lastingMs = 15_000;
 
+const withoutLeader = 'it has no leader; if that lasts, see "When the majority is lost" in docs/recovery.md';
+
 export interface JoinedNodeOptions extends EnteredCluster, RoleEnvironment {
   readonly node: CoreNode;
   readonly connections: HostConnections;
@@ -39,6 +41,8 @@ export interface JoinedNode {
   readonly routes: Routes;
   /** Resolves when this node votes, and others can join through it. */
   readonly ready: Promise<void>;
+  /** Resolves with the reason if this node cannot be part of its cluster. */
+  readonly failed: Promise<Error>;
   close(): Promise<void>;
 }
 
@@ -59,8 +63,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   const entrance = openEntrance({
     ...options,
     certificates: () => identity.state.authority.lineage.map(({ certificate }) => certificate),
-    whyNotReady: () =>
-      !upkeep.isSettled ? 'it is starting' : node.raft.leader === 0n ? 'it has no leader' : undefined,
+    whyNotReady: () => (node.raft.leader === 0n ? withoutLeader : upkeep.isSettled ? undefined : 'it is starting'),
     host: async (request, key) => {
       if (request.secret !== undefined) awaitAllMembers(node, view);
       return admitHost(parts, request, key);
@@ -73,7 +76,14 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   const ready = new Promise<void>((resolve) => {
     onReady = resolve;
   });
+  let onFailure = (_error: Error): void => {};
+  const failed = new Promise<Error>((resolve) => {
+    onFailure = resolve;
+  });
   const follow = async (): Promise<void> => {
+    const conflict = await upkeep.authorityConflict();
+    if (conflict !== undefined) return onFailure(new Error(conflict));
+    if (loops.length === 0) return;
     const { memberId } = node.identity;
     if (node.membership.voters.includes(memberId)) view.follow(store.service, connections, options);
     // An operator has added this learner, and decides when it votes.
@@ -95,6 +105,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   return {
     routes: entrance.routes,
     ready,
+    failed,
     async close() {
       for (const loop of loops.splice(0)) loop.cancel();
       entrance.close();

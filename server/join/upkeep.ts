@@ -11,7 +11,7 @@ import { newSecret } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { unless } from '../../registry/access/change-access.ts';
 import { coreAccess, rootAccess } from '../../registry/access/wanted-access.ts';
-import { coreRecordKey, joinedEndpoints, tokenRecordKey } from '../../registry/model/join-records.ts';
+import { authorityKey, coreRecordKey, joinedEndpoints, tokenRecordKey } from '../../registry/model/join-records.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { EnteredCluster } from './enter-cluster.ts';
 import type { JoinStore } from './join-store.ts';
@@ -20,7 +20,7 @@ import { publish, rotateAuthority } from './rotation.ts';
 
 export interface UpkeepParts
   extends RoleEnvironment,
-    Pick<EnteredCluster, 'identity' | 'firstTokens' | 'certificateLifeMs'> {
+    Pick<EnteredCluster, 'identity' | 'firstTokens' | 'certificateLifeMs' | 'given'> {
   readonly node: Pick<CoreNode, 'identity' | 'membership' | 'raft' | 'hasUsers'>;
   readonly store: JoinStore;
   readonly view: JoinView;
@@ -65,6 +65,33 @@ export class Upkeep {
     await identity.learn(await askCluster<CoreAnswer>(question, this.#parts));
   }
 
+  /**
+   * Why this node must end: --init has given it a CA, but its data has another. It reads its own
+   * copy, because the other members refuse it. It discards that CA, so that the next start is free.
+   */
+  async authorityConflict(): Promise<string | undefined> {
+    const { given, identity, node, store } = this.#parts;
+    const { authority: own, keys } = identity.state;
+    if (own.serial > 0 || this.#mayReplaceAuthority) return undefined;
+    const stored = (await store.read<Authority>(authorityKey, 'local')).record;
+    if (stored === undefined || signerOf(stored, keys) !== undefined) return undefined;
+    await identity.discard();
+    const cause =
+      given.initDir === ''
+        ? '--init: the cluster has a CA already, and this node lacks its key'
+        : `--init-dir ${given.initDir}: the cluster has another CA than this one`;
+    const remedy =
+      node.membership.members.length > 1
+        ? 'Replace --init by --join, with a token of "rollcall join-token create --core"'
+        : 'Give --init-dir with its ca.pem and ca-key.pem. If they are lost, or yours are newer, add --replace-ca';
+    return `${cause}. ${remedy}`;
+  }
+
+  get #mayReplaceAuthority(): boolean {
+    const { given, node } = this.#parts;
+    return given.replaceCa && node.membership.members.length === 1;
+  }
+
   async followCluster(): Promise<void> {
     const { identity, node, view } = this.#parts;
     if (!view.isLive) return;
@@ -103,18 +130,11 @@ export class Upkeep {
   }
 
   async #takeOver(stored: Authority): Promise<void> {
-    const { identity, log, node } = this.#parts;
+    const { identity, log } = this.#parts;
     const { authority: own, keys } = identity.state;
     if (signerOf(stored, keys) !== undefined) return identity.learn({ authority: stored });
-    if (own.serial > 0) return;
-    if (node.membership.members.length > 1) {
-      throw new Error(
-        `the cluster has a CA already: remove "tls" from the data directory, and replace --init by --join`,
-      );
-    }
-    log.warn(
-      'the key of the CA in the restored data is missing, so a new CA replaces it; every host needs a new token',
-    );
+    if (own.serial > 0 || !this.#mayReplaceAuthority) return;
+    log.warn('--replace-ca: the CA of the restored data is replaced; hosts that lack the new one need a new token');
     await publish(this.#parts, { ...own, cluster: stored.cluster });
   }
 

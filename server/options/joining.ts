@@ -35,6 +35,12 @@ export const joiningOptions = defineOptions({
     section,
     help: 'with --init: use the CA in DIR (ca.pem, ca-key.pem), and accept the tokens of "rollcall join-token prepare"',
   },
+  'replace-ca': {
+    kind: 'boolean',
+    default: false,
+    section,
+    help: 'with --init, on restored data: if the key of its CA is missing, use the CA of --init-dir or a new one',
+  },
   'cert-lifetime': {
     kind: 'duration',
     default: undefined,
@@ -59,6 +65,7 @@ export function checkJoining(values: ServerValues): void {
   }
   if (proxy !== 'off') throw new UsageError('--proxy: a node with --init or --join is a member');
   if (initDir !== '' && !init) throw new UsageError('--init-dir: needs --init');
+  if (values.replaceCa && !init) throw new UsageError('--replace-ca: needs --init');
   const parsed = address === '' ? undefined : parseAddress(address);
   if (parsed !== undefined && 'problem' in parsed) throw new UsageError(`--address: ${parsed.problem}`);
   if (isUnspecified(address)) throw new UsageError('--address: must be one at which others reach this node');

@@ -53,6 +53,14 @@ test.serial('a successor replaces a dead core node, but not one that answers', a
   t.deepEqual(await third.spawn(token).ended, { code: 0, signal: null });
   t.regex(third.process.output(), /permanently removed/);
 
+  // The founder loses its keys.
+  await first.process.end('SIGKILL');
+  t.regex(await first.refusal('--init', '--name=core-2'), /has joined as "core-1"/);
+  rmSync(join(first.directory, 'tls'), { recursive: true });
+  t.regex(await first.refusal('--init', '--replace-ca'), /lacks its key. Replace --init by --join/);
+  t.regex(await first.refusal(token, '--name=core-2'), /"core-2" is taken by a member that still answers/);
+  await first.start(token);
+
   // The founder loses its disk, and its settings still say --init.
   await first.process.end('SIGKILL');
   for (const name of readdirSync(first.directory)) rmSync(join(first.directory, name), { recursive: true });
@@ -69,6 +77,8 @@ test.serial('the core node and the host of one machine take one use of a token',
   await Promise.all([(await coreNode(t, 'core-2')).start(token), (await hostNode(t, 'core-2')).start(token)]);
   for (const third of [await coreNode(t, 'core-3'), await hostNode(t, 'core-3')])
     t.regex(await third.refusal(token), /is used up/);
+  const { stderr } = await execute(process.execPath, [rollcallBin, 'host', token, `--data-dir=${first.directory}`]);
+  t.regex(stderr, /belongs to a core node; choose another directory/);
 });
 
 test.serial('secrets that were prepared let machines start in any order, and commands find the node', async (t) => {
@@ -103,7 +113,7 @@ test.serial(
     await core.run('put', 'kept', 'yes');
     await core.run('snapshot', 'save', `${saved}/backup.db`);
     await execute('cp', [`${core.directory}/tls/ca.pem`, `${core.directory}/tls/ca-key.pem`, saved]);
-    const rebuild = async (...flags: string[]): Promise<void> => {
+    const restoreBackup = async (): Promise<void> => {
       await core.process.end('SIGKILL');
       rmSync(core.directory, { recursive: true });
       const peer = core.args.find((arg) => arg.startsWith('--initial-advertise-peer-urls='))!;
@@ -122,14 +132,20 @@ test.serial(
         '--mark-compacted',
       ];
       t.is((await execute(process.execPath, [rollcallBin, ...restore, '--endpoints=127.0.0.1:1'])).code, 0);
-      await core.start('--init', ...flags);
-      t.is(await core.run('get', 'kept'), 'kept\nyes\n');
     };
-    await rebuild(`--init-dir=${saved}`);
+    await restoreBackup();
+    const other = memoryDirectory(t);
+    await runToEnd(['join-token', 'prepare', `--dir=${other}`, core.endpoint]);
+    t.regex(await core.refusal('--init'), /lacks its key.*--init-dir.*--replace-ca/);
+    t.regex(await core.refusal('--init', `--init-dir=${other}`), /has another CA than this one/);
+    await core.start('--init', `--init-dir=${saved}`);
+    t.is(await core.run('get', 'kept'), 'kept\nyes\n');
     await host.register('web');
     await core.hasInstances('web/host-4');
-    await rebuild();
-    await core.logs(/every host needs a new token/);
+    await restoreBackup();
+    await core.start('--init', '--replace-ca');
+    await core.logs(/need a new token/);
+    t.is(await core.run('get', 'kept'), 'kept\nyes\n');
     await host.process.end('SIGTERM');
     await host.start(await core.token());
     await core.hasInstances('web/host-4');
