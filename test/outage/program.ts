@@ -3,6 +3,7 @@
 // client must. Connections get its port as text.
 
 import { createServer, type Server } from 'node:net';
+import { freePort } from '../harness/free-ports.ts';
 
 export interface ProgramPlace {
   readonly service: string;
@@ -40,10 +41,11 @@ export class Program {
     this.#then(async () => {
       if (this.#server !== undefined) return;
       const server = createServer((socket) => socket.on('error', () => {}).end(`${this.#port}\n`));
-      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      const address = server.address();
+      // If another program got the port of one that has crashed, the check of that one would pass.
+      const port = await freePort();
+      await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
       this.#server = server;
-      this.#port = typeof address === 'object' && address !== null ? address.port : 0;
+      this.#port = port;
       const { id, service } = this.place;
       const check = { CheckID: `${id}-tcp`, TCP: `127.0.0.1:${this.#port}`, Interval: '10s', Timeout: '5s' };
       await this.#ask('register?replace-existing-checks=true', {

@@ -4,6 +4,7 @@
 import { writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
+import { freePort } from '../harness/free-ports.ts';
 import { type Running, type Scope, startRollcall, temporaryDirectory } from '../harness/rollcall.ts';
 
 export interface TestHostOptions {
@@ -77,9 +78,11 @@ export class TestHost {
   }
 }
 
-function listening(): Promise<Server> {
+/** Nobody else gets its port when it has closed. */
+async function listening(): Promise<Server> {
+  const port = await freePort();
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.on('error', () => {}).end());
-    server.listen(0, '127.0.0.1', () => resolve(server));
+    server.listen(port, '127.0.0.1', () => resolve(server));
   });
 }
