@@ -146,8 +146,10 @@ function memberFinding(member: MemberFacts, status: StatusResponse | Error, hasM
   const subject = `member ${name || id} (${url || 'not started yet'})`;
   if (role === 'silent') {
     const start = url === '' ? 'start it, and let the others reach its peer URL' : 'start it';
-    const section = hasMajority ? 'Replace a member' : 'When the majority is lost';
-    const advice = `${start}; if it is gone for good, see "${section}" in docs/recovery.md`;
+    const guide = hasMajority
+      ? '"Replace a member" in docs/recovery.md'
+      : '"When the majority is lost" in docs/recovery.md';
+    const advice = `${start}; if it is gone for good, see ${guide}`;
     return problem('quorum', `${subject} does not answer: ${why}`, advice);
   }
   if (isTlsProblem(status))
