@@ -26,6 +26,7 @@ import {
   tagsMax,
 } from './instance.ts';
 import { type Locality, locality, zoneProblem } from './locality.ts';
+import { parseNamedPorts } from './named-ports.ts';
 import { nodeNameProblem } from './node-name.ts';
 
 export type ParsedInstance = { readonly instance: Instance } | { readonly problem: string };
@@ -164,6 +165,8 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
     ...parseConsulDetails(fields),
     ...parseHoldTerms(fields),
     ...localityFields(fields),
+    ...parseNamedPorts(fields),
+    ...(typeof fields.origin === 'string' ? { origin: fields.origin.slice(0, nameCharsMax) } : {}),
   };
 }
 

@@ -5,6 +5,7 @@
 import { type ConsulDetails, consulDetails } from './consul-details.ts';
 import { type HoldTerms, holdTerms } from './hold-terms.ts';
 import { type Locality, locality } from './locality.ts';
+import { type NamedPorts, namedPorts } from './named-ports.ts';
 
 export const checkStatuses = ['passing', 'warning', 'critical'] as const;
 export type CheckStatus = (typeof checkStatuses)[number];
@@ -37,7 +38,7 @@ export interface InstanceCheck {
   readonly ofNode?: true;
 }
 
-export interface Instance extends ConsulDetails, HoldTerms, Locality {
+export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts {
   readonly service: string;
   /** Unique on its node, as in Consul: two hosts may use the same id. */
   readonly id: string;
@@ -67,6 +68,8 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality {
   /** Name of the node on which it runs; empty if unknown. */
   readonly node: string;
   readonly checks: readonly InstanceCheck[];
+  /** What a sync has copied it from: `Kubernetes Service shop/web`. It can only be changed there. */
+  readonly origin?: string;
   /** Why it is returned although its lease has expired. Never stored with it. */
   readonly hold?: Hold;
   /** It is draining because its whole node is. Never stored with it. */
@@ -140,5 +143,7 @@ export function formatInstance(instance: Instance): string {
     ...consulDetails(instance),
     ...holdTerms(instance),
     ...locality(instance),
+    ...namedPorts(instance),
+    origin: instance.origin,
   });
 }

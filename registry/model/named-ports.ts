@@ -1,0 +1,45 @@
+// The named ports of an instance. `Instance.port` is always the default one, so a reader that does
+// not know this field uses that. A list that cannot be read counts as absent, and never keeps an
+// instance out of the answers.
+
+export interface NamedPort {
+  /** Unique in its instance, without regard to case. */
+  readonly name: string;
+  /** 1 to 65535. */
+  readonly port: number;
+  /** Exactly one port of a list has it, and its number is `Instance.port`. */
+  readonly isDefault?: true;
+  /** Absent if it is `Instance.protocol`. */
+  readonly protocol?: string;
+}
+
+export interface NamedPorts {
+  /** Absent, not empty, if the instance names no port. */
+  readonly ports?: readonly NamedPort[];
+}
+
+export const namedPortsMax = 32;
+const portNameCharsMax = 63;
+
+/** The same field with its parts in the order in which they are stored. */
+export function namedPorts({ ports = [] }: { readonly ports?: readonly NamedPort[] | undefined }): NamedPorts {
+  if (ports.length === 0) return {};
+  return {
+    ports: ports.map(({ name, port, isDefault, protocol }) => ({
+      name,
+      port,
+      ...(isDefault === true ? { isDefault } : {}),
+      ...(typeof protocol === 'string' ? { protocol } : {}),
+    })),
+  };
+}
+
+export function parseNamedPorts({ ports }: Readonly<Record<string, unknown>>): NamedPorts {
+  return Array.isArray(ports) && ports.length <= namedPortsMax && ports.every(isNamedPort) ? namedPorts({ ports }) : {};
+}
+
+function isNamedPort(value: unknown): value is NamedPort {
+  const { name, port } = Object(value) as Record<string, unknown>;
+  const hasName = typeof name === 'string' && name !== '' && name.length <= portNameCharsMax;
+  return hasName && typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535;
+}
