@@ -2,11 +2,11 @@
 
 import type { MetricsRegistry } from '../common/operations/metrics.ts';
 import { checkStatuses } from '../registry/model/instance.ts';
+import type { Registrar, RegistrarCounters } from '../registry/publish/registrar.ts';
 import type { LateProbes } from './checks/late-probes.ts';
 import type { ProbeGate } from './checks/probe-gate.ts';
 import type { LocalService } from './state/local-service.ts';
 import type { DataFiles } from './store/data-files.ts';
-import type { Registrar, RegistrarCounters } from './sync/registrar.ts';
 
 const counters: Readonly<Record<keyof RegistrarCounters, { readonly name: string; readonly help: string }>> = {
   puts: { name: 'puts', help: 'Records written to the cluster.' },

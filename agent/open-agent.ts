@@ -5,13 +5,13 @@ import type { Service } from '../common/api/generated/service.ts';
 import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { agentHolder, type HolderPlace } from '../registry/model/lease-record.ts';
+import { deniedProblems } from '../registry/publish/denied-key.ts';
+import { Registrar } from '../registry/publish/registrar.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import type { FileContent } from './definitions/definition-files.ts';
 import { recoverRegistrations } from './sources/registry-source.ts';
 import type { DataDirectory } from './store/data-directory.ts';
 import { AgentMemory } from './sync/agent-memory.ts';
-import { deniedProblems } from './sync/denied-key.ts';
-import { Registrar } from './sync/registrar.ts';
 
 /** How long a stopping agent waits for the cluster to remove its registrations. */
 const revokeTimeoutMs = 3000;

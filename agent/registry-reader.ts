@@ -7,11 +7,11 @@ import type { RegistryView } from '../dashboard/dashboard.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness, Need, ServiceNeed } from '../registry/catalog/source.ts';
 import type { HostRegistry } from '../registry/host-registry.ts';
+import type { RecordChanges } from '../registry/publish/desired-record.ts';
+import type { WrittenChanges } from '../registry/publish/written-changes.ts';
 import { type Listing, settled, type Unavailable } from '../registry/resolve/resolution.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import { refusalFor } from './api/other-datacenters.ts';
-import type { RecordChanges } from './sync/desired-records.ts';
-import type { WrittenChanges } from './sync/written-changes.ts';
 
 /** How long a request waits for earlier changes of this agent. */
 const ownWaitMs = 1000;

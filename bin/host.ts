@@ -1,7 +1,6 @@
 // `rollcall host`: agent, DNS responder and proxy in one process, with one credential, one catalog,
 // one data directory and one set of metrics.
 
-import { JoinedHost } from '../agent/join/joined-host.ts';
 import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { checkJoinValues } from '../common/config/join-options.ts';
@@ -11,6 +10,7 @@ import * as dns from '../dns/main.ts';
 import { readSettings } from '../dns/options.ts';
 import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
+import { JoinedHost } from '../registry/join/joined-host.ts';
 import { defaultPrefix } from '../registry/model/key-layout.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';

@@ -61,6 +61,7 @@ test('imports go one way: every folder knows only what it may', (t) => {
     ['registry/journal/', /^(registry\/(model|keeper|journal)|common)\//],
     ['registry/catalog/', /^(registry\/(model|catalog)|registry\/sites\/site-options|common)[/.]/],
     ['registry/resolve/', /^(registry\/(model|catalog|resolve)|common)\//],
+    ['registry/publish/', /^(registry\/(model|publish)|registry\/catalog\/reader-presence|common)[/.]/],
     ['registry/follow/', /^(registry\/(model|catalog|follow|sites)|common)\//],
     ['registry/', /^(registry|common)\//],
     ['dashboard/', /^(dashboard|registry|common)\//],

@@ -3,8 +3,8 @@
 import type { Service } from '../../common/api/generated/service.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Registrar } from '../../registry/publish/registrar.ts';
 import { drainingRecords } from '../sync/desired-records.ts';
-import { Registrar } from '../sync/registrar.ts';
 import { notYetRegistered, type Standing } from '../sync/standing.ts';
 import type { Publication, PublicationParts } from './publication.ts';
 

@@ -9,7 +9,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
 import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
-import { readKeys } from '../sync/record-calls.ts';
+import { readKeys } from '../../registry/publish/record-calls.ts';
 import { type ExternalRemoval, removedKeys } from './external-node.ts';
 import type { StoredNode } from './stored-node.ts';
 

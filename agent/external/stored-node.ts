@@ -10,9 +10,9 @@ import { heldKey } from '../../registry/model/held-record.ts';
 import { type Instance, instanceBytesMax } from '../../registry/model/instance.ts';
 import { instanceKey, nodeKey, parseInstance } from '../../registry/model/key-layout.ts';
 import { parseNodeValue } from '../../registry/model/node.ts';
+import { readKeys, type StoredKey } from '../../registry/publish/record-calls.ts';
 import { Refusal } from '../api/refusal.ts';
 import { isUnchanged, remove, type TxnParts } from '../kv/txn-parts.ts';
-import { readKeys, type StoredKey } from '../sync/record-calls.ts';
 import { type ExternalNode, externalRecords, hasAgent } from './external-node.ts';
 
 export interface StoredNode extends ExternalNode {

@@ -11,7 +11,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
-import { renewLeases } from '../sync/renew-leases.ts';
+import { renewLeases } from '../../registry/publish/renew-leases.ts';
 import { agentSessionTtlMs, boundChecks, isKeptByAgent, readSession, type Session } from './session.ts';
 import type { SessionStore } from './session-store.ts';
 

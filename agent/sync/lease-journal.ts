@@ -7,25 +7,8 @@
 
 import type { Logger } from '../../common/log.ts';
 import type { DataHome } from '../../common/runtime/data-home.ts';
+import type { LeaseEntry, LeaseJournal } from '../../registry/publish/retired-leases.ts';
 import type { DataFiles } from '../store/data-files.ts';
-
-export interface LeaseEntry {
-  /** Leases are valid only in the cluster that granted them; 0n if the cluster is not known yet. */
-  readonly clusterId: bigint;
-  readonly leaseIds: readonly bigint[];
-  /** Those that have ended. A restored snapshot brings them back. */
-  readonly formerIds?: readonly bigint[];
-}
-
-export interface LeaseJournal {
-  /** The entry of the previous process. */
-  readonly last: LeaseEntry | undefined;
-  /** Resolves when the entry is on disk, or when that has failed. Never rejects. */
-  save(entry: LeaseEntry): Promise<void>;
-}
-
-/** For an agent without a data directory: stores nothing. */
-export const noLeaseJournal: LeaseJournal = { last: undefined, save: async () => {} };
 
 const fileName = 'leases.json';
 

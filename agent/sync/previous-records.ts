@@ -2,7 +2,6 @@
 // expired, there are only those that the keeper of the registry holds, because they accept
 // connections. They show what the API had registered if the data directory does not.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { eachKey, type ReadPage } from '../../common/client/pages.ts';
@@ -10,9 +9,10 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../../registry/model/held-record.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { nodeKey, parseInstance, servicesPrefix } from '../../registry/model/key-layout.ts';
-import { agentHolder, type LeaseRecord, leaseRecordsOf, parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { agentHolder } from '../../registry/model/lease-record.ts';
 import { parseNodeValue } from '../../registry/model/node.ts';
-import { keysOfLease, readKeys } from './record-calls.ts';
+import { heldLeases } from '../../registry/publish/held-leases.ts';
+import { keysOfLease, readKeys } from '../../registry/publish/record-calls.ts';
 
 const timeoutMs = 5_000;
 
@@ -25,7 +25,8 @@ export interface LastAgent {
 /** Rejects if the cluster does not answer, or refuses. */
 export async function previousInstances(service: Service, { leaseIds, node }: LastAgent): Promise<readonly Instance[]> {
   const instances: Instance[] = [];
-  for (const id of leaseIds ?? (await agentLeases(service, node)).leaseIds) {
+  const ids = leaseIds ?? (await heldLeases(service, { node, holder: agentHolder })).leases.map((it) => it.leaseId);
+  for (const id of ids) {
     const own = (await keysOfLease(service, id)).filter((key) => key.startsWith(servicesPrefix()));
     for (const [key, { value }] of await readKeys(service, own)) {
       const parsed = parseInstance(key, value);
@@ -83,7 +84,7 @@ export interface Successor {
 export async function inheritedInstances(service: Service, successor: Successor): Promise<readonly Instance[]> {
   const { node } = successor;
   const instances: Instance[] = [];
-  for (const { leaseId, record } of (await agentRecords(service, node)).leases) {
+  for (const { leaseId, record } of (await heldLeases(service, { node, holder: agentHolder })).leases) {
     if (record.process !== undefined && successor.isRunning(record.process)) continue;
     const found = await previousInstances(service, { node, leaseIds: [leaseId] });
     if (found.length === 0) continue;
@@ -102,28 +103,4 @@ async function nodeAddress(service: Service, node: string, leaseId: bigint): Pro
   const stored = (await readKeys(service, [nodeKey(node)])).get(nodeKey(node));
   const parsed = stored?.leaseId === leaseId ? parseNodeValue(stored.value, node) : undefined;
   return parsed !== undefined && 'node' in parsed ? parsed.node.address : undefined;
-}
-
-/** The leases of agents with this node name, which may be several. */
-export async function agentLeases(
-  service: Service,
-  node: string,
-): Promise<{ readonly clusterId: bigint; readonly leaseIds: readonly bigint[] }> {
-  const { clusterId, leases } = await agentRecords(service, node);
-  return { clusterId, leaseIds: leases.map(({ leaseId }) => leaseId) };
-}
-
-interface AgentRecords {
-  readonly clusterId: bigint;
-  readonly leases: readonly { readonly leaseId: bigint; readonly record: LeaseRecord }[];
-}
-
-async function agentRecords(service: Service, node: string): Promise<AgentRecords> {
-  const request = RangeRequest.create(prefixRange(leaseRecordsOf(node)));
-  const { header, kvs } = await service.range(request, outgoingCall({ timeoutMs }));
-  const leases = kvs.flatMap(({ lease, value }) => {
-    const record = parseLeaseRecord(value);
-    return record?.holder === agentHolder ? { leaseId: lease, record } : [];
-  });
-  return { clusterId: header?.clusterId ?? 0n, leases };
 }

@@ -3,12 +3,13 @@
 
 import type { HostAddress } from '../../common/host/host-address.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { RecordChanges } from '../../registry/publish/desired-record.ts';
+import type { Registrar } from '../../registry/publish/registrar.ts';
 import type { JoinedAccess } from '../../registry/start-roles.ts';
 import { isRecovered } from '../definitions/recovered-fields.ts';
 import type { NodeDetails } from '../node-details.ts';
 import type { ServiceTable } from '../state/service-table.ts';
-import { nodeRecord, type RecordChanges } from './desired-records.ts';
-import type { Registrar } from './registrar.ts';
+import { nodeRecord } from './desired-records.ts';
 import { notYetRegistered, type Standing } from './standing.ts';
 
 /**

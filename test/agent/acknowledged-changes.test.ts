@@ -15,8 +15,6 @@ import { recoverRegistrations } from '../../agent/sources/registry-source.ts';
 import { DataFiles } from '../../agent/store/data-files.ts';
 import { SavedEntries } from '../../agent/store/saved-entries.ts';
 import { AgentMemory } from '../../agent/sync/agent-memory.ts';
-import type { LeaseEntry, LeaseJournal } from '../../agent/sync/lease-journal.ts';
-import { Registrar } from '../../agent/sync/registrar.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { chosenAddress } from '../../common/host/host-address.ts';
 import { silentLogger } from '../../common/log.ts';
@@ -26,6 +24,8 @@ import { realDisk } from '../../common/runtime/real-disk.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import { parseInstance } from '../../registry/model/key-layout.ts';
+import { Registrar } from '../../registry/publish/registrar.ts';
+import type { LeaseEntry, LeaseJournal } from '../../registry/publish/retired-leases.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 

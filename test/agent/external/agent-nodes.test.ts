@@ -3,13 +3,13 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { instanceRecord, nodeRecord } from '../../../agent/sync/desired-records.ts';
-import { Registrar } from '../../../agent/sync/registrar.ts';
 import { PutRequest } from '../../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { formatHeldRecord, heldKeyOf } from '../../../registry/model/held-record.ts';
+import { Registrar } from '../../../registry/publish/registrar.ts';
 import { type Serving, serving, whileTimePasses } from '../api/serving-agent.ts';
 
 const auditMs = 17_000;

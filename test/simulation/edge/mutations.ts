@@ -1,8 +1,6 @@
 // Bugs that are planted on purpose, to show that each invariant of the edge can fail.
 
 import { DurableMap } from '../../../agent/store/durable-map.ts';
-import { PublishedKeys } from '../../../agent/sync/published-keys.ts';
-import { Registrar } from '../../../agent/sync/registrar.ts';
 import { DeleteRangeRequest, type Event, RequestOp } from '../../../common/api/generated/messages.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
@@ -21,6 +19,8 @@ import { ReturnedAgents } from '../../../registry/keeper/returned-agents.ts';
 import { ServingRules } from '../../../registry/keeper/serving-rules.ts';
 import { drainedPrefix } from '../../../registry/model/drained-instances.ts';
 import { type Instance, isServing } from '../../../registry/model/instance.ts';
+import { PublishedKeys } from '../../../registry/publish/published-keys.ts';
+import { Registrar } from '../../../registry/publish/registrar.ts';
 import type { Inside, Method, Mutation } from '../../harness/mutation.ts';
 import { SimDisk } from './disk.ts';
 import { rules } from './rules.ts';

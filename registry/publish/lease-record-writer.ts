@@ -1,7 +1,7 @@
 // Decides what the record of the agent's lease says, and knows whether the cluster has it. The record
 // is one of the wanted ones, so a pass of registrar.ts plans its puts like all others.
 
-import { nodesPrefix } from '../../registry/model/key-layout.ts';
+import { nodesPrefix } from '../model/key-layout.ts';
 import { type LeaseHolder, type OwnLease, ownLeaseRecord } from './own-lease-record.ts';
 import type { PublishedKeys } from './published-keys.ts';
 import type { WantedRecords } from './wanted-records.ts';

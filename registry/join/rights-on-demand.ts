@@ -10,8 +10,8 @@ import { withCalls } from '../../common/client/with-calls.ts';
 import type { RightsAnswer } from '../../common/join/join-routes.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { keyOfDrained } from '../../registry/model/drained-instances.ts';
-import { parseKey } from '../../registry/model/key-layout.ts';
+import { keyOfDrained } from '../model/drained-instances.ts';
+import { parseKey } from '../model/key-layout.ts';
 
 export interface RightsOptions {
   readonly node: string;

@@ -6,7 +6,24 @@
 import { LeaseRevokeRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { LeaseJournal } from './lease-journal.ts';
+
+export interface LeaseEntry {
+  /** Leases are valid only in the cluster that granted them; 0n if the cluster is not known yet. */
+  readonly clusterId: bigint;
+  readonly leaseIds: readonly bigint[];
+  /** Those that have ended. A restored snapshot brings them back. */
+  readonly formerIds?: readonly bigint[];
+}
+
+export interface LeaseJournal {
+  /** The entry of the previous process. */
+  readonly last: LeaseEntry | undefined;
+  /** Resolves when the entry is on disk, or when that has failed. Never rejects. */
+  save(entry: LeaseEntry): Promise<void>;
+}
+
+/** For an agent without a data directory: stores nothing. */
+export const noLeaseJournal: LeaseJournal = { last: undefined, save: async () => {} };
 
 /** Further ones are left to expire. */
 const retiredMax = 8;

@@ -4,7 +4,7 @@
 // even if we want it too. So the newest claim wins, and two incarnations of one agent never keep
 // overwriting each other.
 
-import type { DesiredRecords } from './desired-records.ts';
+import type { DesiredRecords } from './desired-record.ts';
 
 /** What this agent knows about a key that it has put. */
 export type Publication =

@@ -13,7 +13,7 @@ import { silentLogger } from '../../common/log.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
-import { authorityKey, joinedEndpoints, parseJoinRecord } from '../../registry/model/join-records.ts';
+import { authorityKey, joinedEndpoints, parseJoinRecord } from '../model/join-records.ts';
 import type { HostIdentity, JoinedHostOptions } from './host-identity.ts';
 
 const lookEveryMs = 1_000;

@@ -1,7 +1,7 @@
 // The records that the cluster should have, and which of them the next pass has to compare. After a
 // change of one record, a pass costs only that, however many services the agent has.
 
-import type { DesiredRecord, DesiredRecords, RecordChanges } from './desired-records.ts';
+import type { DesiredRecord, DesiredRecords, RecordChanges } from './desired-record.ts';
 
 /** Keys; undefined for all of them. */
 export type Scope = ReadonlySet<string> | undefined;

@@ -4,12 +4,12 @@
 import { isApiError } from '../../common/api/errors.ts';
 import type { RequestOp } from '../../common/api/generated/messages.ts';
 import type { Logger } from '../../common/log.ts';
-import { isReaderRecord } from '../../registry/catalog/reader-presence.ts';
-import { type ChangeNote, noteOperation } from '../../registry/model/change-note.ts';
-import { holderText } from '../../registry/model/holder-text.ts';
+import { isReaderRecord } from '../catalog/reader-presence.ts';
+import { type ChangeNote, noteOperation } from '../model/change-note.ts';
+import { holderText } from '../model/holder-text.ts';
 import { auditKeys } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
-import type { DesiredRecord } from './desired-records.ts';
+import type { DesiredRecord } from './desired-record.ts';
 import { adviceFor, isSameNode } from './key-conflict.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication, Publications } from './reconcile.ts';

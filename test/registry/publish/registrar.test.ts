@@ -1,17 +1,17 @@
 import test from 'ava';
-import type { DesiredRecord } from '../../../agent/sync/desired-records.ts';
-import type { LeaseEntry, LeaseJournal } from '../../../agent/sync/lease-journal.ts';
-import type { LeaseHolder } from '../../../agent/sync/own-lease-record.ts';
-import { ownLeaseRecord } from '../../../agent/sync/own-lease-record.ts';
-import { Registrar } from '../../../agent/sync/registrar.ts';
 import { apiError } from '../../../common/api/errors.ts';
 import { PutRequest } from '../../../common/api/generated/messages.ts';
 import type { Service } from '../../../common/api/generated/service.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { type LogFields, type Logger, silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import type { DesiredRecord } from '../../../registry/publish/desired-record.ts';
+import type { LeaseHolder } from '../../../registry/publish/own-lease-record.ts';
+import { ownLeaseRecord } from '../../../registry/publish/own-lease-record.ts';
+import { Registrar } from '../../../registry/publish/registrar.ts';
+import type { LeaseEntry, LeaseJournal } from '../../../registry/publish/retired-leases.ts';
+import { DistantCluster } from '../../agent/sync/distant-cluster.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
-import { DistantCluster } from './distant-cluster.ts';
 
 /** `essence` or `essence|wording`. */
 function records(values: Readonly<Record<string, string>>): ReadonlyMap<string, DesiredRecord> {

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { auditPeriodMs, findingsOf } from '../../../agent/sync/audit.ts';
-import type { Publication } from '../../../agent/sync/reconcile.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { auditPeriodMs, findingsOf } from '../../../registry/publish/audit.ts';
+import type { Publication } from '../../../registry/publish/reconcile.ts';
 
 const held: Publication = { kind: 'held', value: '', essence: '', leaseId: 5n, modRevision: 10, putAtMs: 0 };
 const yielded: Publication = { kind: 'yielded', leaseId: 9n };

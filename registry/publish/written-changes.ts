@@ -1,8 +1,8 @@
 // How far the registrar has carried out what it was asked for, so that a client of the agent reads
 // its own writes: it registers a service and finds it in the next answer, as with Consul.
 
-import { labelOfService } from '../../registry/model/dns-label.ts';
-import { parseKey } from '../../registry/model/key-layout.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import { parseKey } from '../model/key-layout.ts';
 
 const servicesMax = 1_000;
 

@@ -1,12 +1,7 @@
 // The record of this process's lease, in the form of its other records.
 
-import {
-  formatLeaseRecord,
-  type HolderPlace,
-  type LeaseRecord,
-  leaseRecordKey,
-} from '../../registry/model/lease-record.ts';
-import type { DesiredRecord } from './desired-records.ts';
+import { formatLeaseRecord, type HolderPlace, type LeaseRecord, leaseRecordKey } from '../model/lease-record.ts';
+import type { DesiredRecord } from './desired-record.ts';
 
 export interface LeaseHolder {
   readonly node: string;

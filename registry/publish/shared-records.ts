@@ -6,7 +6,7 @@
 import type { Service } from '../../common/api/generated/service.ts';
 import { WatchStream, type WatchStreamOptions } from '../../common/client/watch-stream.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
-import type { DesiredRecord } from './desired-records.ts';
+import type { DesiredRecord } from './desired-record.ts';
 import { type PutOutcome, putUnchanged, readKeys, type StoredKey } from './record-calls.ts';
 
 /** After these, the registrar tries again with its back-off. */

@@ -1,6 +1,6 @@
 import test from 'ava';
-import type { DesiredRecord } from '../../../agent/sync/desired-records.ts';
-import { WantedRecords, within } from '../../../agent/sync/wanted-records.ts';
+import type { DesiredRecord } from '../../../registry/publish/desired-record.ts';
+import { WantedRecords, within } from '../../../registry/publish/wanted-records.ts';
 
 const record = (value: string): DesiredRecord => ({ value, essence: value });
 const records = (values: Readonly<Record<string, string>>) =>

@@ -13,20 +13,19 @@ import { atMost, withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
-import type { ChangeNote } from '../../registry/model/change-note.ts';
-import { sayGoodbye } from '../../registry/model/lease-announcement.ts';
+import type { ChangeNote } from '../model/change-note.ts';
+import { sayGoodbye } from '../model/lease-announcement.ts';
 import { AuditSchedule } from './audit-schedule.ts';
 import { deniedKeyText } from './denied-key.ts';
-import type { DesiredRecords, RecordChanges } from './desired-records.ts';
-import { type LeaseJournal, noLeaseJournal } from './lease-journal.ts';
+import type { DesiredRecords, RecordChanges } from './desired-record.ts';
+import { heldLeases } from './held-leases.ts';
 import { LeaseRecordWriter } from './lease-record-writer.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import { PassLoop } from './pass-loop.ts';
-import { agentLeases } from './previous-records.ts';
 import { PublishedKeys } from './published-keys.ts';
 import { reconcile } from './reconcile.ts';
 import { renewLeases } from './renew-leases.ts';
-import { RetiredLeases } from './retired-leases.ts';
+import { type LeaseJournal, noLeaseJournal, RetiredLeases } from './retired-leases.ts';
 import type { MergeRecord } from './shared-records.ts';
 import { WantedRecords, within } from './wanted-records.ts';
 import { WrittenChanges } from './written-changes.ts';
@@ -402,9 +401,9 @@ export class Registrar {
     this.#looksForFormer = false;
     if (holder === undefined || !this.#retired.hasFormer) return;
     try {
-      const { clusterId, leaseIds } = await agentLeases(service, holder.node);
+      const { clusterId, leases } = await heldLeases(service, { node: holder.node, holder: holder.name });
       this.#retired.clusterIs(clusterId);
-      this.#retired.exist(leaseIds);
+      this.#retired.exist(leases.map(({ leaseId }) => leaseId));
     } catch {
       this.#looksForFormer = true;
     }

@@ -2,8 +2,8 @@
 // the key of a node record has only the node's name: if two hosts have the same name, `<name>.node`
 // leads to the one that started last.
 
-import { parseKey } from '../../registry/model/key-layout.ts';
-import { parseNodeValue } from '../../registry/model/node.ts';
+import { parseKey } from '../model/key-layout.ts';
+import { parseNodeValue } from '../model/node.ts';
 
 /** Whether both values are records of a node at the same address, as after a new installation. */
 export function isSameNode(key: string, values: readonly [string, string]): boolean {

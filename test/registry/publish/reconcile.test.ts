@@ -1,6 +1,6 @@
 import test from 'ava';
-import type { DesiredRecord } from '../../../agent/sync/desired-records.ts';
-import { judge, type Publication, type Publications, reconcile } from '../../../agent/sync/reconcile.ts';
+import type { DesiredRecord } from '../../../registry/publish/desired-record.ts';
+import { judge, type Publication, type Publications, reconcile } from '../../../registry/publish/reconcile.ts';
 
 const LEASE = 5n;
 const NOW_MS = 100_000;

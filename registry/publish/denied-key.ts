@@ -2,9 +2,9 @@
 // permission for each service, and a new service needs another one.
 
 import { isApiError } from '../../common/api/errors.ts';
-import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
-import { parseKey } from '../../registry/model/key-layout.ts';
-import { deniedProblem } from '../../registry/model/node.ts';
+import { nodeOfSlot } from '../model/instance-slot.ts';
+import { parseKey } from '../model/key-layout.ts';
+import { deniedProblem } from '../model/node.ts';
 
 /** Returns other errors as they are. */
 export function withAdvice(error: unknown, key: string): unknown {
