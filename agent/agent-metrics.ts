@@ -2,7 +2,8 @@
 
 import type { MetricsRegistry } from '../common/operations/metrics.ts';
 import { checkStatuses } from '../registry/model/instance.ts';
-import type { Registrar, RegistrarCounters } from '../registry/publish/registrar.ts';
+import type { Registrar } from '../registry/publish/registrar.ts';
+import type { RegistrarCounters } from '../registry/publish/registrar-options.ts';
 import type { LateProbes } from './checks/late-probes.ts';
 import type { ProbeGate } from './checks/probe-gate.ts';
 import type { LocalService } from './state/local-service.ts';

@@ -51,6 +51,10 @@ export interface LeaseKeeperOptions {
    * an outage of the cluster, because a new leader gives every lease its whole TTL. Default: no.
    */
   readonly resumes?: boolean;
+  /** A lease of another process, which is continued if it still exists. */
+  readonly leaseId?: bigint | undefined;
+  /** A lease with a longer TTL is renewed as often as one with this TTL. */
+  readonly renewsAsForSeconds?: number | undefined;
   /**
    * There is a new lease: write all its keys (again). `ttlSeconds` is the TTL that the server
    * granted. With `resumes`, it may be the lease that was lost last, with its keys.
@@ -77,7 +81,8 @@ export interface LeaseKeeper {
 /** Requests a lease at once. */
 export function createLeaseKeeper(service: Service, options: LeaseKeeperOptions): LeaseKeeper {
   const keeper = new SingleLeaseKeeper(service, options);
-  keeper.grant();
+  if (options.leaseId === undefined) keeper.grant();
+  else keeper.continueLease(options.leaseId);
   return keeper;
 }
 
@@ -133,6 +138,12 @@ class SingleLeaseKeeper implements LeaseKeeper {
     this.#attempts++;
     const request = LeaseGrantRequest.create({ id: this.#wantedId, ttl: this.#options.ttlSeconds });
     this.#granting = this.#grantOnce(request, sentMs).catch((error: Error) => this.#grantFailed(error));
+  }
+
+  continueLease(leaseId: bigint): void {
+    this.#wantedId = leaseId;
+    this.#ttlMs = this.#options.ttlSeconds * 1000;
+    this.#doubt();
   }
 
   async #grantOnce(request: LeaseGrantRequest, sentMs: number): Promise<void> {
@@ -192,10 +203,10 @@ class SingleLeaseKeeper implements LeaseKeeper {
   }
 
   #keepAlive(): void {
-    const { clock } = this.#options;
+    const { clock, renewsAsForSeconds = Number.POSITIVE_INFINITY } = this.#options;
     if (this.leaseId === undefined && !this.#isInDoubt) return;
     this.#keepAliveTimer?.cancel();
-    this.#keepAliveTimer = clock.after(this.#ttlMs / 3, () => this.#keepAlive());
+    this.#keepAliveTimer = clock.after(Math.min(this.#ttlMs, renewsAsForSeconds * 1000) / 3, () => this.#keepAlive());
     if (!this.#stream.isOpen) return;
     this.#sentMs.push(clock.monotonicMs());
     this.#armAnswerTimer();

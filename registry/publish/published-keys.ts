@@ -27,6 +27,8 @@ const unknownValue = { value: '', essence: '', modRevision: 0 } as const;
 export interface PublishedKeysOptions extends SharedRecordsOptions {
   readonly log: Logger;
   readonly holder?: LeaseHolder;
+  /** What an earlier owner has put. */
+  readonly known?: Publications | undefined;
   readonly retired: RetiredLeases;
   readonly written: WrittenChanges;
   /** A write has failed, but may still take effect, also after later ones. */
@@ -42,7 +44,7 @@ export interface Put {
 
 export class PublishedKeys {
   readonly #options: PublishedKeysOptions;
-  readonly #known = new Map<string, Publication>();
+  readonly #known: Map<string, Publication>;
   /** Why keys will be deleted. */
   readonly #reasons = new Map<string, ChangeNote>();
   /** The wanted keys that the user of this process may not write. */
@@ -51,6 +53,7 @@ export class PublishedKeys {
 
   constructor(options: PublishedKeysOptions) {
     this.#options = options;
+    this.#known = new Map(options.known);
     this.#shared = new SharedRecords(options);
   }
 

@@ -2,36 +2,30 @@
 // removes them, unless another process will take over. Only one pass runs at a time (pass-loop.ts):
 // it checks the keys if necessary (audit.ts), plans (reconcile.ts), makes the calls and remembers
 // the results (published-keys.ts). A pass starts when the desired records change, a new lease is
-// granted, a delayed put is due, the audit timer fires, or a back-off ends. The owner (agent.ts,
-// run.ts) determines the desired records; the lease keeper keeps the lease alive.
+// granted, a delayed put is due, the audit timer fires, or a back-off ends. The owner (an agent,
+// `run`, a sync) determines the desired records; the lease keeper keeps the lease alive.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
 import { Pace } from '../../common/client/pace.ts';
-import type { Logger } from '../../common/log.ts';
 import { atMost, withDeadline } from '../../common/runtime/at-most.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
-import { runBounded } from '../../common/runtime/run-bounded.ts';
 import type { ChangeNote } from '../model/change-note.ts';
 import { sayGoodbye } from '../model/lease-announcement.ts';
 import { AuditSchedule } from './audit-schedule.ts';
+import { allAtOnce } from './call-order.ts';
+import { DelayedPuts } from './delayed-puts.ts';
 import { deniedKeyText } from './denied-key.ts';
 import type { DesiredRecords, RecordChanges } from './desired-record.ts';
 import { heldLeases } from './held-leases.ts';
 import { LeaseRecordWriter } from './lease-record-writer.ts';
-import type { LeaseHolder } from './own-lease-record.ts';
 import { PassLoop } from './pass-loop.ts';
 import { PublishedKeys } from './published-keys.ts';
 import { reconcile } from './reconcile.ts';
+import type { RegistrarCounters, RegistrarOptions } from './registrar-options.ts';
 import { renewLeases } from './renew-leases.ts';
-import { type LeaseJournal, noLeaseJournal, RetiredLeases } from './retired-leases.ts';
-import type { MergeRecord } from './shared-records.ts';
+import { noLeaseJournal, RetiredLeases } from './retired-leases.ts';
 import { WantedRecords, within } from './wanted-records.ts';
 import { WrittenChanges } from './written-changes.ts';
 
-/** How many calls of one pass run at the same time. */
-const callsRunningMax = 64;
 /** If only the text of check output changes, a record is written at most this often. */
 const wordingDelayMs = 60_000;
 /**
@@ -43,36 +37,6 @@ const journalPatienceMs = 1000;
 const pacedPutsMin = 5;
 const unregisteredPatienceMs = 500;
 const renewTimeoutMs = 2000;
-
-export interface RegistrarOptions {
-  readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  readonly leaseTtlSeconds: number;
-  readonly journal?: LeaseJournal;
-  /** Who holds the lease. Without it, instances are dropped as soon as the lease expires. */
-  readonly holder?: LeaseHolder;
-  /** Called with a shared record that somebody else has written. */
-  readonly merge?: MergeRecord;
-  /** Called after each pass with the wanted keys that its user may not write. */
-  readonly onDenied?: (keys: readonly string[]) => void;
-  /** Called instead of a log line if the cluster refuses this user; see `refusalOf`. */
-  readonly onRefused?: () => void;
-  /** Called with each lease that the record for drains may use, and with undefined when it is lost. */
-  readonly onLease?: ((leaseId: bigint | undefined) => void) | undefined;
-}
-
-export interface RegistrarCounters {
-  puts: number;
-  deletes: number;
-  failures: number;
-  leasesGranted: number;
-  leasesLost: number;
-  audits: number;
-  /** Keys that an audit found damaged and that were put again. */
-  repairs: number;
-}
 
 export class Registrar {
   readonly counters: RegistrarCounters = {
@@ -100,19 +64,20 @@ export class Registrar {
   /** The connection was lost, so a restored snapshot may have brought back leases that have ended. */
   #looksForFormer = true;
   #stopped = false;
-  /** The next delayed put, and its time on the monotonic clock. */
-  #due: Timer | undefined;
-  #dueAtMs = Number.POSITIVE_INFINITY;
+  readonly #delayed: DelayedPuts;
   readonly #written = new WrittenChanges();
 
   constructor(options: RegistrarOptions) {
     const { clock, log, random, service } = options;
     this.#options = options;
     this.#pace = new Pace(options);
-    this.#audits = new AuditSchedule({ ...options, onDue: () => this.#wantAudit() });
+    const leaseTtlSeconds = options.attentionSeconds ?? options.leaseTtlSeconds;
+    this.#audits = new AuditSchedule({ clock, random, leaseTtlSeconds, onDue: () => this.#wantAudit() });
+    this.#delayed = new DelayedPuts(clock, () => this.#wantAll());
     this.#retired = new RetiredLeases(options.journal ?? noLeaseJournal);
     this.#published = new PublishedKeys({
       ...options,
+      known: options.inherited?.publications,
       retired: this.#retired,
       written: this.#written,
       counters: this.counters,
@@ -143,6 +108,8 @@ export class Registrar {
       log,
       ttlSeconds: options.leaseTtlSeconds,
       resumes: true,
+      leaseId: options.inherited?.leaseId,
+      renewsAsForSeconds: options.attentionSeconds,
       onGranted: (leaseId, ttlSeconds) => this.#granted(leaseId, ttlSeconds),
       onLost: () => this.#lost(),
       onTrouble: (error) => {
@@ -252,13 +219,19 @@ export class Registrar {
     this.#keeper.close();
   }
 
+  /** Stops at once, without another call. The records stay until the lease expires. */
+  abandon(): void {
+    this.#halt();
+    this.#keeper.close();
+  }
+
   #halt(): void {
     this.#stopped = true;
     this.#loop.stop();
     this.#pace.close();
     this.#published.close();
     this.#audits.close();
-    this.#due?.cancel();
+    this.#delayed.close();
   }
 
   async #goodbye(leaseId: bigint): Promise<void> {
@@ -323,7 +296,7 @@ export class Registrar {
    * must not prevent others.
    */
   async #pass(leaseId: bigint, desired: DesiredRecords): Promise<void> {
-    const { clock, service } = this.#options;
+    const { clock, order = allAtOnce, service } = this.#options;
     if (this.#awaitsRoom && desired.size >= pacedPutsMin) {
       await this.#pace.room(Buffer.from(desired.keys().next().value!));
       if (this.#stopped) return;
@@ -345,54 +318,28 @@ export class Registrar {
       nowMs: clock.monotonicMs(),
       wordingDelayMs,
     });
+    const puts = new Map(plan.puts.map((key) => [key, desired.get(key)!]));
     await atMost(clock, journalPatienceMs, this.#retired.recorded);
     this.#published.forget(plan.forgotten);
-    this.#lookAgainIn(plan.nextDueMs, scope === undefined);
+    this.#delayed.dueIn(plan.nextDueMs, scope === undefined);
     const leaseKey = this.#wantedRecords.leaseKey;
     let failure = auditFailure;
-    if (leaseKey !== undefined && plan.puts.includes(leaseKey)) {
+    if (leaseKey !== undefined && puts.delete(leaseKey)) {
       await this.#leaseRecord.put(leaseKey, leaseId).catch((error: unknown) => (failure ??= error));
     }
     const mayPut = this.#leaseRecord.allowsPuts(leaseId);
-    const calls = [
-      ...plan.deletes.map((key) => () => this.#published.delete(key, leaseId)),
-      ...plan.puts
-        .filter((key) => mayPut && key !== leaseKey)
-        .map((key) => async () => {
-          if (!(await this.#put(key, leaseId))) return;
-          for (const older of plan.replaced.get(key) ?? []) await this.#published.delete(older, leaseId);
-        }),
-    ];
-    await runBounded(calls, callsRunningMax).finally(() => this.#options.onDenied?.(this.#published.denied(desired)));
+    await order({
+      ...plan,
+      puts: mayPut ? puts : new Map(),
+      latest: (key) => this.#wantedRecords.all?.get(key),
+      put: (key, record) => this.#published.put({ key, record, leaseId }),
+      delete: (key) => this.#published.delete(key, leaseId),
+    }).finally(() => this.#options.onDenied?.(this.#published.denied(desired)));
     // If there is a new lease by now, one of these is the old one, which still has the records.
     if (mayPut && this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
     if (failure !== undefined) throw failure;
     if (this.#leaseRecord.checkComplete((key) => this.stateOf(key) === 'registered')) this.#wantAll();
     this.#audits.plan(this.#published.all);
-  }
-
-  /** `isForAll`: no other record is waiting for its delayed put. */
-  #lookAgainIn(dueMs: number | undefined, isForAll: boolean): void {
-    const { clock } = this.#options;
-    const atMs = dueMs === undefined ? Number.POSITIVE_INFINITY : clock.monotonicMs() + dueMs;
-    if (!isForAll && atMs >= this.#dueAtMs) return;
-    this.#due?.cancel();
-    this.#dueAtMs = atMs;
-    if (dueMs === undefined) return;
-    this.#due = clock.after(dueMs, () => {
-      this.#dueAtMs = Number.POSITIVE_INFINITY;
-      this.#wantAll();
-    });
-  }
-
-  /** Resolves with whether the key was still wanted. */
-  async #put(key: string, leaseId: bigint): Promise<boolean> {
-    // Use the latest record, not the planned one: with thousands of records, a pass takes longer
-    // than a check.
-    const record = this.#wantedRecords.all?.get(key);
-    if (record === undefined) return false;
-    await this.#published.put({ key, record, leaseId });
-    return true;
   }
 
   /** A snapshot brings back leases that have ended, with the registrations of that time. */

@@ -1,0 +1,53 @@
+// Dependencies, settings and callbacks for `Registrar`, and what it counts.
+
+import type { Service } from '../../common/api/generated/service.ts';
+import type { Logger } from '../../common/log.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import type { CallOrder } from './call-order.ts';
+import type { LeaseHolder } from './own-lease-record.ts';
+import type { Publications } from './reconcile.ts';
+import type { LeaseJournal } from './retired-leases.ts';
+import type { MergeRecord } from './shared-records.ts';
+
+export interface Inheritance {
+  /** The lease to continue, if it still exists. Those to retire are in the journal. */
+  readonly leaseId: bigint | undefined;
+  readonly publications: Publications;
+}
+
+export interface RegistrarOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly leaseTtlSeconds: number;
+  readonly journal?: LeaseJournal;
+  /** What the last owner has left in the cluster. Records that are still wanted are not put again. */
+  readonly inherited?: Inheritance;
+  /** For a long lease: it is renewed, and its keys are audited, as if this were its TTL. */
+  readonly attentionSeconds?: number;
+  /** Default: `allAtOnce`. */
+  readonly order?: CallOrder;
+  /** Who holds the lease. Without it, instances are dropped as soon as the lease expires. */
+  readonly holder?: LeaseHolder;
+  /** Called with a shared record that somebody else has written. */
+  readonly merge?: MergeRecord;
+  /** Called after each pass with the wanted keys that its user may not write. */
+  readonly onDenied?: (keys: readonly string[]) => void;
+  /** Called instead of a log line if the cluster refuses this user; see `refusalOf`. */
+  readonly onRefused?: () => void;
+  /** Called with each lease that the record for drains may use, and with undefined when it is lost. */
+  readonly onLease?: ((leaseId: bigint | undefined) => void) | undefined;
+}
+
+export interface RegistrarCounters {
+  puts: number;
+  deletes: number;
+  failures: number;
+  leasesGranted: number;
+  leasesLost: number;
+  audits: number;
+  /** Keys that an audit found damaged and that were put again. */
+  repairs: number;
+}
