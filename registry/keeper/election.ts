@@ -2,6 +2,7 @@
 // process that follows the registry learns of a vacancy from its watch (`see`); the others read one
 // key a minute. Then every candidate waits for a random moment, and the first to write the key wins.
 // The slower the cluster answers, the longer the waits, so that only a few campaign at once.
+// The copies of a sync elect one in the same way, for an office of their own.
 
 import { isApiError } from '../../common/api/errors.ts';
 import * as m from '../../common/api/generated/messages.ts';
@@ -18,8 +19,6 @@ import { keeperKey } from '../model/keeper-keys.ts';
 import { defaultPrefix } from '../model/key-layout.ts';
 import { put } from './term-writes.ts';
 
-/** Short, because the registry has no keeper for that long after a crash. */
-const leaseTtlSeconds = 3;
 const lookPeriodMs = 60_000;
 /** How long candidates wait at most, so that a thousand do not write at once. */
 const headStartMaxMs = 400;
@@ -34,6 +33,31 @@ const readsPerHeadStart = 14;
 const waitMaxMs = 10_000;
 const retryMs = 2_000;
 const callTimeoutMs = 3_000;
+
+/** What the election is for. */
+export interface Office {
+  readonly key: string;
+  /** Completes "this process is now …". */
+  readonly title: string;
+  /** The office is vacant for that long after a crash. */
+  readonly leaseTtlSeconds: number;
+  /** For a process that may not take the office while it is vacant. */
+  readonly vacancyWarning: string;
+  /** Further fields of the key's value: for the whole term, and until `Term.caughtUp` is written. */
+  readonly fields?: Readonly<Record<'always' | 'atFirst', object>>;
+}
+
+function keeperOffice(prefix: string): Office {
+  return {
+    key: keeperKey(prefix),
+    title: 'the keeper of the registry',
+    leaseTtlSeconds: 3,
+    vacancyWarning:
+      'no process keeps the registry: there is no journal, and instances of silent agents are dropped; ' +
+      'run "rollcall auth setup --keeper" for a few hosts, or start "rollcall dns" with its user',
+    fields: { always: { keepsIndexes: true }, atFirst: { isCatchingUp: true } },
+  };
+}
 
 /** The time in which this process is the keeper. */
 export interface Term {
@@ -58,6 +82,8 @@ export interface ElectionOptions {
   /** Who this process is, for operators: `dns on host-a`. */
   readonly name: string;
   readonly prefix?: string;
+  /** Default: that of the keeper. */
+  readonly office?: Office;
   readonly onElected: (term: Term) => void;
   /** The term is over: another process may have been elected. */
   readonly onLost: () => void;
@@ -74,6 +100,7 @@ interface Turn {
 
 export class Election {
   readonly #options: ElectionOptions;
+  readonly #office: Office;
   readonly #key: Buffer;
   readonly #backoff: Backoff;
   #timer: Timer | undefined;
@@ -93,7 +120,8 @@ export class Election {
 
   constructor(options: ElectionOptions) {
     this.#options = options;
-    this.#key = Buffer.from(keeperKey(options.prefix ?? defaultPrefix));
+    this.#office = options.office ?? keeperOffice(options.prefix ?? defaultPrefix);
+    this.#key = Buffer.from(this.#office.key);
     this.#backoff = createBackoff({ minMs: retryMs, maxMs: lookPeriodMs, random: options.random });
   }
 
@@ -124,6 +152,11 @@ export class Election {
     } else {
       this.#lookAfter(this.#headStartMs());
     }
+  }
+
+  /** Ends the term, and stays a candidate after a pause. */
+  stepDown(): void {
+    if (this.#term !== undefined) this.#giveUp();
   }
 
   /** Resigns, so that another process can take over at once. */
@@ -190,7 +223,7 @@ export class Election {
     this.#hasWarned = false;
     if (this.#isShown === true && !this.#isDenied) return;
     // The keeper may have been this process before a crash.
-    this.#lookAfter(this.#hasSeenKeeper ? this.#periodMs() : leaseTtlSeconds * 1500 + this.#headStartMs());
+    this.#lookAfter(this.#hasSeenKeeper ? this.#periodMs() : this.#office.leaseTtlSeconds * 1500 + this.#headStartMs());
     this.#hasSeenKeeper = true;
   }
 
@@ -200,7 +233,7 @@ export class Election {
       clock,
       random,
       log: silentLogger,
-      ttlSeconds: leaseTtlSeconds,
+      ttlSeconds: this.#office.leaseTtlSeconds,
       onGranted: (leaseId) => void this.#write(leaseId),
       onLost: () => this.#giveUp(),
     });
@@ -208,11 +241,11 @@ export class Election {
 
   async #write(leaseId: bigint): Promise<void> {
     const { clock, log, name, onElected, service } = this.#options;
-    const key = this.#key.toString();
-    const record = { name, since: clock.wallMs(), keepsIndexes: true };
+    const { fields, key, title } = this.#office;
+    const record = { name, since: clock.wallMs(), ...fields?.always };
     const request = m.TxnRequest.create({
       compare: [this.#createdAt(0)],
-      success: [put(key, JSON.stringify({ ...record, isCatchingUp: true }), leaseId)],
+      success: [put(key, JSON.stringify({ ...record, ...fields?.atFirst }), leaseId)],
     });
     try {
       const { header, succeeded } = await service.txn(request, call());
@@ -225,12 +258,12 @@ export class Election {
       this.#backoff.reset();
       const caughtUp = put(key, JSON.stringify(record), leaseId);
       this.#term = new ElectedTerm(service, this.#createdAt(header?.revision ?? 0), caughtUp);
-      log.info('this process is now the keeper of the registry');
+      log.info(`this process is now ${title}`);
       onElected(this.#term);
     } catch (error) {
       if (this.#closed) return;
       if (isApiError(error, 'permissionDenied')) this.#denied(messageOf(error));
-      else log.debug('cannot become the keeper of the registry', { error: messageOf(error) });
+      else log.debug(`cannot become ${title}`, { error: messageOf(error) });
       this.#giveUp();
     }
   }
@@ -238,13 +271,10 @@ export class Election {
   /** An agent may not be the keeper if users have least privilege. Somebody else should be. */
   #denied(reason: string): void {
     const { log } = this.#options;
-    if (!this.#isDenied) log.info('this process cannot be the keeper of the registry', { reason });
+    if (!this.#isDenied) log.info(`this process cannot be ${this.#office.title}`, { reason });
     else if (!this.#hasWarned) {
       this.#hasWarned = true;
-      log.warn(
-        'no process keeps the registry: there is no journal, and instances of silent agents are dropped; ' +
-          'run "rollcall auth setup --keeper" for a few hosts, or start "rollcall dns" with its user',
-      );
+      log.warn(this.#office.vacancyWarning);
     }
     this.#isDenied = true;
   }
@@ -267,7 +297,7 @@ export class Election {
     if (this.#term === undefined) return;
     this.#term.isOver = true;
     this.#term = undefined;
-    this.#options.log.info('this process is no longer the keeper of the registry');
+    this.#options.log.info(`this process is no longer ${this.#office.title}`);
     this.#options.onLost();
   }
 }
