@@ -1,7 +1,8 @@
 // The table of client verbs: dispatch and help are loops over it.
 
 import { certRotate } from './join/cert-rotate.ts';
-import { joinTokenCreate, joinTokenList, joinTokenPrepare, joinTokenRevoke } from './join/join-token.ts';
+import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
+import { joinTokenPrepare } from './join/prepare-tokens.ts';
 import { serviceDeregister } from './service/deregister.ts';
 import { nodeDrain, serviceDrain } from './service/drain.ts';
 import { explain } from './service/explain.ts';

@@ -1,17 +1,15 @@
 // `join-token`: creates, lists and revokes the tokens with which machines join. The cluster gets
 // only the digest of a secret; the token itself is printed once.
 
-import { join } from 'node:path';
 import * as m from '../../common/api/generated/messages.ts';
-import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
-import { clusterOf, digestOf, newGeneration } from '../../common/join/authority.ts';
+import { digestOf } from '../../common/join/authority.ts';
 import { formatToken, parseToken, secretDigest, tokenIdOf } from '../../common/join/join-token.ts';
-import { newSecret, randomMark } from '../../common/runtime/random.ts';
+import { newSecret } from '../../common/runtime/random.ts';
 import * as records from '../../registry/model/join-records.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
+import { syncNameProblem, syncNode } from '../../registry/model/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
-import { textOfFile, writeSecretFile } from '../secret-files.ts';
 import { printService } from '../service/output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, noOptions, textFlag } from '../verb.ts';
@@ -28,9 +26,10 @@ export const joinTokenCreate = defineVerb({
   summary: 'prints a token with which hosts, or core nodes, can join the cluster',
   details:
     'Give it to "rollcall host --join" or "rollcall server --join". A machine needs it only for its first start.\n' +
-    'A token for core nodes gives full control of the cluster.',
+    'A token for core nodes gives full control of the cluster. A sync needs its token at every start.',
   options: {
     core: flag('the token is for core nodes, and for hosts on them'),
+    sync: textFlag('', 'NAME', 'the token is only for the sync with this --cluster-name'),
     services: {
       kind: 'list',
       default: undefined,
@@ -44,9 +43,11 @@ export const joinTokenCreate = defineVerb({
     ttl: { kind: 'duration', default: '24h', section: 'Flags', help: 'how long the token is valid; 0 means for good' },
     uses: { ...integerFlag('how many machines may join with it; 0 means any number'), min: 0, max: 1_000 },
   },
-  async run({ args, session, values: { core, kv, services = ['*'], ttl, uses } }) {
+  async run({ args, given, session, values: { core, kv, services = ['*'], sync: name, ttl, uses } }) {
     if (args.length > 0) throw badArgs('join-token create takes no arguments');
     if (ttl < 0) throw badArgs('--ttl: must not be negative');
+    const sync = given.has('sync') ? syncNameOf(name) : undefined;
+    if (sync !== undefined && (core || kv)) throw badArgs('--sync: does not go with --core or --kv');
     const patterns = patternsOf(services);
     const authority = await readAuthority(session);
     const endpoints = await joinedEndpoints(session);
@@ -54,6 +55,7 @@ export const joinTokenCreate = defineVerb({
     const [kind, secret, nowMs] = [core ? 'core' : 'host', newSecret(session.random), session.clock.wallMs()] as const;
     await write(session, tokenIdOf(secret), {
       kind,
+      sync,
       digest: secretDigest(secret),
       services: patterns,
       kv,
@@ -63,7 +65,8 @@ export const joinTokenCreate = defineVerb({
     });
     // Every core node can prove the oldest CA that is still accepted.
     const digest = digestOf(authority.lineage[authority.trusted - 1]!);
-    session.out.write(`${formatToken({ kind, cluster: authority.cluster, authority: digest, secret, endpoints })}\n`);
+    const token = { kind, sync, cluster: authority.cluster, authority: digest, secret, endpoints };
+    session.out.write(`${formatToken(token)}\n`);
     return 0;
   },
 });
@@ -83,11 +86,11 @@ export const joinTokenList = defineVerb({
     const tokens = [...(await readRecords<records.TokenRecord>(session, records.tokensPrefix))]
       .sort(([, a], [, b]) => a.createdMs - b.createdMs)
       .map(([id, token]) => {
-        const { kind, kv, services, expiresMs: expires, usedBy = [], usesMax } = token;
+        const { kind, kv, services, sync, expiresMs: expires, usedBy = [], usesMax } = token;
         const state = records.tokenState(token, session.clock.wallMs());
         return {
           id,
-          kind,
+          kind: sync === undefined ? kind : `sync-${sync}`,
           state,
           expires,
           usesLeft: usesMax && usesMax - usedBy.length,
@@ -118,7 +121,7 @@ export const joinTokenRevoke = defineVerb({
   name: 'join-token revoke',
   usage: 'ID | TOKEN',
   summary: 'makes a join token invalid',
-  details: 'Machines that have joined with it stay. "rollcall node forget" removes a host.',
+  details: 'Machines that have joined with it stay. "rollcall node forget" removes a host. A sync loses its access.',
   options: noOptions,
   async run({ args: [given = '', ...more], session }) {
     if (given === '' || more.length > 0) throw badArgs('join-token revoke needs one argument, the id or the token');
@@ -129,47 +132,23 @@ export const joinTokenRevoke = defineVerb({
     const token = await readRecord<records.TokenRecord>(session, records.tokenRecordKey(id));
     if (token === undefined) throw new ExitError(exitCodes.error, `the cluster has no token ${id}`);
     await write(session, id, { revokedMs: session.clock.wallMs(), ...token });
+    if (token.sync !== undefined) await endSyncAccess(session, syncNode(token.sync), id);
     session.out.write(`revoked ${id}\n`);
     return 0;
   },
 });
 
-export const joinTokenPrepare = defineVerb({
-  name: 'join-token prepare',
-  usage: '[flags] ADDRESS[:PORT] …',
-  summary: 'creates a CA and two tokens as files, for a cluster that does not run yet',
-  details:
-    'The addresses are those of all core nodes. The first of them starts with --init --init-dir DIR, the others with\n' +
-    '--join-file DIR/core.token, and hosts with --join-file DIR/host.token. These tokens are valid until they are revoked.',
-  options: { dir: textFlag('secrets', 'DIR', 'directory for ca.pem, ca-key.pem, core.token and host.token') },
-  async run({ args, session, values: { dir } }) {
-    if (args.length === 0) throw badArgs('join-token prepare needs the addresses of the core nodes');
-    const endpoints = args.map(endpointOf);
-    if ((await textOfFile(join(dir, 'ca-key.pem'))) !== undefined)
-      throw badArgs(`${dir} has a CA already; choose another --dir`);
-    const first = newGeneration(randomMark(session.random), session.clock.wallMs());
-    for (const kind of ['core', 'host'] as const) {
-      const token = {
-        kind,
-        cluster: clusterOf(first),
-        authority: digestOf(first),
-        secret: newSecret(session.random),
-        endpoints,
-      };
-      await writeSecretFile(join(dir, `${kind}.token`), `${formatToken(token)}\n`);
-    }
-    await writeSecretFile(join(dir, 'ca.pem'), first.certificate);
-    await writeSecretFile(join(dir, 'ca-key.pem'), first.key);
-    session.out.write(`${dir}: ca.pem ca-key.pem core.token host.token\n`);
-    return 0;
-  },
-});
+/** The key of a sync follows from its token. Its instances stay for a successor with a new one. */
+async function endSyncAccess(session: Session, node: string, tokenId: string): Promise<void> {
+  const key = records.hostRecordKey(node);
+  if ((await readRecord<records.HostRecord>(session, key))?.tokenId !== tokenId) return;
+  await orExit(session.client.deleteRange(m.DeleteRangeRequest.create({ key: Buffer.from(key) }), session.call()));
+}
 
-function endpointOf(text: string): string {
-  const place = parseHostPort(text) ?? { host: text, port: 2379 };
-  if (!/^[\w.:-]+$/.test(place.host))
-    throw badArgs(`"${text}": expected an address or host name, and optionally a port`);
-  return formatHostPort(place);
+export function syncNameOf(name: string): string {
+  const problem = syncNameProblem('--sync', name);
+  if (problem !== undefined) throw badArgs(problem);
+  return name;
 }
 
 /** Keys have a dash where a name has a slash. */

@@ -2,6 +2,8 @@
 // a secret. Pure. No error quotes a token.
 //
 //     rollcall1.KIND.CLUSTER.CA.SECRET.ENDPOINTS.CHECKSUM
+//
+// KIND is `core`, `host`, or `sync-NAME`.
 
 import { createHash } from 'node:crypto';
 
@@ -9,6 +11,8 @@ export type MachineKind = 'core' | 'host';
 
 export interface JoinToken {
   readonly kind: MachineKind;
+  /** The name of the only sync that may join with it. A sync joins as a host. */
+  readonly sync?: string | undefined;
   /** `Authority.cluster`. */
   readonly cluster: string;
   /** The digest of a CA's public key, in hex. */
@@ -32,26 +36,30 @@ export function tokenIdOf(secret: string): string {
   return secretDigest(secret).slice(0, idChars);
 }
 
-export function formatToken({ kind, cluster, authority, secret, endpoints }: JoinToken): string {
+export function formatToken({ kind, sync, cluster, authority, secret, endpoints }: JoinToken): string {
   const digest = Buffer.from(authority, 'hex').toString('base64url');
-  const body = [version, kind, cluster, digest, secret, Buffer.from(endpoints.join()).toString('base64url')].join('.');
+  const places = Buffer.from(endpoints.join()).toString('base64url');
+  const body = [version, sync === undefined ? kind : `sync-${sync}`, cluster, digest, secret, places].join('.');
   return `${body}.${checksumOf(body)}`;
 }
 
 /** A problem completes "the token …". */
 export function parseToken(text: string): JoinToken | { readonly problem: string } {
   const parts = text.trim().split('.');
-  const [given = '', kind, cluster = '', digest = '', secret = '', endpoints = '', checksum] = parts;
+  const [given = '', use = '', cluster = '', digest = '', secret = '', endpoints = '', checksum] = parts;
   if (!/^rollcall\d+$/.test(given)) {
     return { problem: `is not a join token, which begins with "${version}."; "rollcall join-token create" prints one` };
   }
   if (given !== version) return { problem: 'is of a newer release of Rollcall; upgrade this machine' };
+  const sync = /^sync-(.+)/.exec(use)?.[1];
+  const kind = sync === undefined ? use : 'host';
   const isWhole = parts.length === 7 && checksum === checksumOf(parts.slice(0, -1).join('.'));
   if (!isWhole || (kind !== 'core' && kind !== 'host')) {
     return { problem: 'is cut off or damaged: its checksum does not match; copy it again' };
   }
   return {
     kind,
+    ...(sync === undefined ? {} : { sync }),
     cluster,
     authority: Buffer.from(digest, 'base64url').toString('hex'),
     secret,
@@ -61,7 +69,7 @@ export function parseToken(text: string): JoinToken | { readonly problem: string
 
 /** For messages that quote an argument, which may be a token in the wrong place. */
 export function withoutJoinTokens(text: string): string {
-  return text.replace(/\brollcall\d{1,3}\.(?:core|host)\.[\w.-]*/g, '***');
+  return text.replace(/\brollcall\d{1,3}\.(?:core\.|host\.|sync-)[\w.-]*/g, '***');
 }
 
 function checksumOf(body: string): string {

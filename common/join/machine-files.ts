@@ -63,11 +63,15 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
     try {
       if (found !== undefined) return createPrivateKey(found);
       const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-      await this.write({ [name]: String(privateKey.export({ type: 'pkcs8', format: 'pem' })) });
+      await this.adoptKey(privateKey, prefix);
       return privateKey;
     } catch (error) {
       throw new StartError(`${this.pathOf(name)}: ${messageOf(error)}`, { cause: error });
     }
+  }
+
+  adoptKey(key: KeyObject, prefix = ''): Promise<void> {
+    return this.write({ [`${prefix}key.pem`]: String(key.export({ type: 'pkcs8', format: 'pem' })) });
   }
 
   save(state: State): Promise<void> {

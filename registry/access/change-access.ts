@@ -55,7 +55,11 @@ export async function deleteHostUser(service: Service, node: string, call: () =>
 export async function removeJoinedHost(service: Service, node: string, call: () => Call): Promise<void> {
   await service.deleteRange(m.DeleteRangeRequest.create({ key: Buffer.from(hostRecordKey(node)) }), call());
   await deleteHostUser(service, node, call);
-  // A lease that ends without its record is a deregistration, so nothing is held.
+  await endLeases(service, node, call);
+}
+
+/** A lease that ends without its record is a deregistration, so nothing is held. */
+export async function endLeases(service: Service, node: string, call: () => Call): Promise<void> {
   const records = m.DeleteRangeRequest.create({ ...prefixRange(leaseRecordsOf(node)), prevKv: true });
   for (const { lease: id } of (await service.deleteRange(records, call())).prevKvs) {
     await unless(['leaseNotFound'], () => service.leaseRevoke(m.LeaseRevokeRequest.create({ id }), call()));

@@ -15,6 +15,8 @@
 //                             /rollcall/journal/*                   one of which is the keeper
 //                             /rollcall/answering/*                 which changes they have seen
 //
+// A sync has the user of an agent, without a node, a dashboard or Consul's KV, but with its election.
+//
 // Agents and readers may also read the prefixes of other systems' layouts, such as /skydns/local/*.
 // A role that is set to read such a prefix cannot tell that a name is unknown without that right.
 
@@ -30,6 +32,7 @@ import { agentMemoryKey, registryPrefix } from '../model/keeper-keys.ts';
 import { defaultPrefix, nodeKey } from '../model/key-layout.ts';
 import { kvPrefix } from '../model/kv-layout.ts';
 import { leaseRecordsOf } from '../model/lease-record.ts';
+import { isSyncNode, syncPrefix } from '../model/sync-records.ts';
 
 export interface WantedPermission extends KeyRange {
   readonly permType: number;
@@ -129,6 +132,7 @@ export function agentAccess(agents: AgentServices, { external, kv, foreignPrefix
   const store = kv ? [below(kvPrefix)] : [];
   const roles = new Map(
     [...agents].map(([node, services]) => {
+      if (isSyncNode(node)) return [agentUser(node), syncPermissions(node, services)] as const;
       const own = [nodeKey(node), noteKey(node), agentMemoryKey(node)].map(only);
       // For its dashboard.
       const drains = [...services].sort().map((service) => below(drainedKey(service, `${node}~`)));
@@ -148,6 +152,11 @@ export function agentAccess(agents: AgentServices, { external, kv, foreignPrefix
     }),
   );
   return { roles, users: [...roles.keys()].map((name) => ({ name, role: name })) };
+}
+
+function syncPermissions(node: string, services: ReadonlySet<string>): readonly WantedPermission[] {
+  const own = [only(noteKey(node)), below(leaseRecordsOf(node)), below(syncPrefix(node))];
+  return [...readRegistry([]), ...own, ...instancesOf(node, services)];
 }
 
 function readRegistry(foreignPrefixes: readonly string[]): WantedPermission[] {

@@ -10,8 +10,10 @@ import { askCluster, askUntilDecided, NoAnswer, type Question } from '../../comm
 import { type HostAnswer, type HostRequest, joinPaths, type RightsAnswer } from '../../common/join/join-routes.ts';
 import { type JoinToken, tokenIdOf } from '../../common/join/join-token.ts';
 import { endpointsOf, endpointUrl, MachineFiles } from '../../common/join/machine-files.ts';
+import { sharedKey } from '../../common/join/shared-key.ts';
 import { dataHome } from '../../common/runtime/data-home.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
+import { syncNode } from '../model/sync-records.ts';
 
 export interface HostState extends Omit<HostAnswer, 'renewAfterMs'> {
   readonly kind: 'host';
@@ -56,7 +58,11 @@ export class HostIdentity {
     const state = values.dataDir === '' ? undefined : await files.state();
     const token = readJoinToken(values, { hasJoined: state !== undefined });
     if (state === undefined && token === undefined) return undefined;
+    if (token?.sync !== undefined && node !== syncNode(token.sync)) {
+      throw new UsageError(`--join: this token is only for the sync "${token.sync}"`);
+    }
     if (values.dataDir === '') throw new UsageError('--join: needs --data-dir, where this host keeps its key');
+    if (token?.sync !== undefined) await files.adoptKey(sharedKey(token));
     if (state !== undefined)
       refuseOtherCluster(token, state.cluster, `remove ${files.directory} to leave that cluster`);
     const identity = new HostIdentity({ ...options, files, key: await files.key(), token }, state);

@@ -14,7 +14,7 @@ import { allowsService } from '../model/join-records.ts';
 import type { JoinedAccess } from '../start-roles.ts';
 import { HostIdentity, type JoinedHostOptions } from './host-identity.ts';
 import { HostUpkeep } from './host-upkeep.ts';
-import { notAllowedText, withRightsOnDemand } from './rights-on-demand.ts';
+import { notAllowedText, RightsOnDemand } from './rights-on-demand.ts';
 
 /** A start waits this long for a certificate that is overdue, and then goes on without it. */
 const startPatienceMs = 3_000;
@@ -25,6 +25,7 @@ export class JoinedHost implements JoinedAccess {
   readonly #options: JoinedHostOptions;
   readonly #identity: HostIdentity;
   readonly #upkeep: HostUpkeep;
+  readonly rights: RightsOnDemand;
   readonly #refusedServices: ThrottledLog;
   #client: ClusterClient | undefined;
 
@@ -45,6 +46,7 @@ export class JoinedHost implements JoinedAccess {
     this.#options = options;
     this.#identity = identity;
     this.#upkeep = upkeep;
+    this.rights = new RightsOnDemand({ ...options, ask: (services) => identity.askForRights(services) });
     this.#refusedServices = new ThrottledLog(options.log, options.clock, { burst: 10, perSecond: 0.1 });
   }
 
@@ -65,7 +67,7 @@ export class JoinedHost implements JoinedAccess {
     this.#client = client;
     this.#identity.learnedUrls = () => client.endpointStatus().map(({ endpoint }) => endpoint);
     this.#upkeep.follow(client);
-    return withRightsOnDemand(client, { ...this.#options, ask: (services) => this.#identity.askForRights(services) });
+    return this.rights.over(client);
   }
 
   close(): void {

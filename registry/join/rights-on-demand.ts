@@ -28,17 +28,7 @@ const answersMax = 10_000;
 const aheadAttemptsMax = 5;
 const aheadPauseMs = 5_000;
 
-/** The same client. */
-export function withRightsOnDemand<Client extends Service>(client: Client, options: RightsOptions): Client {
-  const rights = new Rights(options);
-  return withCalls(client, {
-    put: (request, call) => rights.run([request.key], () => client.put(request, call)),
-    deleteRange: (request, call) => rights.run([request.key], () => client.deleteRange(request, call)),
-    txn: (request, call) => rights.run(writtenKeys(request), () => client.txn(request, call)),
-  });
-}
-
-class Rights {
+export class RightsOnDemand {
   readonly #options: RightsOptions;
   /** By service. What the token allows does not change while the process runs. */
   readonly #answers = new Map<string, 'asked' | 'refused'>();
@@ -50,7 +40,22 @@ class Rights {
     this.#options = options;
   }
 
-  async run<T>(keys: readonly Buffer[], write: () => MaybePromise<T>): Promise<T> {
+  /** The same client. */
+  over<Client extends Service>(client: Client): Client {
+    return withCalls(client, {
+      put: (request, call) => this.#run([request.key], () => client.put(request, call)),
+      deleteRange: (request, call) => this.#run([request.key], () => client.deleteRange(request, call)),
+      txn: (request, call) => this.#run(writtenKeys(request), () => client.txn(request, call)),
+    });
+  }
+
+  /** Asks for many services in few requests. Never rejects: a write that is denied asks again. */
+  async prepare(services: Iterable<string>): Promise<void> {
+    const unknown = [...services].filter((service) => !this.#answers.has(service));
+    await Promise.allSettled(unknown.map((service) => this.#ask(service)));
+  }
+
+  async #run<T>(keys: readonly Buffer[], write: () => MaybePromise<T>): Promise<T> {
     const services = keys.flatMap((key) => this.#serviceOf(key.toString()));
     try {
       const result = await write();

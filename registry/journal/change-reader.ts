@@ -174,7 +174,10 @@ export class ChangeReader {
     const known = is?.instance === undefined ? undefined : problemOf(verdictOf(is.instance));
     const evidence = is?.problem ?? (identity.after?.isUnchecked ? 'its checks have no result yet' : known);
     const actor = this.#holderOf(after);
-    if (before === undefined) return { ...identity, event: 'registered', cause: evidence ?? '', actor };
+    if (before === undefined) {
+      const origin = some?.origin === undefined ? undefined : `from ${some.origin}`;
+      return { ...identity, event: 'registered', cause: [origin, evidence].filter(Boolean).join('; '), actor };
+    }
     const taken = this.#takenFrom(before, after);
     if (taken !== undefined) return { ...identity, event: 'taken-over', cause: taken, actor };
     const isSame =

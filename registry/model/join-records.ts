@@ -30,6 +30,8 @@ export interface HostRights {
 
 export interface TokenRecord extends HostRights {
   readonly kind: MachineKind;
+  /** As in `JoinToken`. */
+  readonly sync?: string | undefined;
   /** SHA-256 of the secret, in hex. The token's id is its beginning. */
   readonly digest: string;
   readonly createdMs: number;

@@ -3,6 +3,9 @@
 
 import type { Instance, InstanceCheck } from './instance.ts';
 
+/** The type of the check that repeats what Kubernetes says, as in consul-k8s. */
+export const readinessCheckType = 'kubernetes-readiness';
+
 const refusedAdvice = 'nothing listens there: start the service, or correct its address or port';
 
 const causes: readonly (readonly [RegExp, string])[] = [
@@ -25,6 +28,7 @@ const causes: readonly (readonly [RegExp, string])[] = [
 
 /** `check` is not passing. */
 export function checkAdvice({ type, output, id }: InstanceCheck): string {
+  if (type === readinessCheckType) return 'Kubernetes decides this: look at the pods with "kubectl describe"';
   // The agent names the result of a container's HEALTHCHECK so.
   if (type === 'ttl' && id.endsWith(':healthcheck')) {
     return "the container's HEALTHCHECK has not succeeded yet, or fails: look at the log of the container";

@@ -52,7 +52,7 @@ interface Finding {
 export function verdictOf(instance: Instance, circumstances: Circumstances = {}): Verdict {
   const serving = isServing(instance);
   const findings: Record<Exclude<LinkName, 'answered'>, Finding> = {
-    registered: { isBad: false, evidence: instance.node === '' ? 'registered' : `registered by ${instance.node}` },
+    registered: { isBad: false, evidence: registeredEvidence(instance) },
     lease: leaseFinding(instance, circumstances),
     checks: circumstances.isUnchecked === true ? unchecked : checksFinding(instance),
     maintenance: maintenanceFinding(instance),
@@ -89,6 +89,10 @@ export function problemOf({ broken, chain }: Verdict): string | undefined {
   const evidence = (broken ?? chain.find(({ state }) => state === 'warning'))?.evidence;
   if (evidence === undefined || evidence.length <= problemCharsMax) return evidence;
   return `${evidence.slice(0, problemCharsMax - 1)}…`;
+}
+
+function registeredEvidence({ node, origin }: Instance): string {
+  return `registered${node === '' ? '' : ` by ${node}`}${origin === undefined ? '' : `, from ${origin}`}`;
 }
 
 function leaseFinding({ hold }: Instance, { leaseId }: Circumstances): Finding {

@@ -37,6 +37,6 @@ export function readAuthority(directory: string): NewGeneration {
 }
 
 export function readTokens(directory: string): JoinToken[] {
-  const paths = directory === '' ? [] : ['core.token', 'host.token'].map((name) => join(directory, name));
+  const paths = directory === '' ? [] : ['core.token', 'host.token', 'sync.token'].map((name) => join(directory, name));
   return paths.filter(existsSync).map((path) => tokenIn(readSecretLine(path), path));
 }

@@ -17,6 +17,7 @@ import { drainedKey } from '../../registry/model/drained-instances.ts';
 import { instancePrefix } from '../../registry/model/instance-slot.ts';
 import { allowsService, type HostRecord, hostRecordKey } from '../../registry/model/join-records.ts';
 import { parseKey } from '../../registry/model/key-layout.ts';
+import { isSyncNode, syncServicesMax } from '../../registry/model/sync-records.ts';
 import type { CoreIdentity } from './core-identity.ts';
 import type { Received } from './entrance.ts';
 import { claimName, type NameParts, notRecorded } from './host-names.ts';
@@ -25,7 +26,7 @@ import type { JoinStore } from './join-store.ts';
 /** The organization in the certificates that count only while their key is recorded. */
 export const joinedHostMark = 'rollcall joined host';
 /** Each grant rewrites the whole role on every member. */
-const servicesMax = 1_000;
+const hostServicesMax = 1_000;
 
 export interface HostParts extends NameParts, RoleEnvironment {
   readonly identity: CoreIdentity;
@@ -87,6 +88,7 @@ async function makeRoom(
   node: string,
   { granted, wanted }: Record<'granted' | 'wanted', readonly string[]>,
 ): Promise<void> {
+  const servicesMax = isSyncNode(node) ? syncServicesMax : hostServicesMax;
   const all = new Set([...granted, ...wanted]);
   if (all.size <= servicesMax) return;
   const isUsed = async (service: string): Promise<boolean> =>

@@ -119,8 +119,8 @@ export class Upkeep {
     // Nobody knows this password. A user without one could never be given one.
     await store.grant(rootAccess, newSecret(random));
     await store.grant(coreAccess(foreignPrefixes));
-    for (const { kind, secret } of firstTokens) {
-      const token = { kind, digest: secretDigest(secret), services: ['*'], kv: false, createdMs: clock.wallMs() };
+    for (const { kind, secret, sync } of firstTokens) {
+      const token = { kind, sync, digest: secretDigest(secret), services: ['*'], kv: false, createdMs: clock.wallMs() };
       await store.swap(tokenRecordKey(tokenIdOf(secret)), 0, token);
     }
     if (identity.state.isFounder) await store.service.authEnable(m.AuthEnableRequest.create(), store.call());

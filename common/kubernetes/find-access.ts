@@ -1,0 +1,63 @@
+// Finds the API server and the credentials for it: in a kubeconfig, or else those of the pod. Both are
+// read again for each request, because tokens and certificates rotate.
+
+import { dirname, resolve } from 'node:path';
+import type { Environment } from '../config/environment.ts';
+import { formatHostPort } from '../config/host-port.ts';
+import { defineOptions, type OptionValues } from '../config/option.ts';
+import { FileProblem } from '../files/file-problem.ts';
+import { readUserText } from '../files/user-file.ts';
+import { messageOf } from '../runtime/error-text.ts';
+import { UsageError } from '../runtime/role.ts';
+import { type ApiAccess, parseKubeconfig } from './kubeconfig.ts';
+
+const section = 'Kubernetes';
+
+export const kubernetesOptions = defineOptions({
+  kubeconfig: {
+    kind: 'string',
+    default: '',
+    placeholder: 'FILE',
+    section,
+    help: 'file with the address of the API server and the credentials; default: the service account of the pod',
+  },
+  context: {
+    kind: 'string',
+    default: '',
+    placeholder: 'NAME',
+    section,
+    help: 'context in --kubeconfig; default: the one that is current at the start',
+  },
+});
+
+const accountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
+
+/** Throws a UsageError, and so does the result if the kubeconfig cannot be read any more. */
+export function findAccess(values: OptionValues<typeof kubernetesOptions>, env: Environment): () => ApiAccess {
+  const { kubeconfig } = values;
+  if (kubeconfig === '') {
+    if (values.context !== '') throw new UsageError('--context: needs --kubeconfig');
+    const access = podAccess(env);
+    return () => access;
+  }
+  const read = (context: string): ReturnType<typeof parseKubeconfig> => {
+    try {
+      return parseKubeconfig(readUserText(kubeconfig), { context, directory: dirname(resolve(kubeconfig)) });
+    } catch (error) {
+      const problem = error instanceof FileProblem ? error.in(kubeconfig) : `${kubeconfig}: ${messageOf(error)}`;
+      throw new UsageError(`--kubeconfig ${problem}`, { cause: error });
+    }
+  };
+  // "kubectl config use-context" must not point a running process at another cluster.
+  const { context } = read(values.context);
+  return () => read(context);
+}
+
+function podAccess({ KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port }: Environment): ApiAccess {
+  if (!host || !port) throw new UsageError('--kubeconfig: is required outside a pod');
+  return {
+    server: new URL(`https://${formatHostPort({ host, port: Number(port) })}`),
+    authority: { path: `${accountDirectory}/ca.crt` },
+    token: { path: `${accountDirectory}/token` },
+  };
+}

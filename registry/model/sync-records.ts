@@ -1,0 +1,65 @@
+// What a sync keeps in the cluster besides its instances. The sync `prod` registers as the node
+// `prod.sync`, so its keys and its rights are separate from those of every host and every other sync.
+//
+//     /rollcall/registry/syncs/prod.sync/leader   which copy writes; under a short lease of that copy
+//     /rollcall/registry/syncs/prod.sync/status   under the lease of the instances
+
+import { labelProblem } from './dns-label.ts';
+import { registryPrefix } from './keeper-keys.ts';
+
+/** The `holder` of a sync's lease. */
+export const syncHolder = 'sync';
+/** Each service is a permission, and each grant rewrites the whole role on every member. */
+export const syncServicesMax = 3_000;
+const nodeSuffix = '.sync';
+const problemsMax = 10;
+const textCharsMax = 400;
+
+export const syncNode = (name: string): string => `${name}${nodeSuffix}`;
+export const isSyncNode = (node: string): boolean => node.toLowerCase().endsWith(nodeSuffix);
+
+export const syncsPrefix = `${registryPrefix()}syncs/`;
+export const syncPrefix = (node: string): string => `${syncsPrefix}${node}/`;
+export const syncLeaderKey = (node: string): string => `${syncPrefix(node)}leader`;
+export const syncStatusKey = (node: string): string => `${syncPrefix(node)}status`;
+
+/** Why a sync cannot have this name, or undefined. `what` begins the text. */
+export function syncNameProblem(what: string, name: string): string | undefined {
+  // Readers take node names that differ only in case for the same.
+  return labelProblem(what, name) ?? (name === name.toLowerCase() ? undefined : `${what} must be in lower case`);
+}
+
+export interface SyncStatus {
+  /** The revision at which the copy that has written this was elected. */
+  readonly term: number;
+  /** Identifies the system that the instances come from; absent if that cannot be told. */
+  readonly source?: string | undefined;
+  /** Why the source cannot be read. */
+  readonly trouble?: string | undefined;
+  /** The first of those things that are not synced as their owners have asked. */
+  readonly problems: readonly string[];
+  readonly problemCount: number;
+}
+
+export function formatSyncStatus({ term, source, trouble, problems, problemCount }: SyncStatus): string {
+  const cut = (text: string): string => text.slice(0, textCharsMax);
+  const first = problems.slice(0, problemsMax).map(cut);
+  return JSON.stringify({ term, source, trouble: trouble && cut(trouble), problems: first, problemCount });
+}
+
+/** Undefined if the value is not a status. */
+export function parseSyncStatus(value: Buffer | undefined): SyncStatus | undefined {
+  try {
+    const { term, source, trouble, problems, problemCount } = JSON.parse(String(value)) as Record<string, unknown>;
+    if (typeof term !== 'number') return undefined;
+    return {
+      term,
+      source: typeof source === 'string' ? source : undefined,
+      trouble: typeof trouble === 'string' ? trouble : undefined,
+      problems: Array.isArray(problems) ? problems.map(String) : [],
+      problemCount: Number(problemCount) || 0,
+    };
+  } catch {
+    return undefined;
+  }
+}
