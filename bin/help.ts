@@ -4,7 +4,7 @@ import { environmentName } from '../common/config/environment.ts';
 import type { OptionTable } from '../common/config/option.ts';
 import { flagsHelp } from '../common/config/option-text.ts';
 import { productVersion } from '../common/version.ts';
-import { type RoleName, roleNames, roles } from './roles.ts';
+import { roleNames, roles, type ServingName, syncNames } from './roles.ts';
 
 export interface CommandSummary {
   readonly name: string;
@@ -15,7 +15,14 @@ export const devSummary = 'a server and a host in one process, to try things out
 export const validateSummary = 'checks definition files, routes and settings, without a cluster';
 export const runSummary = 'wraps one process: registers it, passes signals on, deregisters it';
 
-export function roleHelp(name: RoleName, table: OptionTable): string {
+const syncSummary = { name: 'sync', summary: 'registers the services of another system: sync kubernetes' };
+
+export function syncHelp(): string {
+  const lines = syncNames.map((name) => `  rollcall ${name} [flags]   ${roles[name].summary}`);
+  return ['Usage:', ...lines, '', 'rollcall sync SOURCE --help shows the flags.', ''].join('\n');
+}
+
+export function roleHelp(name: ServingName, table: OptionTable): string {
   const { summary, prefixes } = roles[name];
   const variable = environmentName(prefixes[0]!, Object.keys(table)[0]!);
   const also = prefixes.length > 1 ? `, or ${environmentName(prefixes[1]!, Object.keys(table)[0]!)}` : '';
@@ -41,6 +48,7 @@ export function overview(verbs: readonly CommandSummary[]): string {
     '',
     'Roles:',
     ...roleNames.map((name) => line({ name, summary: roles[name].summary })),
+    line(syncSummary),
     line({ name: 'dev', summary: devSummary }),
     line({ name: 'run', summary: runSummary }),
     '',

@@ -9,24 +9,25 @@ import { UsageError } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';
 import { versionText } from '../common/version-text.ts';
 import { prepareFirstProcess } from './first-process.ts';
-import { overview } from './help.ts';
+import { overview, syncHelp } from './help.ts';
 import { withoutSecrets } from './hidden-secrets.ts';
 import { usersLibraryPath } from './library-path.ts';
 import { complain, failureOf, installFatalHandlers, nameProcess, processShell } from './process-shell.ts';
 import { rawArguments } from './raw-arguments.ts';
-import { roleNames } from './roles.ts';
+import { roleNames, syncNames } from './roles.ts';
 import type { RunContext } from './run-role.ts';
 import { verbEnvironment } from './verb-environment.ts';
 
 const context: RunContext = { shell: processShell, clock: realClock, random: systemRandom };
 
 /** Commands that are neither a role nor a client verb. */
-const ownCommands = ['dev', 'run', 'validate', 'help'] as const;
+const ownCommands = ['sync', 'dev', 'run', 'validate', 'help'] as const;
 
 async function dispatch(argv: readonly string[]): Promise<number> {
   const [word, ...rest] = argv;
   const role = roleNames.find((name) => name === word);
   if (role !== undefined) return (await import('./run-role.ts')).runRole(role, rest, context);
+  if (word === 'sync') return dispatchSync(rest);
   if (word === 'dev') return (await import('./dev.ts')).runDev(rest, context);
   if (word === 'run') return (await import('./run-wrapped.ts')).runWrapped(rest, context);
   if (word === 'validate') return (await import('./validate.ts')).runValidate(rest, context);
@@ -51,9 +52,16 @@ async function dispatch(argv: readonly string[]): Promise<number> {
   throw new UsageError(`unknown command "${word}"${hint}`);
 }
 
+async function dispatchSync([source, ...rest]: readonly string[]): Promise<number> {
+  const name = syncNames.find((each) => each === `sync ${source}`);
+  if (name !== undefined) return (await import('./run-role.ts')).runRole(name, rest, context);
+  if (source === '--help' || source === '-h') return processShell.print(syncHelp());
+  throw new UsageError(`expected a source: ${syncNames.map((each) => `"rollcall ${each}"`).join(' or ')}`);
+}
+
 /** Whether the command runs until it is stopped, and prints only its log. */
 function serves(argv: readonly string[]): boolean {
-  return ([...roleNames, 'dev', 'run'] as readonly unknown[]).includes(argv[0]);
+  return ([...roleNames, 'sync', 'dev', 'run'] as readonly unknown[]).includes(argv[0]);
 }
 
 /** The beginning of error messages: `rollcall server`. */

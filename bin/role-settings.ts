@@ -6,14 +6,14 @@ import type { OptionTable } from '../common/config/option.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import type { RoleModule } from './role-module.ts';
-import { isForeignVariable, type RoleName, roles, roleTable } from './roles.ts';
+import { isForeignVariable, roles, roleTable, type ServingName } from './roles.ts';
 
 /** It looks like a variable of `host`. */
 const serversHostWhitelist = 'ROLLCALL_HOST_WHITELIST';
 
 /** Throws a UsageError. */
 export function loadRoleSettings(
-  name: RoleName,
+  name: ServingName,
   module: RoleModule,
   sources: Pick<OptionSources, 'argv' | 'env' | 'invisible'>,
 ): LoadedOptions<OptionTable> {

@@ -9,6 +9,10 @@ import type { RoleModule } from './role-module.ts';
 export const roleNames = ['server', 'host', 'agent', 'dns', 'proxy'] as const;
 export type RoleName = (typeof roleNames)[number];
 
+/** They start like roles, but have no unit, because a machine may run one for each of many sources. */
+export const syncNames = ['sync kubernetes'] as const;
+export type ServingName = RoleName | (typeof syncNames)[number];
+
 export interface RoleInfo {
   readonly summary: string;
   /**
@@ -18,7 +22,7 @@ export interface RoleInfo {
   readonly prefixes: readonly string[];
 }
 
-export const roles: Readonly<Record<RoleName, RoleInfo>> = {
+export const roles: Readonly<Record<ServingName, RoleInfo>> = {
   server: {
     summary: 'core node: serves the etcd v3 API from a Raft log and RocksDB',
     prefixes: ['ROLLCALL_', 'ETCD_'],
@@ -39,18 +43,23 @@ export const roles: Readonly<Record<RoleName, RoleInfo>> = {
     summary: 'local node that forwards clients to the cluster',
     prefixes: ['ROLLCALL_PROXY_'],
   },
+  'sync kubernetes': {
+    summary: 'registers the Services of a Kubernetes cluster',
+    prefixes: ['ROLLCALL_SYNC_'],
+  },
 };
 
 /** Written out, because bundle.ts only follows imports that it can read. */
-const modules: Readonly<Record<RoleName, () => Promise<unknown>>> = {
+const modules: Readonly<Record<ServingName, () => Promise<unknown>>> = {
   server: () => import('../server/main.ts'),
   host: () => import('./host.ts'),
   agent: () => import('../agent/main.ts'),
   dns: () => import('../dns/main.ts'),
   proxy: () => import('../proxy/main.ts'),
+  'sync kubernetes': () => import('../sync/kubernetes/main.ts'),
 };
 
-export async function loadRole(name: RoleName): Promise<RoleModule> {
+export async function loadRole(name: ServingName): Promise<RoleModule> {
   return (await modules[name]()) as RoleModule;
 }
 
@@ -66,6 +75,6 @@ export function roleTable(module: RoleModule): OptionTable {
  */
 export function isForeignVariable(variable: string): boolean {
   const parts =
-    'HOST|AGENT|DNS|PROXY|DEV|RUN|ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD|WATCH|SERVICE|INSTANCE|ADDRESS|DIST|TEST|ZONE|DATACENTER';
+    'HOST|AGENT|DNS|PROXY|SYNC|DEV|RUN|ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD|WATCH|SERVICE|INSTANCE|ADDRESS|DIST|TEST|ZONE|DATACENTER';
   return new RegExp(`^ROLLCALL_(${parts})(_|$)`).test(variable);
 }

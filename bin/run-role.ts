@@ -16,7 +16,7 @@ import { createLogger } from '../common/winston-log.ts';
 import { roleHelp } from './help.ts';
 import type { ProcessShell } from './process-shell.ts';
 import { loadRoleSettings } from './role-settings.ts';
-import { loadRole, type RoleName, roles, roleTable } from './roles.ts';
+import { loadRole, roles, roleTable, type ServingName } from './roles.ts';
 import { supervise } from './supervise.ts';
 import { allocateYoung } from './young-objects.ts';
 
@@ -26,7 +26,7 @@ export interface RunContext {
   readonly random: Random;
 }
 
-export async function runRole(name: RoleName, argv: readonly string[], context: RunContext): Promise<number> {
+export async function runRole(name: ServingName, argv: readonly string[], context: RunContext): Promise<number> {
   const { shell } = context;
   const hasAgent = name === 'agent' || name === 'host';
   // Loading the role takes a moment, in which a signal would end the process at once.

@@ -9,6 +9,7 @@ COPY server server
 COPY agent agent
 COPY proxy proxy
 COPY dns dns
+COPY sync sync
 COPY cli cli
 COPY ui ui
 COPY bin bin

@@ -13,11 +13,12 @@ import { type MetricOptions, MetricsRegistry } from '../common/operations/metric
 import { realClock } from '../common/runtime/real-clock.ts';
 import type { RunningRole } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';
+import { registerSyncMetrics } from '../sync/sync-metrics.ts';
 
 /** Table rows, by the name of the metric. */
 type Rows = Map<string, string>;
 
-/** The tables `server` and `host`, and `both` for the metrics that they share. */
+/** The tables `server`, `host` and `sync`, and `both` for the metrics that the first two share. */
 export async function metricTables(): Promise<Map<string, string>> {
   const directory = mkdtempSync(join(tmpdir(), 'rollcall-metrics-'));
   const running: RunningRole[] = [];
@@ -45,7 +46,9 @@ export async function metricTables(): Promise<Map<string, string>> {
     });
     const listeners = ['http-addr', 'dns-listen', 'proxy-listen-addr', 'proxy-http-listen'];
     const host = await start('host', [`--endpoints=${url}`, ...listeners.map((flag) => `--${flag}=127.0.0.1:0`)]);
+    const sync = await registeredDuring(async () => registerSyncMetrics(new MetricsRegistry(), '', () => undefined));
     return new Map([
+      ['sync', table([...sync])],
       ['server', table([...server].filter(([name]) => !host.has(name)))],
       ['host', table([...host].filter(([name]) => !server.has(name)))],
       ['both', table([...host].filter(([name]) => server.has(name)))],

@@ -15,7 +15,7 @@ import {
   tlsKeys,
 } from '../agent/definitions/definition-keys.ts';
 import { options as runOptions } from '../agent/run-options.ts';
-import { loadRole, roleNames, roles, roleTable } from '../bin/roles.ts';
+import { loadRole, roleNames, roles, roleTable, syncNames } from '../bin/roles.ts';
 import { markdownTable } from '../common/config/option-text.ts';
 import { metricTables } from './metrics-reference.ts';
 
@@ -29,7 +29,7 @@ const root = join(import.meta.dirname, '..', '..');
 
 export async function referencePages(): Promise<GeneratedFile[]> {
   const settings = new Map<string, string>();
-  for (const name of roleNames) {
+  for (const name of [...roleNames, ...syncNames]) {
     const table = roleTable(await loadRole(name));
     settings.set(name, markdownTable({ command: `rollcall ${name}`, table, prefixes: roles[name].prefixes }));
   }

@@ -15,6 +15,7 @@ const folders = [
   'agent',
   'proxy',
   'dns',
+  'sync',
   'cli',
   'ui',
   'bin',
@@ -65,7 +66,7 @@ test('imports go one way: every folder knows only what it may', (t) => {
     ['registry/follow/', /^(registry\/(model|catalog|follow|sites)|common)\//],
     ['registry/', /^(registry|common)\//],
     ['dashboard/', /^(dashboard|registry|common)\//],
-    ...['server', 'agent', 'proxy', 'dns', 'cli', 'ui'].map((role): [string, RegExp] => [
+    ...['server', 'agent', 'proxy', 'dns', 'sync', 'cli', 'ui'].map((role): [string, RegExp] => [
       `${role}/`,
       new RegExp(`^(${role}|dashboard|registry|common)/`),
     ]),
@@ -150,6 +151,8 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/tls/tls-acceptor.ts', 'TLS on accepted connections'],
   ['common/gateway/gateway.ts', 'WebSocket upgrades'],
   ['common/serve/http-side.ts', 'HTTP/1.1'],
+  ['common/kubernetes/api-client.ts', 'requests to the API server'],
+  ['common/kubernetes/exec-plugin.ts', 'a child process'],
   ['common/join/join-exchange.ts', 'requests to core nodes'],
   ['common/join/machine-files.ts', 'keys and certificates'],
   ['server/join/first-secrets.ts', 'the files of --init-dir'],
@@ -217,7 +220,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['ui/browser/sorting.ts', "the browser's timers"],
   ['ui/browser/user-first.ts', "the browser's clock and timers"],
 ]);
-const compositionRoots = /^(bin\/|deploy\/|(server|agent|proxy|dns|cli)\/main\.ts$|test\/)/;
+const compositionRoots = /^(bin\/|deploy\/|(server|agent|proxy|dns|cli)\/main\.ts$|sync\/start-sync\.ts$|test\/)/;
 
 function outsideAdapters(): Source[] {
   return all.filter(({ path }) => !adapters.has(path) && !compositionRoots.test(path));

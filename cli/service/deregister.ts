@@ -4,6 +4,7 @@
 import { DeleteRangeRequest, RangeRequest, RequestOp } from '../../common/api/generated/messages.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { syncHolder } from '../../registry/model/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
@@ -45,6 +46,9 @@ async function holderOf(session: Session, listed: ListedInstance | undefined): P
 
 /** The most frequent complaint about registries: a removed service returns. */
 function returnWarning(holder: LeaseRecord, id: string): string {
+  if (holder.holder === syncHolder) {
+    return `warning: ${holder.node} will register it again within a minute; drain it, or change it where it comes from`;
+  }
   const returns = `warning: ${holderText(holder)} still runs and will register it again within seconds`;
   if (holder.holder !== 'agent') return `${returns}; stop that process instead`;
   const path = `/v1/agent/service/deregister/${encodeURIComponent(id)}`;

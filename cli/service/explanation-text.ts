@@ -54,7 +54,8 @@ function goneText(end: JournalEntry): string {
 function instanceText(explained: ExplainedInstance, { nowMs, refusing }: TextOptions): string {
   const { instance, node, verdict, lastChange, sinceMs } = explained;
   const { chain, isServing } = verdict;
-  const place = printableLine(`${instance.id} at ${placeOf(instance)} on ${node}`);
+  const origin = instance.origin === undefined ? '' : `, from ${instance.origin}`;
+  const place = printableLine(`${instance.id} at ${placeOf(instance)} on ${node}${origin}`);
   const lines = [`${place}: ${isServing ? 'answered' : 'NOT ANSWERED'}${sinceText(sinceMs, nowMs)}`];
   if (chain.every(({ state }) => state === 'ok')) lines.push(`  ${allOkText(instance)}`);
   else lines.push(...chain.flatMap((link) => linkLines(link)));

@@ -3,7 +3,7 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
-import { removeJoinedHost } from '../../registry/access/change-access.ts';
+import { endLeases, removeJoinedHost } from '../../registry/access/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import {
@@ -13,6 +13,7 @@ import {
   tokenRecordKey,
   tokenState,
 } from '../../registry/model/join-records.ts';
+import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { readRecord } from '../join/cluster-records.ts';
 import type { Session } from '../session.ts';
@@ -20,8 +21,9 @@ import { defineVerb, noOptions } from '../verb.ts';
 import { usageError } from './arguments.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
-import { readNodes } from './node-read.ts';
+import { readNodes, recordedLeases } from './node-read.ts';
 import { readRegistry } from './registry-read.ts';
+import { readSyncs } from './sync-read.ts';
 
 export const nodeForget = defineVerb({
   name: 'node forget',
@@ -29,12 +31,14 @@ export const nodeForget = defineVerb({
   summary: 'removes a failed host, with its instances, from the lists of members, nodes and health',
   details:
     'A host that has joined also loses its access, even if it still runs, and needs a new token to return. Any other\n' +
-    'host registers again if its agent returns. A drain of the node stays until it is taken back.',
+    'host registers again if its agent returns. A drain of the node stays until it is taken back.\n' +
+    'The node of a sync, NAME.sync, loses its instances at once.',
   options: noOptions,
   async run({ args, session }) {
     const [node, ...more] = args;
     if (!node || more.length > 0) throw usageError('node forget needs one argument, the name of the node');
-    if (!(await endAccess(session, node))) await refuseUnlessFailed(session, node);
+    const hasJoined = await endAccess(session, node);
+    if (!hasJoined) await (isSyncNode(node) ? endSync(session, node) : refuseUnlessFailed(session, node));
     await orExit(forgetNode(session.client, node, () => session.call()));
     session.out.write(`forgot ${node}\n`);
     const { instances } = await readRegistry(session);
@@ -47,6 +51,14 @@ export const nodeForget = defineVerb({
     return 0;
   },
 });
+
+/** A sync that still ran would register everything again. */
+async function endSync(session: Session, node: string): Promise<void> {
+  const sync = (await readSyncs(session, await recordedLeases(session))).find((each) => each.node === node);
+  if (sync === undefined) throw new ExitError(exitCodes.error, `no sync "${node}" has instances`);
+  if (sync.leader !== undefined) throw new ExitError(exitCodes.error, `${node} is running; stop all its copies first`);
+  await orExit(endLeases(session.client, node, () => session.call()));
+}
 
 async function refuseUnlessFailed(session: Session, node: string): Promise<void> {
   const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);

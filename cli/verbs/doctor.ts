@@ -45,6 +45,7 @@ import {
   unreadableFindings,
 } from '../doctor/registry-findings.ts';
 import { siteFindings } from '../doctor/site-findings.ts';
+import { syncFindings } from '../doctor/sync-findings.ts';
 import {
   backupFindings,
   type MemberReport,
@@ -58,6 +59,7 @@ import { readNodes, recordedLeases, recordedNodes } from '../service/node-read.t
 import { probePorts } from '../service/port-probes.ts';
 import { type ListedInstance, readRegistry } from '../service/registry-read.ts';
 import { judgedServices } from '../service/service-rows.ts';
+import { readSyncs } from '../service/sync-read.ts';
 import type { Session } from '../session.ts';
 import type { MachineAdvice } from '../settings-hint.ts';
 import { defineVerb, textFlag } from '../verb.ts';
@@ -216,6 +218,7 @@ async function registryFindings(
       ...(await lossFindings(session, instances)),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
+      ...syncFindings(await readSyncs(session, leases), all),
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),

@@ -1,7 +1,7 @@
 // The manual page rollcall(1), from the tables that also make the help texts.
 
 import { devSummary, runSummary } from '../../bin/help.ts';
-import { roleNames, roles } from '../../bin/roles.ts';
+import { roleNames, roles, syncNames } from '../../bin/roles.ts';
 import { verbSummaries } from '../../cli/main.ts';
 import { productVersion } from '../../common/version.ts';
 
@@ -12,7 +12,7 @@ interface Item {
 
 export function manualPage(): string {
   const commands = [
-    ...roleNames.map((name) => ({ name, summary: roles[name].summary })),
+    ...[...roleNames, ...syncNames].map((name) => ({ name, summary: roles[name].summary })),
     { name: 'dev', summary: devSummary },
     { name: 'run', summary: runSummary },
   ];

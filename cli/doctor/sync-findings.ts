@@ -1,0 +1,27 @@
+// What is wrong with the syncs: no copy runs, the source cannot be read, or something in it is not
+// synced as its owner has asked. Pure.
+
+import { formatDuration } from '../../common/config/units.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import type { ListedSync } from '../service/sync-read.ts';
+import { type Finding, ok, problem, warning } from './finding.ts';
+
+export function syncFindings(syncs: readonly ListedSync[], instances: readonly Instance[]): Finding[] {
+  return syncs.flatMap(({ leader, leftSeconds, node, status }) => {
+    const count = instances.filter((instance) => instance.node === node).length;
+    if (leader === undefined) {
+      const end = leftSeconds === undefined ? '' : `, and leave in ${formatDuration(Math.max(0, leftSeconds) * 1000)}`;
+      const advice = `start it again; if its source is gone for good: rollcall node forget ${node}`;
+      return problem('sync', `no copy of ${node} runs; its instances (${count}) are not updated${end}`, advice);
+    }
+    const { problemCount = 0, problems = [], trouble } = status ?? {};
+    const more = problemCount > problems.length ? [`${problemCount - problems.length} more problems`] : [];
+    return [
+      trouble === undefined
+        ? ok('sync', `${node} runs on ${leader}; instances: ${count}`)
+        : problem('sync', `${node}: ${trouble}`, `its instances stay as they are; see the log of ${leader}`),
+      ...problems.map((text) => warning('sync', `${node}: ${text}`, 'correct that; other services are not affected')),
+      ...more.map((text) => warning('sync', `${node}: ${text}`, `see the log of ${leader}`)),
+    ];
+  });
+}

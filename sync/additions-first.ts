@@ -1,0 +1,44 @@
+// The order of a sync's writes. One change of a source may add an instance and take away the last
+// other one. So a pass first writes the instances that serve, and only then drains and deletes the
+// others, except in a service in which such a write has failed.
+
+import { isDenied } from '../common/client/is-denied.ts';
+import { runBounded } from '../common/runtime/run-bounded.ts';
+import { labelOfService } from '../registry/model/dns-label.ts';
+import { parseKey } from '../registry/model/key-layout.ts';
+import { type CallOrder, callsRunningMax } from '../registry/publish/call-order.ts';
+import type { SyncedRecord } from './synced-records.ts';
+
+export interface WriteCounters {
+  /** Instances that were put or deleted. */
+  writes: number;
+  failures: number;
+}
+
+/** A service that the user may not write fails no pass, so it delays no other. Each audit tries it again. */
+export function additionsFirst(counters: WriteCounters): CallOrder {
+  return async (calls) => {
+    const failed = new Set<string>();
+    const task = (key: string, write: () => Promise<void>) => async (): Promise<void> => {
+      const parsed = parseKey(key);
+      const subject = parsed.kind === 'instance' ? labelOfService(parsed.service) : key;
+      if (failed.has(subject)) return;
+      try {
+        await write();
+        if (parsed.kind === 'instance') counters.writes++;
+      } catch (error) {
+        failed.add(subject);
+        if (parsed.kind === 'instance' && isDenied((error as Error).cause)) return;
+        counters.failures++;
+        throw error;
+      }
+    };
+    const additions: (() => Promise<void>)[] = [];
+    const others = calls.deletes.map((key) => task(key, () => calls.delete(key)));
+    for (const [key, record] of calls.puts) {
+      const { isServing = true } = record as Partial<SyncedRecord>;
+      (isServing ? additions : others).push(task(key, () => calls.put(key, record)));
+    }
+    await runBounded(additions, callsRunningMax).finally(() => runBounded(others, callsRunningMax));
+  };
+}

@@ -1,0 +1,51 @@
+// Reads what the last elected copy has left in the cluster: its lease, and the records under it.
+
+import type { Service } from '../common/api/generated/service.ts';
+import { parseSyncStatus, type SyncStatus, syncHolder, syncStatusKey } from '../registry/model/sync-records.ts';
+import { heldLeases } from '../registry/publish/held-leases.ts';
+import type { Publication } from '../registry/publish/reconcile.ts';
+import { keysOfLease, readKeys } from '../registry/publish/record-calls.ts';
+import type { Inheritance } from '../registry/publish/registrar-options.ts';
+import { recordOf, type SyncedRecord, storedInstance } from './synced-records.ts';
+
+/** The values of so many keys are in memory at a time, beside their texts. */
+const keysAtOnce = 1_000;
+
+export interface SyncInheritance extends Inheritance {
+  /** Leases with another TTL, or from an interrupted change of it. Their records move to the current one. */
+  readonly retired: readonly bigint[];
+  readonly byOrigin: ReadonlyMap<string, ReadonlyMap<string, SyncedRecord>>;
+  readonly services: ReadonlySet<string>;
+  readonly status: SyncStatus | undefined;
+}
+
+/** Rejects unless everything was read. */
+export async function readInheritance(
+  service: Service,
+  { node, ttlSeconds }: { readonly node: string; readonly ttlSeconds: number },
+): Promise<SyncInheritance> {
+  const { leases } = await heldLeases(service, { node, holder: syncHolder });
+  const publications = new Map<string, Publication>();
+  const byOrigin = new Map<string, Map<string, SyncedRecord>>();
+  const services = new Set<string>();
+  let status: SyncStatus | undefined;
+  for (const lease of leases) {
+    const keys = await keysOfLease(service, lease.leaseId);
+    for (let start = 0; start < keys.length; start += keysAtOnce) {
+      for (const [key, stored] of await readKeys(service, keys.slice(start, start + keysAtOnce))) {
+        if (key === syncStatusKey(node)) status = parseSyncStatus(stored.value);
+        const value = stored.value.toString();
+        const instance = storedInstance(key, value);
+        if (instance === undefined) continue;
+        const { leaseId, modRevision } = stored;
+        publications.set(key, { kind: 'held', value, essence: value, leaseId, modRevision, putAtMs: 0 });
+        services.add(instance.service);
+        const { origin = '' } = instance;
+        byOrigin.set(origin, (byOrigin.get(origin) ?? new Map()).set(key, recordOf(instance, value)));
+      }
+    }
+  }
+  const leaseId = leases.findLast(({ record }) => record.ttlSeconds === ttlSeconds)?.leaseId;
+  const retired = leases.map((lease) => lease.leaseId).filter((id) => id !== leaseId);
+  return { leaseId, retired, publications, byOrigin, services, status };
+}

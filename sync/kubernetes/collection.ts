@@ -1,0 +1,185 @@
+// A copy of all objects of one kind: a complete list, and then a watch. After any failure it lists again,
+// and until that list is complete, it keeps what it had.
+
+import { createBackoff } from '../../common/client/backoff.ts';
+import { type KubernetesApi, KubernetesError } from '../../common/kubernetes/api-client.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Metadata, Resource } from './objects.ts';
+
+const pageObjects = 100;
+const objectsMax = 200_000;
+/** Watches are short, because only the end of one shows that it was still alive, and still allowed. */
+const watchSecondsMin = 30;
+const watchLeewayMs = 10_000;
+/** A watch that ends sooner has failed, whatever it says. */
+const watchLastsMs = 1_000;
+const pauses = { minMs: 200, maxMs: 5_000 } as const;
+
+export interface CollectionOptions<T> extends RoleEnvironment {
+  readonly api: KubernetesApi;
+  readonly resource: Resource<T>;
+  /** Undefined for the whole cluster. */
+  readonly namespace?: string | undefined;
+  readonly signal: AbortSignal;
+  /** Runs before each list and each watch, which fail if it rejects. */
+  readonly verify: () => Promise<void>;
+  /** Called with the groups in which something has changed, and with undefined if that may be any. */
+  readonly onChange: (groups: readonly string[] | undefined) => void;
+  readonly onTrouble: () => void;
+}
+
+interface Page {
+  readonly metadata?: { readonly resourceVersion?: string; readonly continue?: string };
+  readonly items?: readonly { readonly metadata: Metadata }[] | null;
+}
+
+interface WatchEvent {
+  readonly type: string;
+  readonly object: { readonly metadata: Metadata; readonly code?: number; readonly message?: string };
+}
+
+/** The path of the objects, with a query to which more can be appended. */
+export function pathOf({ api, labelSelector = '', plural }: Resource<unknown>, namespace: string | undefined): string {
+  const scope = namespace === undefined ? '' : `/namespaces/${namespace}`;
+  return `${api}${scope}/${plural}?labelSelector=${encodeURIComponent(labelSelector)}`;
+}
+
+export class Collection<T> {
+  /** Why the copy may be old. */
+  trouble: string | undefined;
+  /** The trouble is that the user may not read these objects. */
+  isDenied = false;
+  readonly #options: CollectionOptions<T>;
+  readonly #path: string;
+  #objects: Objects<T> | undefined;
+
+  constructor(options: CollectionOptions<T>) {
+    this.#options = options;
+    this.#path = pathOf(options.resource, options.namespace);
+    void this.#follow();
+  }
+
+  get isListed(): boolean {
+    return this.#objects !== undefined;
+  }
+
+  groups(): Iterable<string> {
+    return this.#objects?.byGroup.keys() ?? [];
+  }
+
+  of(group: string): readonly T[] {
+    return [...(this.#objects?.byGroup.get(group)?.values() ?? [])];
+  }
+
+  async #follow(): Promise<void> {
+    const { clock, log, random, resource, signal } = this.#options;
+    const backoff = createBackoff({ ...pauses, random });
+    while (!signal.aborted) {
+      try {
+        for (let version = await this.#list(); ; backoff.reset()) version = await this.#watch(version);
+      } catch (error) {
+        if (signal.aborted) return;
+        const hasExpired = error instanceof KubernetesError && error.code === 410 && backoff.failures < 3;
+        if (hasExpired) log.info(`the watch of ${resource.plural} has expired; listing them again`);
+        else this.#report(error);
+        await new Promise<void>((resolve) => clock.after(backoff.nextMs(), resolve));
+      }
+    }
+  }
+
+  /** Resolves with the version of the list. Without a version in the request, it is the newest. */
+  async #list(): Promise<string> {
+    const { api, onChange, resource, signal, verify } = this.#options;
+    await verify();
+    const objects = new Objects(resource);
+    for (let next = ''; ; ) {
+      const path = `${this.#path}&limit=${pageObjects}&continue=${encodeURIComponent(next)}`;
+      const { items, metadata } = Object(await api.get(path, signal)) as Page;
+      if (items === undefined || !metadata?.resourceVersion) throw new Error('the answer is not a list');
+      for (const object of items ?? []) objects.set(object);
+      next = metadata.continue ?? '';
+      if (next !== '') continue;
+      signal.throwIfAborted();
+      this.#objects = objects;
+      onChange(undefined);
+      return metadata.resourceVersion;
+    }
+  }
+
+  /** Resolves with the version that it has reached. */
+  async #watch(from: string): Promise<string> {
+    const { api, clock, onChange, random, signal, verify } = this.#options;
+    await verify();
+    const seconds = watchSecondsMin + random.below(watchSecondsMin / 2);
+    const query = `watch=1&allowWatchBookmarks=true&timeoutSeconds=${seconds}&resourceVersion=${encodeURIComponent(from)}`;
+    const beganMs = clock.monotonicMs();
+    let version = from;
+    await api.watch(`${this.#path}&${query}`, {
+      signal,
+      timeoutMs: seconds * 1000 + watchLeewayMs,
+      onOpen: () => this.#report(undefined),
+      onEvent: (event) => {
+        const { object, type } = event as WatchEvent;
+        if (type === 'ERROR') throw new KubernetesError(object.code ?? 500, object.message ?? 'the watch has failed');
+        version = object.metadata.resourceVersion ?? version;
+        if (type === 'BOOKMARK') return;
+        const groups = type === 'DELETED' ? this.#objects!.delete(object) : this.#objects!.set(object);
+        if (groups.length > 0) onChange(groups);
+      },
+    });
+    if (clock.monotonicMs() - beganMs < watchLastsMs) throw new Error('the watch has ended at once');
+    return version;
+  }
+
+  #report(error: unknown): void {
+    const { onChange, onTrouble, resource } = this.#options;
+    const trouble =
+      error === undefined ? error : `cannot read the ${resource.plural} of Kubernetes: ${messageOf(error)}`;
+    if (trouble === this.trouble) return;
+    const wasDenied = this.isDenied;
+    this.trouble = trouble;
+    this.isDenied = error instanceof KubernetesError && error.code === 403;
+    onTrouble();
+    if (this.isDenied !== wasDenied) onChange(undefined);
+  }
+}
+
+/** The reduced objects. Both changes return the groups that they have changed. */
+class Objects<T> {
+  /** Within a group by `namespace/name`. */
+  readonly byGroup = new Map<string, Map<string, T>>();
+  /** A slice can be moved to another Service. */
+  readonly #groupOf = new Map<string, string>();
+  readonly #resource: Resource<T>;
+
+  constructor(resource: Resource<T>) {
+    this.#resource = resource;
+  }
+
+  set(object: { readonly metadata: Metadata }): readonly string[] {
+    const [id, group] = [idOf(object), this.#resource.groupOf(object.metadata)];
+    const reduced = this.#resource.reduce(object as never);
+    if (JSON.stringify(this.byGroup.get(group)?.get(id)) === JSON.stringify(reduced)) return [];
+    const former = this.delete(object);
+    if (this.#groupOf.size >= objectsMax) throw new Error(`there are more than ${objectsMax}`);
+    this.#groupOf.set(id, group);
+    this.byGroup.set(group, (this.byGroup.get(group) ?? new Map<string, T>()).set(id, reduced));
+    return [...former, group];
+  }
+
+  delete(object: { readonly metadata: Metadata }): readonly string[] {
+    const id = idOf(object);
+    const group = this.#groupOf.get(id);
+    if (group === undefined) return [];
+    this.#groupOf.delete(id);
+    const members = this.byGroup.get(group)!;
+    members.delete(id);
+    if (members.size === 0) this.byGroup.delete(group);
+    return [group];
+  }
+}
+
+function idOf({ metadata: { name, namespace = '' } }: { readonly metadata: Metadata }): string {
+  return `${namespace}/${name}`;
+}

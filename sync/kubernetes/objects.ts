@@ -1,0 +1,205 @@
+// The parts of Kubernetes' objects that the sync uses. Pure. Only these are kept in memory, and a change
+// of anything else is no change.
+
+import { isOwnAnnotation } from './annotations.ts';
+
+/** A kind of object, and how to reduce one. */
+export interface Resource<T> {
+  /** Without the namespace: `/api/v1`. */
+  readonly api: string;
+  readonly plural: string;
+  readonly labelSelector?: string;
+  /** Objects of one group are looked up together. */
+  groupOf(metadata: Metadata): string;
+  reduce(object: never): T;
+}
+
+export interface Metadata {
+  readonly name: string;
+  readonly namespace?: string;
+  readonly resourceVersion?: string;
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly annotations?: Readonly<Record<string, string>>;
+}
+
+export type Annotations = Readonly<Record<string, string>>;
+
+export interface ServicePort {
+  /** Empty if the Service has only one port. */
+  readonly name: string;
+  readonly port: number;
+  readonly nodePort: number | undefined;
+  /** As `Instance.protocol`. */
+  readonly protocol: string;
+}
+
+export interface KubeService {
+  readonly name: string;
+  readonly namespace: string;
+  readonly type: string;
+  readonly annotations: Annotations;
+  readonly ports: readonly ServicePort[];
+  readonly externalIps: readonly string[];
+  /** Addresses or host names. */
+  readonly loadBalancers: readonly string[];
+  readonly hasSelector: boolean;
+  /** `IPv4` or `IPv6`. */
+  readonly firstFamily: string | undefined;
+}
+
+/** The best comes first. */
+export const readiness = ['ready', 'not ready', 'terminating'] as const;
+export type Readiness = (typeof readiness)[number];
+
+export interface Endpoint {
+  readonly address: string;
+  readonly readiness: Readiness;
+  /** The kind and name of the object behind it, which is nearly always a pod. */
+  readonly kind: string | undefined;
+  readonly name: string | undefined;
+  readonly node: string | undefined;
+  readonly zone: string | undefined;
+}
+
+export interface Slice {
+  /** `IPv4`, `IPv6` or `FQDN`. */
+  readonly family: string;
+  /** The ports of its endpoints, by the names of those of the Service. */
+  readonly ports: readonly { readonly name: string; readonly port: number }[];
+  readonly endpoints: readonly Endpoint[];
+}
+
+export interface KubeNode {
+  readonly internal: readonly string[];
+  readonly external: readonly string[];
+  readonly zone: string | undefined;
+}
+
+interface RawPort {
+  readonly name?: string;
+  readonly port?: number;
+  readonly nodePort?: number;
+  readonly protocol?: string;
+  readonly appProtocol?: string;
+}
+
+interface RawService {
+  readonly metadata: Metadata;
+  readonly spec?: {
+    readonly type?: string;
+    readonly ports?: readonly RawPort[];
+    readonly externalIPs?: readonly string[];
+    readonly selector?: object;
+    readonly ipFamilies?: readonly string[];
+  };
+  readonly status?: {
+    readonly loadBalancer?: { readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string }[] };
+  };
+}
+
+interface RawEndpoint {
+  readonly addresses: readonly string[];
+  readonly conditions?: { readonly ready?: boolean; readonly terminating?: boolean };
+  readonly targetRef?: { readonly kind?: string; readonly name?: string };
+  readonly nodeName?: string;
+  readonly zone?: string;
+}
+
+interface RawSlice {
+  readonly addressType: string;
+  readonly ports?: readonly RawPort[] | null;
+  readonly endpoints?: readonly RawEndpoint[] | null;
+}
+
+interface RawNode {
+  readonly metadata: Metadata;
+  readonly status?: { readonly addresses?: readonly { readonly type: string; readonly address: string }[] };
+}
+
+const originPrefix = 'Kubernetes Service ';
+const serviceLabel = 'kubernetes.io/service-name';
+
+function originOf(namespace = '', name = ''): string {
+  return `${originPrefix}${namespace}/${name}`;
+}
+
+export function namespaceOf(origin: string): string {
+  return origin.slice(originPrefix.length, origin.indexOf('/'));
+}
+
+export const services: Resource<KubeService> = {
+  api: '/api/v1',
+  plural: 'services',
+  groupOf: ({ name, namespace }) => originOf(namespace, name),
+  reduce: ({ metadata, spec = {}, status }: RawService) => ({
+    name: metadata.name,
+    namespace: metadata.namespace ?? '',
+    type: spec.type ?? 'ClusterIP',
+    annotations: ownAnnotations(metadata),
+    ports: (spec.ports ?? []).filter(isUsable).map((raw) => ({
+      name: raw.name ?? '',
+      port: raw.port,
+      nodePort: raw.nodePort,
+      protocol: protocolOf(raw),
+    })),
+    externalIps: spec.externalIPs ?? [],
+    loadBalancers: (status?.loadBalancer?.ingress ?? []).flatMap(({ hostname, ip }) => ip || hostname || []),
+    hasSelector: Object.keys(spec.selector ?? {}).length > 0,
+    firstFamily: spec.ipFamilies?.[0],
+  }),
+};
+
+export const slices: Resource<Slice> = {
+  api: '/apis/discovery.k8s.io/v1',
+  plural: 'endpointslices',
+  labelSelector: serviceLabel,
+  groupOf: ({ labels, namespace }) => originOf(namespace, labels?.[serviceLabel]),
+  reduce: ({ addressType, endpoints, ports }: RawSlice) => ({
+    family: addressType,
+    ports: (ports ?? []).filter(isUsable).map(({ name = '', port }) => ({ name, port })),
+    // Further addresses of an endpoint have no meaning, and kube-proxy ignores them too.
+    endpoints: (endpoints ?? []).map(({ addresses, conditions, nodeName, targetRef, zone }) => ({
+      address: addresses[0] ?? '',
+      readiness: conditions?.terminating ? 'terminating' : conditions?.ready === false ? 'not ready' : 'ready',
+      kind: targetRef?.kind,
+      name: targetRef?.name,
+      node: nodeName,
+      zone,
+    })),
+  }),
+};
+
+export const nodes: Resource<KubeNode> = {
+  api: '/api/v1',
+  plural: 'nodes',
+  groupOf: ({ name }) => name,
+  reduce({ metadata, status }: RawNode) {
+    const ofType = (wanted: string): string[] =>
+      (status?.addresses ?? []).flatMap(({ address, type }) => (type === wanted ? address : []));
+    const zone = metadata.labels?.['topology.kubernetes.io/zone'];
+    return { internal: ofType('InternalIP'), external: ofType('ExternalIP'), zone };
+  },
+};
+
+export const namespaces: Resource<Annotations> = {
+  api: '/api/v1',
+  plural: 'namespaces',
+  groupOf: ({ name }) => name,
+  reduce: ({ metadata }: { readonly metadata: Metadata }) => ownAnnotations(metadata),
+};
+
+function ownAnnotations({ annotations = {} }: Metadata): Annotations {
+  return Object.fromEntries(Object.entries(annotations).filter(([key]) => isOwnAnnotation(key)));
+}
+
+/** The registry would take SCTP for TCP. */
+function isUsable(raw: RawPort): raw is RawPort & { readonly port: number } {
+  return raw.protocol !== 'SCTP' && typeof raw.port === 'number';
+}
+
+/** `kubernetes.io/h2c` gives `h2c`. */
+function protocolOf({ appProtocol = '', protocol }: RawPort): string {
+  if (protocol === 'UDP') return 'udp';
+  const name = appProtocol.replace(/^kubernetes\.io\//, '').toLowerCase();
+  return /^[a-z][a-z0-9]{0,14}$/.test(name) && name !== 'udp' ? name : 'tcp';
+}

@@ -1,0 +1,212 @@
+// The work of the elected copy: it follows the source, and hands the records of each origin that has
+// changed to the registrar. It continues the lease of the last copy, so a takeover writes no instance.
+
+import type { Service } from '../common/api/generated/service.ts';
+import type { Logger } from '../common/log.ts';
+import type { RoleEnvironment } from '../common/runtime/role.ts';
+import { parseKey } from '../registry/model/key-layout.ts';
+import { formatSyncStatus, syncHolder, syncStatusKey } from '../registry/model/sync-records.ts';
+import type { DesiredRecord } from '../registry/publish/desired-record.ts';
+import { Registrar } from '../registry/publish/registrar.ts';
+import { noLeaseJournal } from '../registry/publish/retired-leases.ts';
+import { additionsFirst, type WriteCounters } from './additions-first.ts';
+import type { SyncInheritance } from './inheritance.ts';
+import { OpenProblems } from './open-problems.ts';
+import type { Feed, Source } from './source.ts';
+import { WantedOrigins } from './wanted-origins.ts';
+
+/** The lease is renewed every 20 s, and the keys are audited once a minute, however long it lasts. */
+const attentionSecondsMax = 60;
+/** More would delay the renewal of the election's lease. */
+const instancesPerTurn = 2_000;
+/** Subjects of problems that are no origins. */
+const ofSource = '\0source';
+const ofRights = '\0rights';
+
+export interface PublisherOptions extends RoleEnvironment {
+  /** It refuses writes after the term. */
+  readonly service: Service;
+  readonly source: Source;
+  readonly node: string;
+  readonly keepForSeconds: number;
+  /** The revision of the election. */
+  readonly term: number;
+  readonly inherited: SyncInheritance;
+  readonly counters: WriteCounters;
+  /** Asks for the right to write these services, where that is possible. Never rejects. */
+  readonly prepareRights: (services: Iterable<string>) => Promise<void>;
+  /** Called with what identifies the source, before anything from it is published. */
+  readonly onIdentity: (identity: string | undefined) => void;
+  /** `trouble` may have changed. */
+  readonly onState: () => void;
+}
+
+export class Publisher {
+  readonly #options: Omit<PublisherOptions, 'inherited'>;
+  readonly #wanted: WantedOrigins;
+  readonly #problems: OpenProblems;
+  readonly #registrar: Registrar;
+  readonly #feed: Feed;
+  /** The origins that have to be read again. */
+  readonly #changed = new Set<string>();
+  #identity: string | undefined;
+  #probeFailure: string | undefined;
+  #isDue = false;
+  #phase: 'reading' | 'following' | 'closed' = 'reading';
+
+  constructor({ inherited, ...options }: PublisherOptions) {
+    const { counters, keepForSeconds, log, node, source } = options;
+    const { byOrigin, leaseId, publications, retired, status } = inherited;
+    this.#options = options;
+    this.#identity = status?.source;
+    this.#wanted = new WantedOrigins(node, byOrigin);
+    this.#problems = new OpenProblems(log);
+    this.#registrar = new Registrar({
+      ...options,
+      log: withInfoAsDebug(log),
+      leaseTtlSeconds: keepForSeconds,
+      attentionSeconds: Math.min(keepForSeconds, attentionSecondsMax),
+      // A hold tests only the port, and the addresses of pods soon belong to others.
+      holder: { node, name: syncHolder, dropExpired: true },
+      inherited: { leaseId, publications },
+      journal: { ...noLeaseJournal, last: { clusterId: 0n, leaseIds: retired } },
+      order: additionsFirst(counters),
+      onDenied: (keys) => this.#denied(keys),
+    });
+    this.#feed = source.follow({
+      changed: (origins) => this.#change(origins),
+      changedAll: () => this.#change([...this.#feed.origins(), ...this.#wanted.origins(), ...this.#troubledOrigins()]),
+      changedState: () => this.#report(),
+      confirm: (identity) => this.#confirm(identity),
+    });
+    this.#registrar.setDesired(new Map([...this.#wanted.records(), this.#status()]));
+  }
+
+  get instanceCount(): number {
+    return this.#wanted.size;
+  }
+
+  get problemCount(): number {
+    return this.#problems.all().length;
+  }
+
+  get trouble(): string | undefined {
+    return this.#feed.trouble ?? this.#probeFailure;
+  }
+
+  /** A watch can be silent for a while before it fails. */
+  probed(failure: string | undefined): void {
+    this.#probeFailure = failure;
+    this.#report();
+  }
+
+  /** Writes what is known, and renews the lease for the next copy. */
+  handOver(timeoutMs: number): Promise<void> {
+    this.#close();
+    return this.#registrar.handOver(timeoutMs);
+  }
+
+  /** Another copy may have been elected. */
+  abandon(): void {
+    this.#close();
+    this.#registrar.abandon();
+  }
+
+  #close(): void {
+    this.#phase = 'closed';
+    this.#feed.close();
+  }
+
+  #confirm(identity: string | undefined): void {
+    this.#options.onIdentity(identity);
+    if (identity === undefined || identity === this.#identity) return;
+    if (this.#identity !== undefined) throw new Error('the registered instances are those of another cluster');
+    this.#identity = identity;
+    this.#report();
+  }
+
+  #troubledOrigins(): readonly string[] {
+    return [...this.#problems.subjects()].filter((subject) => subject !== ofSource && subject !== ofRights);
+  }
+
+  #change(origins: Iterable<string>): void {
+    for (const origin of origins) this.#changed.add(origin);
+    if (this.#isDue) return;
+    this.#isDue = true;
+    this.#options.clock.atTurnEnd(() => this.#publish());
+  }
+
+  #publish(): void {
+    this.#isDue = false;
+    if (this.#phase === 'closed') return;
+    const { clock, node, prepareRights } = this.#options;
+    const all = new Map<string, DesiredRecord | undefined>();
+    const services = new Set<string>();
+    let hasNews = false;
+    let work = 0;
+    for (const origin of this.#changed) {
+      this.#changed.delete(origin);
+      const reading = this.#feed.read(origin, () => this.#wanted.sample(origin));
+      const { changes, problems } = this.#wanted.update(origin, reading, clock.wallMs());
+      const texts = problems.map((text) => `${origin}: ${text}`);
+      hasNews = this.#problems.set(origin, texts) || hasNews;
+      for (const [key, record] of changes) {
+        all.set(key, record);
+        if (record !== undefined) services.add(record.service);
+        else this.#registrar.explainDeletion(key, { by: node, why: `no longer in ${origin}` });
+      }
+      work += 1 + (reading.instances?.length ?? 0);
+      if (work >= instancesPerTurn) break;
+    }
+    void prepareRights(services);
+    if (all.size > 0) this.#registrar.change(all);
+    if (hasNews) this.#report();
+    if (this.#changed.size > 0) this.#change([]);
+    else if (this.#phase === 'reading' && this.#feed.isComplete) void this.#announce();
+  }
+
+  async #announce(): Promise<void> {
+    this.#phase = 'following';
+    await this.#registrar.idle();
+    this.#options.log.info('in sync', { instances: this.#wanted.size, problems: this.problemCount });
+  }
+
+  #denied(keys: readonly string[]): void {
+    const { node } = this.#options;
+    const services = new Set(
+      keys.map((key) => parseKey(key)).flatMap((it) => (it.kind === 'instance' ? it.service : [])),
+    );
+    const texts = Array.from(
+      services,
+      (name) =>
+        `the sync may not register ${name}; to allow it: rollcall auth setup --agent ${node} --services ${name}`,
+    );
+    if (this.#problems.set(ofRights, texts)) this.#report();
+  }
+
+  #report(): void {
+    if (this.#phase === 'closed') return;
+    this.#problems.set(ofSource, this.#feed.problems);
+    this.#registrar.change(new Map([this.#status()]));
+    this.#options.onState();
+  }
+
+  #status(): readonly [string, DesiredRecord] {
+    const { node, term } = this.#options;
+    const problems = this.#problems.all();
+    const status = { term, source: this.#identity, trouble: this.trouble, problems, problemCount: problems.length };
+    const value = formatSyncStatus(status);
+    return [syncStatusKey(node), { value, essence: value }];
+  }
+}
+
+/** The registrar logs every key, and a sync has thousands. */
+function withInfoAsDebug(log: Logger): Logger {
+  return {
+    error: (message, fields) => log.error(message, fields),
+    warn: (message, fields) => log.warn(message, fields),
+    info: (message, fields) => log.debug(message, fields),
+    debug: (message, fields) => log.debug(message, fields),
+    child: (fields) => withInfoAsDebug(log.child(fields)),
+  };
+}

@@ -1,0 +1,48 @@
+// What a source tells the publisher: which instances should exist, for each origin by itself. An origin
+// is the unit in which the other system changes, such as one Service of Kubernetes.
+
+import type { Instance } from '../registry/model/instance.ts';
+
+/** The publisher adds the rest. */
+export type SourceInstance = Omit<Instance, 'slot' | 'node' | 'origin' | 'since'>;
+
+export interface Reading {
+  /** All of them: the others of this origin are deregistered. Undefined leaves them as they are. */
+  readonly instances: readonly SourceInstance[] | undefined;
+  /** What the owner of the origin should correct. The texts stay the same for as long as their causes. */
+  readonly problems: readonly string[];
+}
+
+/** The source does not know, for instance because it has no complete list yet. */
+export const unknown: Reading = { instances: undefined, problems: [] };
+
+export interface FeedListener {
+  /** These origins may read differently now. */
+  changed(origins: Iterable<string>): void;
+  /** So may all, including those of which only the registry knows. */
+  changedAll(): void;
+  /** `trouble` or `problems` may have changed. */
+  changedState(): void;
+  /** Called before a list is believed, with what `probe` resolves with. Throws if that is another system. */
+  confirm(identity: string | undefined): void;
+}
+
+/** A source that is being followed. It retries by itself, and keeps its last complete state meanwhile. */
+export interface Feed {
+  /** Whether every origin has been read once. */
+  readonly isComplete: boolean;
+  /** Why changes do not arrive. */
+  readonly trouble: string | undefined;
+  /** Problems that belong to no origin. */
+  readonly problems: readonly string[];
+  origins(): Iterable<string>;
+  /** `registered` returns one of the origin's instances in the registry, if there is one. */
+  read(origin: string, registered: () => Instance | undefined): Reading;
+  close(): void;
+}
+
+export interface Source {
+  /** Rejects with the reason why it cannot be read. Resolves with a text that identifies the system, if it has one. */
+  probe(signal: AbortSignal): Promise<string | undefined>;
+  follow(listener: FeedListener): Feed;
+}

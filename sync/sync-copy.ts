@@ -1,0 +1,212 @@
+// One running copy of a sync. It takes part in the election, and publishes while it is elected. Every
+// copy probes the source, so that a standby shows wrong credentials before it is needed, and can replace
+// a leader that is cut off. A copy that reads another system than the registered instances came from
+// stays out.
+
+import { DeleteRangeRequest, RequestOp, TxnRequest } from '../common/api/generated/messages.ts';
+import type { Service } from '../common/api/generated/service.ts';
+import { backoffMs } from '../common/client/backoff.ts';
+import { outgoingCall } from '../common/client/outgoing-call.ts';
+import type { Timer } from '../common/runtime/clock.ts';
+import { messageOf } from '../common/runtime/error-text.ts';
+import { Election, type Term } from '../registry/keeper/election.ts';
+import { syncLeaderKey } from '../registry/model/sync-records.ts';
+import type { WriteCounters } from './additions-first.ts';
+import { fenced } from './fenced-service.ts';
+import { readInheritance } from './inheritance.ts';
+import { Publisher, type PublisherOptions } from './publisher.ts';
+import { SyncKeys } from './sync-keys.ts';
+
+/** After a crash, changes wait this long for the next copy. The answers stay meanwhile. */
+const electionTtlSeconds = 5;
+const probeEveryMs = 10_000;
+/** Two copies that both pass the probe and both fail later do not replace each other more often. */
+const replaceEveryMs = 300_000;
+const handOverMs = 4_000;
+const callTimeoutMs = 5_000;
+const inheritPauses = { minMs: 200, maxMs: 10_000 } as const;
+
+export interface SyncCopyOptions
+  extends Omit<PublisherOptions, 'term' | 'inherited' | 'counters' | 'onIdentity' | 'onState'> {
+  /** For operators: the name of its pod or machine. */
+  readonly name: string;
+}
+
+export class SyncCopy {
+  readonly counters: WriteCounters = { writes: 0, failures: 0 };
+  readonly #options: SyncCopyOptions;
+  readonly #keys: SyncKeys;
+  readonly #stopping = new AbortController();
+  /** Undefined while this copy is no candidate. */
+  #election: Election | undefined;
+  #term: Term | undefined;
+  #publisher: Publisher | undefined;
+  /** What identifies the source that this copy reads. */
+  #identity: string | undefined;
+  #probe: { readonly failure?: string } | undefined;
+  #probeTimer: Timer | undefined;
+  /** The term of the leader that was in trouble at the last probe that passed. */
+  #troubledTerm: number | undefined;
+  #replacedAtMs = Number.NEGATIVE_INFINITY;
+  #isTroubleLogged = false;
+
+  constructor(options: SyncCopyOptions) {
+    this.#options = options;
+    this.#keys = new SyncKeys({ ...options, onChange: () => this.#decide() });
+    void this.#probeSource();
+  }
+
+  /** Undefined unless this copy is elected, and has read what is registered. */
+  get publisher(): Publisher | undefined {
+    return this.#publisher;
+  }
+
+  /** Why this copy cannot use its source. */
+  get sourceTrouble(): string | undefined {
+    return this.#mismatch ?? this.#publisher?.trouble ?? this.#probe?.failure;
+  }
+
+  /** Undefined if this copy publishes, or could. */
+  get notReady(): string | undefined {
+    const starting = this.#probe === undefined ? 'the source has not answered yet' : undefined;
+    const isDenied = this.#election?.isCandidate === false;
+    return this.sourceTrouble ?? this.#keys.trouble ?? (isDenied ? 'its user may not write' : starting);
+  }
+
+  /** The instances stay for the next copy. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#probeTimer?.cancel();
+    this.#keys.close();
+    await this.#publisher?.handOver(handOverMs);
+    await this.#election?.close();
+  }
+
+  get #mismatch(): string | undefined {
+    const registered = this.#keys.status?.source;
+    if (registered === undefined || this.#identity === undefined || registered === this.#identity) return undefined;
+    return (
+      `the instances of ${this.#options.node} come from another cluster. Choose another --cluster-name, or, if that ` +
+      `cluster is gone, run "rollcall node forget ${this.#options.node}"`
+    );
+  }
+
+  #decide(): void {
+    const { revision, term } = this.#keys;
+    if (this.#stopping.signal.aborted || revision === 0) return;
+    if (this.#mismatch === undefined) {
+      this.#election ??= this.#campaign();
+      this.#election.see(term !== undefined);
+      const own = this.#term?.revision;
+      if (own !== undefined && revision >= own && term !== own) this.#election.stepDown();
+    } else {
+      void this.#election?.close();
+      this.#election = undefined;
+    }
+    this.#logTrouble();
+  }
+
+  #campaign(): Election {
+    const { node } = this.#options;
+    const election = new Election({
+      ...this.#options,
+      office: {
+        key: syncLeaderKey(node),
+        title: `the leader of ${node}`,
+        leaseTtlSeconds: electionTtlSeconds,
+        vacancyWarning: `nothing is synced, because this user may not write; "rollcall auth setup --agent ${node}" makes one`,
+      },
+      onElected: (term) => {
+        this.#term = term;
+        void this.#lead(term);
+      },
+      onLost: () => {
+        this.#publisher?.abandon();
+        [this.#term, this.#publisher] = [undefined, undefined];
+      },
+    });
+    election.start();
+    return election;
+  }
+
+  async #lead(term: Term, failures = 0): Promise<void> {
+    const { clock, keepForSeconds, log, node, prepareRights, random } = this.#options;
+    const isOver = (): boolean => term.isOver || this.#stopping.signal.aborted;
+    if (isOver()) return;
+    const service = this.#asLeader(term.revision);
+    const inherited = await readInheritance(service, { node, ttlSeconds: keepForSeconds }).catch((error: unknown) => {
+      if (failures === 0) log.warn('cannot read the registered instances; retrying', { error: messageOf(error) });
+      clock.after(backoffMs(failures, { ...inheritPauses, random }), () => void this.#lead(term, failures + 1));
+    });
+    if (inherited === undefined) return;
+    // A lease can only be renewed by a user who may write all its keys.
+    await prepareRights(inherited.services);
+    if (isOver()) return;
+    this.#publisher = new Publisher({
+      ...this.#options,
+      service,
+      inherited,
+      term: term.revision,
+      counters: this.counters,
+      onIdentity: (identity) => this.#identify(identity),
+      onState: () => this.#logTrouble(),
+    });
+  }
+
+  #asLeader(revision: number): Service {
+    return fenced(this.#options.service, { key: syncLeaderKey(this.#options.node), revision });
+  }
+
+  #identify(identity: string | undefined): void {
+    this.#identity = identity ?? this.#identity;
+    this.#decide();
+  }
+
+  async #probeSource(): Promise<void> {
+    const { clock, source } = this.#options;
+    const { signal } = this.#stopping;
+    const { failure, identity } = await source.probe(signal).then(
+      (found) => ({ identity: found, failure: undefined }),
+      (error: unknown) => ({ identity: undefined, failure: messageOf(error) }),
+    );
+    if (signal.aborted) return;
+    this.#probe = failure === undefined ? {} : { failure };
+    this.#probeTimer = clock.after(
+      failure === undefined ? probeEveryMs : probeEveryMs / 5,
+      () => void this.#probeSource(),
+    );
+    this.#publisher?.probed(failure);
+    this.#identify(identity);
+    this.#logTrouble();
+    await this.#replaceTroubledLeader();
+  }
+
+  /** One probe is not enough: after an outage of the source, the leader needs a moment too. */
+  async #replaceTroubledLeader(): Promise<void> {
+    const { clock, log, node } = this.#options;
+    const { status, term } = this.#keys;
+    const isBetter = this.#term === undefined && this.notReady === undefined;
+    const before = this.#troubledTerm;
+    this.#troubledTerm = isBetter && status?.trouble !== undefined && status.term === term ? term : undefined;
+    if (before === undefined || before !== this.#troubledTerm) return;
+    if (clock.monotonicMs() < this.#replacedAtMs + replaceEveryMs) return;
+    this.#replacedAtMs = clock.monotonicMs();
+    log.warn('replacing the leader, which cannot read the source', { reason: status?.trouble });
+    const requestDeleteRange = DeleteRangeRequest.create({ key: Buffer.from(syncLeaderKey(node)) });
+    const request = TxnRequest.create({ success: [RequestOp.create({ requestDeleteRange })] });
+    try {
+      await this.#asLeader(before).txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+    } catch (error) {
+      log.warn('cannot replace the leader', { error: messageOf(error) });
+    }
+  }
+
+  #logTrouble(): void {
+    const { log } = this.#options;
+    const reason = this.sourceTrouble;
+    if ((reason !== undefined) === this.#isTroubleLogged) return;
+    this.#isTroubleLogged = reason !== undefined;
+    if (reason === undefined) log.info('the source can be read again');
+    else log.error('cannot use the source; the registered instances stay as they are', { reason });
+  }
+}

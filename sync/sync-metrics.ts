@@ -1,0 +1,30 @@
+// Prometheus metrics of one copy of a sync. All have the label `sync`, so that alerts can tell
+// several syncs apart, and notice one whose copies are all gone.
+
+import type { MetricsRegistry } from '../common/operations/metrics.ts';
+import type { SyncCopy } from './sync-copy.ts';
+
+/** `copy` is undefined until the sync has joined. */
+export function registerSyncMetrics(metrics: MetricsRegistry, name: string, copy: () => SyncCopy | undefined): void {
+  const add = (metric: string, help: string, read: (copy: SyncCopy) => number | boolean | undefined): void =>
+    metrics.readsSeries({
+      name: metric,
+      help,
+      type: metric.endsWith('_total') ? 'counter' : 'gauge',
+      labels: ['sync'],
+      read: () => {
+        const running = copy();
+        return [[[name], Number((running && read(running)) ?? 0)]];
+      },
+    });
+  add('rollcall_sync_is_leader', 'Whether this copy is the one that writes.', (it) => it.publisher !== undefined);
+  add(
+    'rollcall_sync_source_failing',
+    'Whether this copy cannot use its source.',
+    (it) => it.sourceTrouble !== undefined,
+  );
+  add('rollcall_sync_instances', 'Instances that the leader keeps registered.', (it) => it.publisher?.instanceCount);
+  add('rollcall_sync_problems', 'Open problems, such as wrong annotations.', (it) => it.publisher?.problemCount);
+  add('rollcall_sync_writes_total', 'Instances that this copy has put or deleted.', (it) => it.counters.writes);
+  add('rollcall_sync_write_failures_total', 'Writes that failed and were retried.', (it) => it.counters.failures);
+}

@@ -1,0 +1,40 @@
+// The settings that all syncs have, whatever their source.
+
+import { clientOptions } from '../common/config/client-options.ts';
+import { joinOptions } from '../common/config/join-options.ts';
+import { defineOptions, type OptionValues } from '../common/config/option.ts';
+
+const section = 'Sync';
+
+export const syncOptions = defineOptions({
+  'cluster-name': {
+    kind: 'string',
+    default: '',
+    placeholder: 'NAME',
+    section,
+    help: 'name of the source among those of this registry; all copies of one sync have the same (required)',
+  },
+  'keep-for': {
+    kind: 'duration',
+    default: '1h',
+    minMs: 10_000,
+    maxMs: 7 * 86_400_000,
+    section,
+    help: 'how long the instances stay after the last copy has ended',
+  },
+  'listen-metrics-urls': {
+    kind: 'url-list',
+    default: '',
+    section,
+    help: 'http:// addresses for /metrics, /readyz and /livez',
+  },
+  join: {
+    ...joinOptions.join,
+    section: 'Cluster',
+    help: 'join a secure cluster with this token from "rollcall join-token create --sync NAME"',
+  },
+  'join-file': { ...joinOptions['join-file'], section: 'Cluster' },
+  ...clientOptions,
+});
+
+export type SyncValues = OptionValues<typeof syncOptions>;
