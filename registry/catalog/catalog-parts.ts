@@ -12,6 +12,7 @@ export function hasSameDefinition(a: Instance, b: Instance): boolean {
   return (
     a.address === b.address &&
     a.port === b.port &&
+    (a.ports === b.ports || JSON.stringify(a.ports) === JSON.stringify(b.ports)) &&
     a.node === b.node &&
     a.zone === b.zone &&
     a.weight === b.weight &&

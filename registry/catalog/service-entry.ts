@@ -1,9 +1,10 @@
 // One service in the catalog: its instances, and the groups of them that have names of their own
-// (by tag, transport, protocol and id). Each kind of group is indexed on first use and then follows
-// every change.
+// (by tag, transport, protocol, id and named port). Each kind of group is indexed on first use and
+// then follows every change.
 
 import { dnsLabel, instanceLabel, namesBelow } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
+import { portViews } from '../model/named-ports.ts';
 import {
   emptySelection,
   Group,
@@ -37,6 +38,7 @@ export class ServiceEntry implements Versioned {
   #byTransport: GroupIndex | undefined;
   #bySpoken: GroupIndex | undefined;
   #byId: IdIndex | undefined;
+  #byPort: PortIndex | undefined;
 
   constructor(label: string, name: string) {
     this.label = label;
@@ -107,6 +109,15 @@ export class ServiceEntry implements Versioned {
     return found instanceof Group ? versioned(found, own) : partOf(own, [found]);
   }
 
+  /**
+   * The service as the clients of a named port see it: the instances that have this port, with its
+   * number and protocol. Undefined if none has it. `label`: the DNS label of its name.
+   */
+  atPort(label: string): ServiceEntry | undefined {
+    this.#byPort ??= new PortIndex(this);
+    return this.#byPort.get(label);
+  }
+
   #transports(): GroupIndex {
     this.#byTransport ??= new GroupIndex(this.#whole.members(), (instance) => [transportOf(instance)]);
     return this.#byTransport;
@@ -118,6 +129,44 @@ export class ServiceEntry implements Versioned {
     this.#byTransport?.replace(before, after);
     this.#bySpoken?.replace(before, after);
     this.#byId?.replace(before, after);
+    this.#byPort?.replace(before, after);
+  }
+}
+
+/** An entry of its own for each port name, so that all other groups work within a port as well. */
+class PortIndex {
+  readonly #service: ServiceEntry;
+  readonly #entries = new Map<string, ServiceEntry>();
+  /** For each member with named ports: its members in those entries, by the label of the port. */
+  readonly #views = new Map<InstanceEntry, Map<string, InstanceEntry>>();
+
+  constructor(service: ServiceEntry) {
+    this.#service = service;
+    for (const member of service.whole().members()) this.replace(undefined, member);
+  }
+
+  get(label: string): ServiceEntry | undefined {
+    return this.#entries.get(label);
+  }
+
+  replace(before: InstanceEntry | undefined, after: InstanceEntry | undefined): void {
+    const left = before && this.#views.get(before);
+    if (before !== undefined) this.#views.delete(before);
+    if (after?.instance.ports !== undefined) {
+      const views = new Map<string, InstanceEntry>();
+      for (const [label, view] of portViews(after.instance)) {
+        const entry = this.#entries.get(label) ?? new ServiceEntry(this.#service.label, this.#service.name);
+        this.#entries.set(label, entry);
+        views.set(label, entry.put(left?.get(label), view, after));
+        left?.delete(label);
+      }
+      this.#views.set(after, views);
+    }
+    for (const [label, member] of left ?? []) {
+      const entry = this.#entries.get(label)!;
+      entry.delete(member);
+      if (entry.size === 0) this.#entries.delete(label);
+    }
   }
 }
 

@@ -79,7 +79,7 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts
   /** Only if it is in another one (remote-reading.ts). Never stored with it. */
   readonly datacenter?: string;
   /** Where it is within that datacenter, if address and port are those for clients outside. */
-  readonly lanPlace?: { readonly address: string; readonly port: number };
+  readonly lanPlace?: { readonly address: string; readonly port: number } & NamedPorts;
   /** Upper limit for DNS TTLs, from layouts that have one (SkyDNS). */
   readonly ttlSeconds?: number;
 }

@@ -5,6 +5,7 @@ import type { DatacenterRecord } from './datacenter-record.ts';
 import type { Instance } from './instance.ts';
 import { parseAddress } from './instance-value.ts';
 import type { Reading } from './key-layout.ts';
+import { namedPorts } from './named-ports.ts';
 
 export function remoteReading(reading: Reading, datacenter: DatacenterRecord): Reading {
   if (reading.kind === 'instance') return { ...reading, instance: remoteInstance(reading.instance, datacenter) };
@@ -19,12 +20,16 @@ function remoteInstance(instance: Instance, { name, lanAddresses }: DatacenterRe
   const { address, port, taggedAddresses, wanAddress } = instance;
   const tagged = wanOf(taggedAddresses);
   if (lanAddresses || (tagged === undefined && wanAddress === undefined)) return { ...instance, datacenter: name };
+  const wanPort = tagged?.port || port;
+  // A tagged address has one port, so named ports with other numbers keep theirs.
+  const ports = instance.ports?.map((each) => (each.port === port ? { ...each, port: wanPort } : each));
   return {
     ...instance,
     datacenter: name,
     address: validAddress(tagged?.address) ?? wanAddress ?? address,
-    port: tagged?.port || port,
-    lanPlace: { address, port },
+    port: wanPort,
+    ...namedPorts({ ports }),
+    lanPlace: { address, port, ...namedPorts(instance) },
   };
 }
 

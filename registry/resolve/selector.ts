@@ -1,7 +1,7 @@
 // Which instances of a service a client asks for, and which of them the policy for warnings lets it
 // have. Pure.
 
-import { partOf, type Selection } from '../catalog/selection.ts';
+import { emptySelection, partOf, type Selection } from '../catalog/selection.ts';
 import type { ServiceEntry } from '../catalog/service-entry.ts';
 import { dnsLabel } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
@@ -33,6 +33,27 @@ export function byTag(tag: string | undefined): Selector {
 /** `label`: as for `ServiceEntry.byId`. */
 export function byId(label: string): Selector {
   return { key: `id ${label}`, isPinned: true, select: (entry) => entry.byId(label) };
+}
+
+/**
+ * The same among the instances that have the port with this label, which then have its number and
+ * protocol. Without a label, clients get the default port.
+ */
+export function atPort(selector: Selector, label: string | undefined): Selector {
+  if (label === undefined) return selector;
+  return {
+    key: `port ${label} ${selector.key}`,
+    ...(selector.isPinned ? { isPinned: true } : {}),
+    select(entry) {
+      const view = entry.atPort(label);
+      return view === undefined ? emptySelection : selector.select(view);
+    },
+  };
+}
+
+/** The same for a name as a person writes it; undefined or empty for the default port. */
+export function atPortNamed(selector: Selector, name: string | undefined): Selector {
+  return atPort(selector, name ? dnsLabel(name) : undefined);
 }
 
 /** `key` and `tag`: as in `Selector`. */
