@@ -7,6 +7,7 @@ import {
   checkTargetKeys,
   type DefinitionKey,
   httpKeys,
+  portKeys,
   probeKeys,
   serviceKeys,
   tlsKeys,
@@ -14,6 +15,7 @@ import {
 import { fieldsByKind } from '../agent/definitions/read-check.ts';
 import { checkRules, definitionLimits } from '../agent/definitions/service-definition.ts';
 import { checkStatuses, metaPairsMax, tagsMax } from '../registry/model/instance.ts';
+import { namedPortsMax } from '../registry/model/named-ports.ts';
 
 type Schema = Readonly<Record<string, unknown>>;
 
@@ -33,11 +35,23 @@ const list = (items: Schema, maxItems: number): Schema => ({ type: 'array', item
 const threshold = integer(checkRules.threshold.min, checkRules.threshold.max);
 const textOrNothing = { type: ['string', 'null'] };
 
+const portTypes: Record<keyof typeof portKeys, Schema> = {
+  name: text,
+  port: integer(1, 65535),
+  default: flag,
+  protocol: text,
+};
+const namedPort = {
+  ...mapping(portKeys, portTypes, ['name', 'port', 'default', 'protocol']),
+  required: ['name', 'port'],
+};
+
 const serviceTypes: Record<keyof typeof serviceKeys, Schema> = {
   service: text,
   id: text,
   address: text,
   port: integer(1, 65535),
+  ports: list(namedPort, namedPortsMax),
   protocol: text,
   tags: list(text, tagsMax),
   meta: { type: 'object', additionalProperties: textOrNothing, maxProperties: metaPairsMax },

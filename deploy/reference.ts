@@ -10,6 +10,7 @@ import {
   checkTargetKeys,
   type DefinitionKey,
   httpKeys,
+  portKeys,
   probeKeys,
   serviceKeys,
   tlsKeys,
@@ -35,6 +36,7 @@ export async function referencePages(): Promise<GeneratedFile[]> {
   }
   const keys = new Map([
     ['service keys', keyTable(serviceKeys)],
+    ['port keys', keyTable(portKeys)],
     ['check targets', keyTable(checkTargetKeys)],
     ['check keys', keyTable(checkKeys)],
     ['probe keys', keyTable(probeKeys)],

@@ -8,7 +8,7 @@ import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { maintenanceType } from '../state/maintenance.ts';
-import { consulLocality, taggedAddresses } from './consul-shapes.ts';
+import { consulLocality, consulPorts, taggedAddresses } from './consul-shapes.ts';
 import { nodeId } from './node-id.ts';
 
 type Fields = Record<string, unknown>;
@@ -85,6 +85,7 @@ export function catalogServiceEntry(member: InstanceEntry, node: CatalogNode, da
     ServiceTags: instance.tags,
     ServiceMeta: instance.meta,
     ServicePort: instance.port,
+    ServicePorts: consulPorts(instance),
     ServiceWeights: weights(instance),
     ServiceEnableTagOverride: instance.enableTagOverride ?? false,
     ServiceLocality: consulLocality(instance),
@@ -102,6 +103,7 @@ export function serviceEntry(member: InstanceRow, node: CatalogNode): Fields {
     ...place(instance, node),
     Meta: orNull(instance.meta),
     Port: instance.port || undefined,
+    Ports: consulPorts(instance),
     Weights: weights(instance),
     EnableTagOverride: instance.enableTagOverride ?? false,
     Locality: consulLocality(instance),

@@ -5,6 +5,7 @@ import { isIP } from 'node:net';
 import type { TaggedAddresses } from '../../registry/model/consul-details.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { Locality } from '../../registry/model/locality.ts';
+import type { NamedPorts } from '../../registry/model/named-ports.ts';
 import type { Node } from '../../registry/model/node.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
@@ -28,6 +29,7 @@ export function agentService({ definition }: LocalService, datacenter: string): 
     Tags: tags,
     Meta: meta,
     Port: port,
+    Ports: consulPorts(definition),
     Address: address,
     TaggedAddresses: taggedAddresses(definition),
     Weights: { Passing: weight, Warning: warningWeight },
@@ -40,6 +42,11 @@ export function agentService({ definition }: LocalService, datacenter: string): 
 /** Consul omits the field without a zone. We have no regions. */
 export function consulLocality({ zone }: Locality): Fields | undefined {
   return zone === undefined ? undefined : { Region: '', Zone: zone };
+}
+
+/** Consul omits the field without named ports, and its ports have no protocol. */
+export function consulPorts({ ports }: NamedPorts): readonly Fields[] | undefined {
+  return ports?.map(({ name, port, isDefault = false }) => ({ Name: name, Port: port, Default: isDefault }));
 }
 
 interface Reachable {

@@ -167,6 +167,8 @@ class FilterParser {
  */
 const absentFields: ReadonlyMap<string, unknown> = new Map<string, unknown>([
   ['Port', 0],
+  ['Ports', []],
+  ['ServicePorts', []],
   ['TaggedAddresses', {}],
   ...['Kind', 'ServiceKind', 'PeerName', 'SocketPath', 'ServiceSocketPath'].map((name) => [name, ''] as const),
   ...['Connect', 'ServiceConnect'].map((name) => [name, { Native: false }] as const),

@@ -15,9 +15,10 @@ function sampleCatalog(): Catalog {
   const layout = rollcallLayout();
   const catalog = new Catalog([layout]);
   const check = { id: name, status: 'passing', output: '' };
+  const listening = { address: '127.0.0.1', port: 1, ports: [{ name, port: 1, isDefault: true }] };
   const entries = {
     [nodeKey(name)]: { name, address: '127.0.0.1', zone: name },
-    [instanceKey(name, name)]: { address: '127.0.0.1', port: 1, node: name, zone: name, tags: [name], checks: [check] },
+    [instanceKey(name, name)]: { ...listening, node: name, zone: name, tags: [name], checks: [check] },
   };
   const stored = Object.entries(entries).map(([key, value]) =>
     KeyValue.create({ key: Buffer.from(key), value: Buffer.from(JSON.stringify(value)), modRevision: 1 }),

@@ -5,6 +5,7 @@
 import { parseDuration } from '../../common/config/units.ts';
 import { type TranslatedCheck, translateCheck } from './consul-check.ts';
 import { ConsulFields, type Translation, withoutUndefined } from './consul-fields.ts';
+import { translatePorts } from './consul-ports.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { warnOfService } from './idle-fields.ts';
 
@@ -14,6 +15,7 @@ const names: Readonly<Record<string, readonly [string, string?]>> = {
   id: ['ID'],
   address: ['Address'],
   port: ['Port'],
+  ports: ['Ports'],
   tags: ['Tags'],
   meta: ['Meta'],
   weight: ['Weights', 'Passing'],
@@ -24,7 +26,7 @@ const names: Readonly<Record<string, readonly [string, string?]>> = {
   zone: ['Locality', 'Zone'],
   checks: ['Checks'],
 };
-const unsupported = ['Kind', 'Proxy', 'Connect', 'SocketPath', 'Namespace', 'Partition', 'Ports'];
+const unsupported = ['Kind', 'Proxy', 'Connect', 'SocketPath', 'Namespace', 'Partition'];
 const known = [...new Set(Object.values(names).map(([name]) => name)), 'Check', 'Token'];
 const weightFields = ['Passing', 'Warning'];
 const none: readonly string[] = [];
@@ -49,13 +51,13 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
     const problem = metaProblem(key, content);
     if (problem !== undefined) reader.fail([...path, service.written('Meta'), key], problem);
   }
-  const port = service.typed('Port');
+  const ports = translatePorts(service, path, reader);
   return {
     fields: withoutUndefined({
       service: service.get('Name'),
       id,
       address: service.get('Address'),
-      port: port === 0 ? undefined : port,
+      ...ports.fields,
       tags: service.get('Tags'),
       meta: isMapping(meta) ? Object.fromEntries(Object.entries(meta).map(([key, it]) => [key, it ?? ''])) : meta,
       ...weights(service, path, reader),
@@ -68,6 +70,7 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
     checks,
     originOf([field, ...rest]) {
       if (field === undefined) return path;
+      if (field === 'ports') return ports.originOf(rest);
       const [index, ...inner] = rest;
       if (field === 'checks' && typeof index === 'number') return checks[index]?.originOf(inner) ?? path;
       const [outer, inside] = names[field] ?? [String(field)];

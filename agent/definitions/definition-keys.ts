@@ -9,6 +9,7 @@ import {
   tagCharsMax,
   tagsMax,
 } from '../../registry/model/instance.ts';
+import { namedPortsMax } from '../../registry/model/named-ports.ts';
 import { checkDefaults, checkRules, definitionLimits } from './service-definition.ts';
 
 export interface DefinitionKey {
@@ -40,6 +41,11 @@ export const serviceKeys = {
     example: '8080',
     default: 'none',
     help: 'port that clients connect to, 1 to 65535; without one, the instance has no SRV record',
+  },
+  ports: {
+    example: '[{ name: http, port: 8080, default: true }]',
+    default: 'none',
+    help: `[named ports](#named-ports), at most ${namedPortsMax}; \`port\` is then that of the default one`,
   },
   protocol: {
     example: 'http',
@@ -81,6 +87,22 @@ export const serviceKeys = {
     default: 'none',
     help: `health checks, at most ${definitionLimits.checksPerService}; without one, the instance is always passing`,
   },
+} as const satisfies Record<string, DefinitionKey>;
+
+/** Keys of each element of `ports`. */
+export const portKeys = {
+  name: {
+    example: 'grpc',
+    default: 'required',
+    help: 'name of the port, unique in its service: letters, digits, `-` and `_`, at most 63 characters',
+  },
+  port: { example: '9090', default: 'required', help: 'its number, 1 to 65535; several names may have the same' },
+  default: {
+    example: 'true',
+    default: '`false`',
+    help: 'clients that name no port get this one; exactly one port is the default',
+  },
+  protocol: { example: 'udp', default: 'that of the service', help: 'protocol of this port' },
 } as const satisfies Record<string, DefinitionKey>;
 
 /** Every check has exactly one of these. */

@@ -20,6 +20,7 @@ import { serviceKeys } from './definition-keys.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { readAccepted } from './read-accepted.ts';
 import { type CheckContext, readCheck } from './read-check.ts';
+import { readPorts } from './read-ports.ts';
 import {
   type CheckDefinition,
   type DefinitionDefaults,
@@ -31,7 +32,6 @@ const serviceFields = Object.keys(serviceKeys);
 /** The fields of registrations over the API. */
 const lenientFields = [...serviceFields, 'warning_weight', 'tagged_addresses', 'enable_tag_override'];
 
-const protocolPattern = /^[a-z][a-z0-9.+-]*$/i;
 const uint16 = { min: 0, max: 65535 };
 
 /**
@@ -63,14 +63,14 @@ function readFaultless(
     fields[field] === undefined ? 1 : (reader.integer(fields[field], at(field), uint16) ?? 1);
   const readAnyName = lenient ? readLenientName : readName;
   const service = readAnyName(fields.service, at('service'), reader, serviceOctetsMax);
-  const port = fields.port === undefined ? 0 : reader.integer(fields.port, at('port'), { min: 1, max: 65535 });
+  const { port, ...listening } = readPorts(fields, path, reader, lenient);
   const address = readAddress(fields.address, at('address'), reader);
   const id =
     fields.id === undefined
       ? dnsLabel([defaults.node, service, ...(port === 0 ? [] : [port])].join('-'))
       : readAnyName(fields.id, at('id'), reader);
   const rest = {
-    protocol: readProtocol(fields.protocol, at('protocol'), reader),
+    ...listening,
     tags: lenient ? readAnyTags(fields.tags, at('tags'), reader) : readTags(fields.tags, at('tags'), reader),
     meta: readMeta(fields.meta, at('meta'), reader),
     weight: number('weight'),
@@ -92,7 +92,7 @@ function readFaultless(
       : {}),
   };
   const octets = Buffer.byteLength(
-    JSON.stringify([rest.tags, rest.meta, rest.taggedAddresses, rest.checks.map(textsOf)]),
+    JSON.stringify([rest.tags, rest.meta, rest.taggedAddresses, rest.checks.map(textsOf), ...(rest.ports ?? [])]),
   );
   if (octets > definitionLimits.serviceOctets) {
     const most = `${definitionLimits.serviceOctets / 1024} KiB`;
@@ -171,12 +171,6 @@ function readTaggedAddresses(
 
 function readFlag(value: unknown, path: FieldPath, reader: FieldReader): boolean {
   return value !== undefined && reader.boolean(value, path) === true;
-}
-
-function readProtocol(value: unknown, path: FieldPath, reader: FieldReader): string {
-  if (value === undefined) return 'tcp';
-  const rule = { lengthMax: 32, pattern: protocolPattern, expected: 'a protocol such as tcp, udp or http' };
-  return (reader.text(value, path, rule) ?? 'tcp').toLowerCase();
 }
 
 function readTags(value: unknown, path: FieldPath, reader: FieldReader): readonly string[] {

@@ -10,6 +10,7 @@ import type { Instance, InstanceCheck } from '../../registry/model/instance.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { maintenanceType } from '../state/maintenance.ts';
 import { isMapping } from './field-reader.ts';
+import { portsAsFields } from './read-ports.ts';
 import type { DefinitionFields } from './service-definition.ts';
 
 /** Marks such a definition. Other versions of the agent ignore it. */
@@ -56,6 +57,7 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPort
     id,
     ...(onHostAddress ? {} : { address }),
     ...(port === 0 ? {} : { port }),
+    ...(instance.ports === undefined ? {} : { ports: portsAsFields(instance.ports) }),
     protocol,
     tags: instance.tags,
     meta,

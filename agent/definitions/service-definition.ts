@@ -4,6 +4,7 @@
 // the record for the cluster.
 
 import type { TaggedAddresses } from '../../registry/model/consul-details.ts';
+import type { NamedPorts } from '../../registry/model/named-ports.ts';
 import type { CheckSchedule } from '../checks/check-runner.ts';
 import type { GrpcTarget } from '../checks/grpc-probe.ts';
 import type { HttpTarget } from '../checks/http-probe.ts';
@@ -47,13 +48,13 @@ export interface CheckDefinition {
   readonly isSeparate?: true;
 }
 
-export interface ServiceDefinition {
+export interface ServiceDefinition extends NamedPorts {
   readonly service: string;
   /** Unique within the agent. */
   readonly id: string;
   /** Empty for the address of the host. */
   readonly address: string;
-  /** 1 to 65535, or 0 if it does not listen. */
+  /** 1 to 65535, or 0 if it does not listen. With named ports, the default one. */
   readonly port: number;
   /** Lower case: `tcp`, `udp`, or an application protocol such as `http`. */
   readonly protocol: string;

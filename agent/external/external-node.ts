@@ -91,12 +91,18 @@ function withTags(before: ExternalNode, { checks, keepsNode, node, service }: Ex
     NodeMeta: !keepsNode && differs(node?.meta ?? {}, before.node?.meta),
     'Service.Meta': differs(service.meta, own.meta),
     'Service.TaggedAddresses': differs(service.taggedAddresses ?? {}, own.taggedAddresses),
+    'Service.Ports': service.ports !== undefined && numbersOf(service) !== numbersOf(own),
     'Service.Weights': service.weight !== 1 && service.weight !== own.weight,
     Checks: checks.length > 0,
   }).flatMap(([field, isIgnored]) => (isIgnored ? field : []));
   if (tagsMark(service.tags) === tagsMark(own.tags)) return { after: before, ignored };
   const tagged = { ...own, tags: service.tags, replacedTags: own.replacedTags ?? tagsMark(own.tags) };
   return { after: { ...before, instances: new Map(before.instances).set(own.id, tagged) }, ignored };
+}
+
+/** The named ports without their protocols, which Consul's format does not have. */
+function numbersOf({ ports = [] }: Instance): string {
+  return JSON.stringify(ports.map(({ isDefault, name, port }) => [name, port, isDefault]));
 }
 
 /** The keys that have what a removal names, that of the node first. */

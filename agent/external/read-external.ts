@@ -4,6 +4,7 @@ import { consulDetails } from '../../registry/model/consul-details.ts';
 import { checkStatuses, type Instance, type InstanceCheck, nameCharsMax } from '../../registry/model/instance.ts';
 import { parseAddress } from '../../registry/model/instance-value.ts';
 import { locality } from '../../registry/model/locality.ts';
+import { namedPorts } from '../../registry/model/named-ports.ts';
 import type { Node, ExternalNode as NodeDetails } from '../../registry/model/node.ts';
 import { ConsulFields, isUnused, saysNothing } from '../definitions/consul-fields.ts';
 import { translateService } from '../definitions/consul-service.ts';
@@ -135,6 +136,7 @@ function readExternalService(fields: ConsulFields, reader: FieldReader): Instanc
     checks: [],
     ...consulDetails(definition),
     ...locality(definition),
+    ...namedPorts(definition),
     ...(address === '' ? { onHostAddress: true } : {}),
   };
 }

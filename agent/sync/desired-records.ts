@@ -12,6 +12,7 @@ import {
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { inheritedLocality, type Locality } from '../../registry/model/locality.ts';
+import { namedPorts } from '../../registry/model/named-ports.ts';
 import { formatNode } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { holdChecksOf } from '../checks/hold-checks.ts';
@@ -99,6 +100,7 @@ export function instanceRecord({ definition, address, checks, node, ofNode = {},
     node,
     checks: checks.map(storedCheck),
     ...consulDetails(definition),
+    ...namedPorts(definition),
     ...(definition.address === '' ? { onHostAddress: true } : {}),
     ...inheritedLocality({ zone: definition.zone, onHostAddress: definition.address === '' }, ofNode),
     ...(definition.dropExpired

@@ -99,6 +99,7 @@ const serviceRows: readonly Row[] = [
   [{ enable_tag_override: false }, 'warning', { EnableTagOverride: true }],
   [{ Kind: 'connect-proxy' }, 'refused'],
   [{ SocketPath: '/run/web' }, 'refused'],
+  [{ Ports: [{ Name: 'http', Port: 80, Default: true }] }, 'effect'],
   [{ Ports: [{ Name: 'http', Port: 80 }] }, 'refused'],
   [{ Namespace: 'team' }, 'refused'],
   [{ Partition: 'team' }, 'refused'],
