@@ -7,13 +7,16 @@ import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
 import { octetsRecord } from './service-records.ts';
 
 /** The kinds of names that may be followed by a datacenter, besides `_web._tcp`. */
-const kinds = new Set(['service', 'node', 'instance', 'addr']);
+const kinds = new Set(['service', 'node', 'instance', 'addr', 'port']);
 
 /** The labels of the same name without its datacenter. */
 export function withoutDatacenter(labels: readonly string[], datacenter: string): readonly string[] {
   const count = datacenterLabels(labels, datacenter);
-  const kind = count > 0 ? (labels.at(-1 - count) ?? '') : '';
-  return kinds.has(kind) || kind.startsWith('_') ? labels.slice(0, -count) : labels;
+  return count > 0 && isKind(labels.at(-1 - count) ?? '') ? labels.slice(0, -count) : labels;
+}
+
+function isKind(label: string): boolean {
+  return kinds.has(label) || label.startsWith('_');
 }
 
 /** Whether the name is that of the datacenter itself, or of all of them. */
@@ -24,7 +27,10 @@ export function isDatacenter(labels: readonly string[], datacenter: string): boo
 
 /** The label in the place of a datacenter. It may be anything else. */
 export function datacenterIn(labels: readonly string[]): string {
-  return labels.at(labels.at(-1) === 'dc' ? -2 : -1) ?? '';
+  const last = labels.at(-1);
+  // A datacenter may be called `port`, but `grpc.port` is not about it.
+  if (last === 'port' && labels.length > 1 && !isKind(labels.at(-2)!)) return '';
+  return (last === 'dc' ? labels.at(-2) : last) ?? '';
 }
 
 function datacenterLabels(labels: readonly string[], datacenter: string): number {

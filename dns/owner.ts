@@ -24,6 +24,8 @@ export interface Sources {
   readonly catalog: Pick<Catalog, 'revision' | 'version'>;
   /** The name of the other datacenter that the query is about. */
   readonly remote?: string | undefined;
+  /** The label of the named port that the query is about. */
+  readonly port?: string | undefined;
   readonly bootstrap: BootstrapNames;
   readonly hosts: KnownHosts;
 }

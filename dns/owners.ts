@@ -3,6 +3,7 @@
 // other names are NXDOMAIN.
 //
 //   …service, …instance         see service-owners.ts
+//   …grpc.port                  the same for a named port, see port-owners.ts
 //   host-a.node                 A AAAA TXT; a name with dots has them here, too
 //   0a000005.addr               A AAAA, see consul-names.ts
 //   _services._dns-sd._udp      PTR, see browse-owners.ts
@@ -19,6 +20,7 @@ import { bootstrapOwner, memberOwner } from './bootstrap-owners.ts';
 import { addressOwner, isDatacenter, withoutDatacenter } from './consul-names.ts';
 import { type Name, nameOf } from './name.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources, Versions } from './owner.ts';
+import { portOwner } from './port-owners.ts';
 import { RecordType } from './protocol.ts';
 import type { ResourceRecord } from './record.ts';
 import { instanceOwner, serviceOwner } from './service-owners.ts';
@@ -60,6 +62,8 @@ function findPlainOwner(sources: Sources, name: Name, labels: readonly string[])
       return serviceOwner(sources, name, below);
     case 'instance':
       return instanceOwner(sources, name, below);
+    case 'port':
+      return portOwner(sources, name, below);
     case 'node':
       return nodeOwner(sources, name, below);
     case 'addr':

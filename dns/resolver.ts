@@ -37,9 +37,9 @@ const usualTypes = new Set<number>([...ownedTypes, RecordType.SOA, RecordType.NS
 
 /**
  * The number of labels in the longest name that can exist: a tag of eight labels below a service,
- * and Consul's two for the datacenter.
+ * and Consul's two each for the port and the datacenter.
  */
-const labelsMax = 12;
+const labelsMax = 14;
 
 /**
  * `view.zone` is any of the zones. Reverse names lead to names in that one. Without `mayWait`, a

@@ -3,6 +3,7 @@
 // every URL of that name. So only instances that speak TLS have them.
 
 import type { Instance } from '../registry/model/instance.ts';
+import { isAtPort } from '../registry/model/named-ports.ts';
 import { octetsOf } from './addresses.ts';
 import type { AnswerRecords } from './answer.ts';
 import type { Name } from './name.ts';
@@ -46,13 +47,21 @@ export function bindingRecords({ sources, name, selection }: Subject, type: numb
   };
 }
 
-function isSecure({ protocol, meta }: Instance): boolean {
-  return secureProtocols.has(protocol) || meta.alpn !== undefined;
+function isSecure(instance: Instance): boolean {
+  return secureProtocols.has(instance.protocol) || declaredAlpn(instance) !== undefined;
+}
+
+/** The metadata describes the default port. Another one may well be without TLS. */
+function declaredAlpn(instance: Instance): string | undefined {
+  const { alpn } = instance.meta;
+  return alpn !== undefined && isAtPort(instance) ? alpn : undefined;
 }
 
 /** The metadata `alpn=h2,http/1.1` overrides the protocol. */
-function alpnOf({ protocol, meta }: Instance): readonly string[] {
-  const ids = meta.alpn?.split(',').map((id) => id.trim()) ?? [alpnIds[protocol] ?? ''];
+function alpnOf(instance: Instance): readonly string[] {
+  const ids = declaredAlpn(instance)
+    ?.split(',')
+    .map((id) => id.trim()) ?? [alpnIds[instance.protocol] ?? ''];
   return [...new Set(ids)].filter((id) => id !== '' && Buffer.byteLength(id) <= 255);
 }
 

@@ -13,7 +13,7 @@
 
 import { partOf, type Selection } from '../registry/catalog/selection.ts';
 import { transportOf } from '../registry/catalog/service-entry.ts';
-import { byId, byTagName, type Selector, wholeService } from '../registry/resolve/selector.ts';
+import { atPort, byId, byTagName, type Selector, wholeService } from '../registry/resolve/selector.ts';
 import type { AnswerRecords } from './answer.ts';
 import { browseOwner } from './browse-owners.ts';
 import type { Name } from './name.ts';
@@ -37,12 +37,11 @@ export function serviceOwner(sources: Sources, name: Name, labels: readonly stri
   const last = labels.at(-1);
   if (last === undefined) return emptyOwner(sources.catalog);
   if (last.startsWith('_')) return underscoreOwner(sources, name, labels);
-  const { registry } = sources;
-  if (labels.length === 1) return instancesOwner(sources, name, registry.select(last, wholeService));
+  if (labels.length === 1) return instancesOwner(sources, name, select(sources, last, wholeService));
   const tag = labels.slice(0, -1).join('.');
-  const tagged = instancesOwner(sources, name, registry.select(last, byTagName(tag)));
+  const tagged = instancesOwner(sources, name, select(sources, last, byTagName(tag)));
   // Tags that end with this one make the name exist.
-  const found = tagged ?? ownerAbove(registry.select(last, byTagName(`.${tag}`)));
+  const found = tagged ?? ownerAbove(select(sources, last, byTagName(`.${tag}`)));
   if (found !== undefined) return found;
   const spoken = transports.has(labels.at(-2)!) ? spokenOwner(sources, name, labels) : undefined;
   return spoken ?? (labels.length > 2 ? taggedSrvOwner(sources, name, labels) : undefined);
@@ -53,8 +52,12 @@ export function instanceOwner(sources: Sources, name: Name, labels: readonly str
   const [id, service] = labels.length === 1 ? [undefined, labels[0]!] : labels;
   if (service === undefined) return emptyOwner(sources.catalog);
   if (labels.length > 2) return undefined;
-  if (id === undefined) return ownerAbove(sources.registry.selectHere(service, wholeService));
-  return instancesOwner(sources, name, sources.registry.select(service, byId(id)), true);
+  if (id === undefined) return ownerAbove(sources.registry.selectHere(service, atPort(wholeService, sources.port)));
+  return instancesOwner(sources, name, select(sources, service, byId(id)), true);
+}
+
+function select({ port, registry }: Sources, service: string, selector: Selector): Selection {
+  return registry.select(service, atPort(selector, port));
 }
 
 function byTransport(transport: string): Selector {
@@ -86,7 +89,9 @@ function instancesOwner(sources: Sources, name: Name, selection: Selection, hasT
  */
 function underscoreOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
   const [instance, service, second] = [labels.at(-3), labels.at(-2), labels.at(-1)!];
-  if (second === '_udp' && (service === undefined || service === '_dns-sd')) {
+  // The pointers of DNS-SD lead to names that have the default port.
+  const canBrowse = sources.port === undefined;
+  if (canBrowse && second === '_udp' && (service === undefined || service === '_dns-sd')) {
     return browseOwner(sources, name, labels.slice(0, -1));
   }
   // Any service may have it as its transport or as a tag.
@@ -95,14 +100,15 @@ function underscoreOwner(sources: Sources, name: Name, labels: readonly string[]
   const transport = second.slice(1);
   if (!service.startsWith('_')) return undefined;
   const label = service.slice(1);
-  const selection = sources.registry.select(label, byTransport(transport));
+  const selection = select(sources, label, byTransport(transport));
   if (selection.size === 0) return undefined;
   if (instance === undefined) {
     return owner(dependenciesOf(sources, selection), (type) => {
       const subject = { sources, name, selection };
-      return type === RecordType.PTR ? browseRecords(subject) : placeRecords(subject, type);
+      return canBrowse && type === RecordType.PTR ? browseRecords(subject) : placeRecords(subject, type);
     });
   }
+  if (!canBrowse) return undefined;
   if (instance !== subtypeLabel) {
     return labels.length === 3 ? sdInstanceOwner(sources, name, { label, transport, id: instance }) : undefined;
   }
@@ -116,9 +122,9 @@ function underscoreOwner(sources: Sources, name: Name, labels: readonly string[]
  */
 function spokenOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
   const [service = '', transport = '', protocol] = labels.toReversed();
-  if (protocol === undefined) return ownerAbove(sources.registry.select(service, byTransport(transport.slice(1))));
+  if (protocol === undefined) return ownerAbove(select(sources, service, byTransport(transport.slice(1))));
   if (labels.length > 3 || !protocol.startsWith('_')) return undefined;
-  const selection = sources.registry.select(service, bySpoken(protocol.slice(1), transport.slice(1)));
+  const selection = select(sources, service, bySpoken(protocol.slice(1), transport.slice(1)));
   if (selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) => placeRecords({ sources, name, selection }, type));
 }
@@ -127,7 +133,7 @@ function spokenOwner(sources: Sources, name: Name, labels: readonly string[]): O
 function taggedSrvOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
   const [service = '', ...tag] = labels;
   if (!service.startsWith('_') || !tag[0]?.startsWith('_')) return undefined;
-  const selection = sources.registry.select(service.slice(1), byTagName(tag.join('.').slice(1)));
+  const selection = select(sources, service.slice(1), byTagName(tag.join('.').slice(1)));
   if (selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) => placeRecords({ sources, name, selection }, type));
 }
@@ -147,7 +153,7 @@ interface ServiceType {
 function subtypeOwner(sources: Sources, name: Name, of: ServiceType & { readonly tag: string }): Owner | undefined {
   const { label, tag, transport } = of;
   if (!tag.startsWith('_')) return undefined;
-  const selection = withTransport(sources.registry.select(label, byTagName(tag.slice(1))), transport);
+  const selection = withTransport(select(sources, label, byTagName(tag.slice(1))), transport);
   if (selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) =>
     type === RecordType.PTR ? browseRecords({ sources, name, selection }) : [],
@@ -155,7 +161,7 @@ function subtypeOwner(sources: Sources, name: Name, of: ServiceType & { readonly
 }
 
 function sdInstanceOwner(sources: Sources, name: Name, of: ServiceType & { readonly id: string }): Owner | undefined {
-  const selection = withTransport(sources.registry.select(of.label, byId(of.id)), of.transport);
+  const selection = withTransport(select(sources, of.label, byId(of.id)), of.transport);
   if (selection.size === 0) return undefined;
   return owner(dependenciesOf(sources, selection), (type) => {
     const subject = { sources, name, selection };
