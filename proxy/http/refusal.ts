@@ -35,9 +35,11 @@ export function refusalOfFailure({ kind, cause, absence }: Failure, target: Targ
 }
 
 /** `cause` is why the last instance failed. */
-function noInstance({ service, tag, id }: Destination, absence: Absence, cause: string): Refusal {
+function noInstance({ service, tag, id, portName }: Destination, absence: Absence, cause: string): Refusal {
   const selected = tag === undefined ? service : `${service} with the tag ${tag}`;
-  const name = id === undefined ? selected : `${service} with the id ${id}`;
+  const instances = id === undefined ? selected : `${service} with the id ${id}`;
+  const joint = instances === service ? 'with' : 'and';
+  const name = portName === undefined ? instances : `${instances} ${joint} a port named ${portName}`;
   const unavailable = { status: 503, error: 'destination_unavailable' };
   if (typeof absence !== 'string') {
     // The errors of the cluster are for operators, not for every client.

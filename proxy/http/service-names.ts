@@ -5,6 +5,8 @@
 //   v1.2.web.service.rollcall.internal    those with the tag v1.2
 //   web-1.web.instance.rollcall.internal  the instance web-1 of web
 //   web.service.dc2.rollcall.internal     web in the datacenter dc2; also `dc2.dc`
+//
+// Each may name a port before its datacenter: `web.service.grpc.port.dc2.rollcall.internal`.
 
 import type { Destination } from '../routes/balancer.ts';
 
@@ -36,13 +38,29 @@ export class ServiceNames {
     if (suffix === undefined) return undefined;
     const labels = name.slice(0, -suffix.length).split('.');
     if (labels.includes('')) return undefined;
-    if (labels.at(-1) === 'dc' && kinds.has(labels.at(-3) ?? '')) labels.pop();
-    // A service may itself be called `service`.
-    const at = kinds.has(labels.at(-1)!) ? labels.length - 1 : labels.length - 2;
-    const [kind, datacenter] = labels.slice(Math.max(0, at));
-    if (at < 1 || kind === undefined || !kinds.has(kind)) return undefined;
-    const service = { service: labels[at - 1]!, ...(datacenter && { datacenter }) };
-    if (kind === 'instance') return at === 2 ? { ...service, id: labels[0]! } : undefined;
-    return at === 1 ? service : { ...service, tag: labels.slice(0, at - 1).join('.') };
+    const at = portLabelAt(labels);
+    if (at === undefined) return destinationOf(labels);
+    const destination = destinationOf(labels.toSpliced(at - 1, 2));
+    return destination && { ...destination, portName: labels[at - 1]! };
   }
+}
+
+/** The position of `port` in `web.service.grpc.port`, which only a datacenter may follow. */
+function portLabelAt(labels: readonly string[]): number | undefined {
+  const positions = (labels.at(-1) === 'dc' ? [1, 2, 3] : [1, 2]).map((fromEnd) => labels.length - fromEnd);
+  // In `a.service.b.port.service`, it is the name of the service.
+  return positions.find(
+    (at) => labels[at] === 'port' && kinds.has(labels[at - 2] ?? '') && !kinds.has(labels[at + 1] ?? ''),
+  );
+}
+
+function destinationOf(labels: string[]): Destination | undefined {
+  if (labels.at(-1) === 'dc' && kinds.has(labels.at(-3) ?? '')) labels.pop();
+  // A service may itself be called `service`.
+  const at = kinds.has(labels.at(-1)!) ? labels.length - 1 : labels.length - 2;
+  const [kind, datacenter] = labels.slice(Math.max(0, at));
+  if (at < 1 || kind === undefined || !kinds.has(kind)) return undefined;
+  const service = { service: labels[at - 1]!, ...(datacenter && { datacenter }) };
+  if (kind === 'instance') return at === 2 ? { ...service, id: labels[0]! } : undefined;
+  return at === 1 ? service : { ...service, tag: labels.slice(0, at - 1).join('.') };
 }

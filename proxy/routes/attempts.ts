@@ -284,7 +284,7 @@ export class Attempts implements LegOwner {
     return {
       time: new Date(clock.wallMs()).toISOString(),
       ...this.#work.record(),
-      ...('service' in target ? { service: target.service, tag: target.tag } : {}),
+      ...('service' in target ? { service: target.service, tag: target.tag, port: target.portName } : {}),
       instance: leg?.attempt?.instance.id,
       upstream: leg && formatHostPort(leg),
       attempts: this.#legCount,

@@ -6,6 +6,7 @@ import type { OpenTraffic } from '../../registry/catalog/reader-presence.ts';
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import { dnsLabel, instanceLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
+import { isAtPort } from '../../registry/model/named-ports.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
@@ -99,16 +100,20 @@ export class Balancer {
     const loads = new Set(rotation.loads());
     for (const load of service.loads()) {
       const isSelected = tag === '' || load.instance.tags.some((each) => dnsLabel(each) === tag);
-      if (load.open > 0 && isSelected) loads.add(load);
+      if (load.open > 0 && isSelected && isAtPort(load.instance, destination.portName)) loads.add(load);
     }
     return [...loads];
   }
 
-  /** The same for all instances of one of the `services`, whatever its policy. */
-  loadsOf({ service: name }: ServiceLoad): readonly InstanceLoad[] {
-    const [service = '', remote] = name.split('.');
+  /** The same for all instances of one of the `services`, whatever its policy, and their other ports in use. */
+  loadsOf(all: ServiceLoad): readonly InstanceLoad[] {
+    const [service = '', remote] = all.service.split('.');
     const datacenter = remote ?? this.#options.resolver.home.datacenter;
-    return this.#entryOf(service, remote) === undefined ? [] : this.loads({ service, datacenter });
+    if (this.#entryOf(service, remote) === undefined) return [];
+    const atOtherPorts = [...all.loads()].filter(
+      ({ instance, open }) => !isAtPort(instance) && (open > 0 || this.statusOf(instance) === 'passing'),
+    );
+    return [...this.loads({ service, datacenter }), ...atOtherPorts];
   }
 
   /** The status that an instance has now; undefined if it is no longer registered. */
@@ -122,13 +127,18 @@ export class Balancer {
 
   /** What is still open at instances that are draining, or no longer registered. */
   leftOpen(): OpenTraffic[] {
-    return [...this.#services.values()].flatMap((service) =>
-      [...service.loads()].flatMap(({ instance, open, requests }) => {
-        if (open === 0 || (this.statusOf(instance) ?? 'draining') !== 'draining') return [];
+    return [...this.#services.values()].flatMap((all) => {
+      // An instance has a load for each of its ports.
+      const bySlot = new Map<string, OpenTraffic>();
+      for (const { instance, open, requests } of all.loads()) {
+        if (open === 0 || (this.statusOf(instance) ?? 'draining') !== 'draining') continue;
         const { datacenter, service, slot } = instance;
-        return { service, slot, datacenter, requests, connections: open - requests };
-      }),
-    );
+        const before = bySlot.get(slot) ?? { requests: 0, connections: 0 };
+        const connections = before.connections + open - requests;
+        bySlot.set(slot, { service, slot, datacenter, requests: before.requests + requests, connections });
+      }
+      return [...bySlot.values()];
+    });
   }
 
   /** The services that have been used, with their instances and failures. */

@@ -4,7 +4,7 @@
 import type { Obstacle } from '../../registry/catalog/source.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
 import type { Known, Query, Unavailable } from '../../registry/resolve/resolution.ts';
-import { byId, byTag } from '../../registry/resolve/selector.ts';
+import { atPortNamed, byId, byTag } from '../../registry/resolve/selector.ts';
 
 export interface Destination {
   /** The name of a service, in any spelling that leads to its DNS label. */
@@ -13,6 +13,8 @@ export interface Destination {
   readonly tag?: string | undefined;
   /** Only this instance: its id, or the name that SRV records have for it. */
   readonly id?: string | undefined;
+  /** Only instances with a port of this name, and that port instead of the default one. */
+  readonly portName?: string | undefined;
   /** Only this datacenter, whatever the policy says. In lower case. */
   readonly datacenter?: string | undefined;
 }
@@ -21,7 +23,7 @@ export interface Destination {
 export type Absence =
   /** The resolver cannot know. */
   | Obstacle
-  /** No such service, or no instance with this tag. */
+  /** No such service, or no instance with this tag or named port. */
   | 'not registered'
   /** There are instances, but none is passing. */
   | 'not passing'
@@ -36,8 +38,9 @@ const queries = new WeakMap<Destination, Query>();
 export function queryOf(destination: Destination): Query {
   let query = queries.get(destination);
   if (query === undefined) {
-    const { datacenter, id, service, tag } = destination;
-    query = { service, datacenter, selector: id === undefined ? byTag(tag) : byId(dnsLabel(id)) };
+    const { datacenter, id, portName, service, tag } = destination;
+    const selector = id === undefined ? byTag(tag) : byId(dnsLabel(id));
+    query = { service, datacenter, selector: atPortNamed(selector, portName) };
     queries.set(destination, query);
   }
   return query;

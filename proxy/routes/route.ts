@@ -3,6 +3,7 @@
 //
 //   5432=db                                  127.0.0.1:5432 leads to the service db
 //   0.0.0.0:443=web?tag=v2&idle-timeout=5m   every interface; instances with the tag v2
+//   9090=web?port=grpc                       the port of web that has the name grpc
 //   5433=db?dc=dc2                           the service db of the datacenter dc2
 
 import { formatHostPort, type HostPort, parseListenAddress } from '../../common/config/host-port.ts';
@@ -48,6 +49,10 @@ const setters: Readonly<Record<string, Setter>> = {
   tag: (settings, value) => {
     settings.tag = value;
     return value === '' ? 'a tag' : undefined;
+  },
+  port: (settings, value) => {
+    settings.portName = value;
+    return value === '' ? 'the name of a port' : undefined;
   },
   dc: (settings, value) => {
     settings.datacenter = value.toLowerCase();

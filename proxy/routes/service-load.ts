@@ -75,13 +75,16 @@ export class ServiceLoad {
   /** Forgets instances that are neither registered nor connected. */
   #sweep(whole: Selection): void {
     const registered = new Set<string>();
-    for (const { instance } of whole.members()) registered.add(keyOf(instance));
+    for (const { instance } of whole.members()) {
+      registered.add(keyOf(instance));
+      for (const { port } of instance.ports ?? []) registered.add(keyOf({ ...instance, port }));
+    }
     for (const [key, { open }] of this.#loads) if (open === 0 && !registered.has(key)) this.#loads.delete(key);
     this.#sweepAt = 2 * this.#loads.size + sweepSlack;
   }
 }
 
-/** An instance that comes back at another address has no failures there. */
+/** An instance that comes back at another address has no failures there. Each port has its own. */
 function keyOf({ slot, address, port }: Instance): string {
   return `${slot} ${address} ${port}`;
 }

@@ -24,6 +24,7 @@ export function statusReport(routes: Iterable<ReportedRoute>, balancer: Balancer
       listen: formatHostPort(address),
       service: route.service,
       tag: route.tag,
+      port: route.portName,
       dc: route.datacenter,
       connections: { open: connections, total, refused },
       ...instancesReport(balancer.loads(route), nowMs),

@@ -7,11 +7,12 @@ import { Balancer, type BalancerOptions, type Destination } from '../../../proxy
 import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
+import type { NamedPorts } from '../../../registry/model/named-ports.ts';
 import { fixedResolver } from '../../harness/fixed-resolver.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
-export interface Registered {
+export interface Registered extends NamedPorts {
   readonly address?: string;
   readonly port?: number;
   readonly status?: string;

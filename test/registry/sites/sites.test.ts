@@ -3,6 +3,7 @@ import { siteFacts } from '../../../dashboard/site-facts.ts';
 import { nameFromText } from '../../../dns/name.ts';
 import type { Destination } from '../../../proxy/routes/balancer.ts';
 import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
+import { formatEntry } from '../../../registry/follow/copy-format.ts';
 import { rankTiers } from '../../../registry/model/nearest-tier.ts';
 import { policyDefaults } from '../../../registry/model/service-policy.ts';
 import { ThreeSites } from './three-sites.ts';
@@ -110,6 +111,26 @@ for (const follow of ['all', 'used'] as const) {
     t.deepEqual(await world.after(10), [21]);
   });
 }
+
+test('a named port fails over by itself, and only the default one has the WAN port', async (t) => {
+  const ports = [
+    { name: 'http', port: 22, isDefault: true },
+    { name: 'grpc', port: 9090 },
+  ];
+  const world = await ThreeSites.started('all', (each) => {
+    usual(each);
+    each.put(22, { ports, taggedAddresses: { wan: { address: '192.0.2.1', port: 443 } } });
+  });
+  t.deepEqual(await world.ask('web.service'), [11]);
+  t.deepEqual(await world.ask('web.service.grpc.port'), [9090]);
+  t.deepEqual(await world.ask('web.service.http.port.dc2'), [443]);
+  t.is(await world.ask('web.service.grpc.port.dc1'), 'NXDOMAIN');
+  t.like(world.balancer.pick({ service: 'web', portName: 'grpc' }, { tried: [] }), { host: '192.0.2.1', port: 9090 });
+  const entries = [...world.registry.resolver.remotes.get('dc2')!.catalog.entries()];
+  t.true(entries.map(formatEntry).join().includes(JSON.stringify(ports)), 'a saved copy has the numbers of the LAN');
+  world.addDatacenter('port', { urls: ['dc3:2379'] });
+  t.deepEqual(await world.after(10, 'web.service.grpc.port'), [9090]);
+});
 
 test('each tag fails over by itself, and names with a datacenter or an instance do not', async (t) => {
   const world = await ThreeSites.started('all', usual);

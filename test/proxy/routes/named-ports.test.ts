@@ -1,0 +1,60 @@
+import test from 'ava';
+import { ServiceNames } from '../../../proxy/http/service-names.ts';
+import { parseRoute } from '../../../proxy/routes/route.ts';
+import { type Registered, Registry } from './registry.ts';
+
+const grpc = { service: 'web', portName: 'grpc' };
+const withGrpc = (port: number): Registered => ({
+  ports: [
+    { name: 'http', port: 80, isDefault: true },
+    { name: 'grpc', port },
+  ],
+});
+
+test('host names and routes name a port', (t) => {
+  const names = new ServiceNames(['test']);
+  for (const [name, expected] of Object.entries({
+    'web.service.grpc.port': grpc,
+    'v2.web.service.grpc.port.dc2': { ...grpc, tag: 'v2', datacenter: 'dc2' },
+    'a.web.instance.grpc.port.dc2.dc': { ...grpc, id: 'a', datacenter: 'dc2' },
+    'web.service.service.port': { service: 'web', portName: 'service' },
+    'grpc.port.web.service': { service: 'web', tag: 'grpc.port' },
+    'a.service.b.port.service': { service: 'port', tag: 'a.service.b' },
+    'web.service.port': { service: 'web', datacenter: 'port' },
+    'service.grpc.port': undefined,
+  })) {
+    t.deepEqual(names.destination(`${name}.test`), expected, name);
+  }
+  t.like(parseRoute('9090=web?port=grpc'), { route: grpc });
+  t.deepEqual(parseRoute('9090=web?port='), { problem: 'port=: expected the name of a port' });
+});
+
+test('a failure counts against one port of an instance, also after others have come and gone', (t) => {
+  const registry = new Registry();
+  const instances = { 'web/a': withGrpc(9001), 'web/b': withGrpc(9002), 'web/c': {} };
+  registry.set(instances);
+  const failed = registry.pick(grpc)!;
+  failed.failed('unreachable', 'connection refused');
+  failed.closed();
+  registry.set({ ...instances, ...Object.fromEntries(Array.from({ length: 20 }, (_, id) => [`web/${id}`, {}])) });
+  t.true(registry.ids(46).includes(failed.instance.id));
+  registry.set(instances);
+
+  const ports = Array.from({ length: 4 }, () => registry.pick(grpc)!.port);
+  t.deepEqual(new Set(ports), new Set([failed.port === 9001 ? 9002 : 9001]));
+  const listed = [...registry.balancer.services()].flatMap((service) => registry.balancer.loadsOf(service));
+  t.deepEqual(listed.map(({ instance }) => instance.port).sort(), [80, 80, 80, 9001, 9002]);
+  t.is(registry.balancer.absence({ service: 'web', portName: 'nix' }), 'not registered');
+});
+
+test('a drain sees what is open at all ports of an instance', (t) => {
+  const registry = new Registry();
+  registry.set({ 'web/a': withGrpc(9001) });
+  const attempt = registry.pick(grpc)!;
+  registry.pick();
+  t.true(registry.balancer.matches(grpc, attempt));
+  t.deepEqual(registry.balancer.leftOpen(), []);
+  registry.set({ 'web/a': { ...withGrpc(9001), status: 'draining' } });
+  t.is(registry.pick(grpc), undefined);
+  t.like(registry.balancer.leftOpen(), [{ slot: 'a', connections: 2 }]);
+});
