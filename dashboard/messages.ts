@@ -191,6 +191,8 @@ export interface InstanceDetails {
   readonly slot: string;
   readonly node: string;
   readonly place: string;
+  /** `http=8080`; absent without named ports. */
+  readonly ports?: readonly string[];
   readonly state: InstanceState;
   readonly since?: number;
   /** All of its node is in maintenance, not only this instance. */

@@ -15,6 +15,7 @@ import { labelOfService } from '../registry/model/dns-label.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { servicePrefix } from '../registry/model/key-layout.ts';
+import { portTexts } from '../registry/model/named-ports.ts';
 import { isMaintenance, nodeMaintenanceId, problemOf } from '../registry/model/verdict.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import { dnsAnswer } from './dns-answer.ts';
@@ -114,6 +115,7 @@ function instanceDetails(explained: ExplainedInstance): Omit<InstanceDetails, 's
     slot,
     node,
     place: port === 0 ? address : formatHostPort({ host: address, port }),
+    ...(instance.ports === undefined ? {} : { ports: portTexts(instance) }),
     ...(since === undefined ? {} : { since }),
     isNodeInMaintenance: instance.checks.some((check) => check.id === nodeMaintenanceId && check.status !== 'passing'),
     problem: problemOf(verdict) ?? '',

@@ -3,8 +3,8 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
-import { type Known, obstacleText, type Unavailable } from '../../registry/resolve/resolution.ts';
-import { byTag } from '../../registry/resolve/selector.ts';
+import { type Known, obstacleText, type Query, type Unavailable } from '../../registry/resolve/resolution.ts';
+import { atPortNamed, byTag } from '../../registry/resolve/selector.ts';
 import { ExitError, exitCodes, RemoteError } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from '../sites/command-resolver.ts';
@@ -19,27 +19,32 @@ export const serviceResolve = defineVerb({
   summary: 'prints host:port of each passing instance of a service',
   options: {
     tag: textFlag('', 'TAG', 'only instances with this tag'),
+    port: textFlag('', 'NAME', 'the port with this name instead of the default one; only instances that have it'),
     datacenter: textFlag('', 'NAME', 'all passing instances of this datacenter, whatever the policy says'),
   },
   async run({ args, values, session }) {
     const service = serviceNameOf(args, 'service resolve');
     const datacenter = values.datacenter.toLowerCase() || undefined;
-    const resolution = await resolve(session, { service, datacenter, tag: values.tag });
+    const selector = atPortNamed(byTag(values.tag), values.port);
+    const resolution = await resolve(session, { service, datacenter, selector });
     if (resolution.kind === 'unavailable') {
       const Failure = resolution.obstacle.datacenter === undefined ? ExitError : RemoteError;
       throw new Failure(exitCodes.error, whyUnknown(resolution, service, datacenter));
     }
     const { tier } = resolution;
     if (resolution.kind === 'absent') {
-      const tagged = values.tag === '' ? '' : ` with tag "${values.tag}"`;
-      const isKnown = tagged !== '' && resolution.tiers[0]!.whole.size > 0;
+      const wanted = [values.tag && `tag "${values.tag}"`, values.port && `a port named "${values.port}"`].filter(
+        Boolean,
+      );
+      const having = wanted.length === 0 ? '' : ` with ${wanted.join(' and ')}`;
+      const isKnown = having !== '' && resolution.tiers[0]!.whole.size > 0;
       const end =
         datacenter !== undefined && !tier.place.isHome
           ? ` in ${datacenter}`
           : isKnown
             ? ''
             : await serviceHint(session, service);
-      throw new ExitError(exitCodes.error, `service "${service}" has no passing instance${tagged}${end}`);
+      throw new ExitError(exitCodes.error, `service "${service}" has no passing instance${having}${end}`);
     }
     const addresses = tier.selection.serving.map(({ instance }) => placeOf(instance));
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(addresses)}\n`);
@@ -49,16 +54,10 @@ export const serviceResolve = defineVerb({
 });
 
 /** Reports on stderr what could not be read on the way. */
-function resolve(
-  session: Session,
-  {
-    datacenter,
-    service,
-    tag,
-  }: { readonly service: string; readonly tag: string; readonly datacenter: string | undefined },
-): Promise<Known | Unavailable> {
+function resolve(session: Session, query: Query): Promise<Known | Unavailable> {
+  const { datacenter, service } = query;
   return withResolver(session, { service, namesDatacenter: datacenter !== undefined }, async (resolver) => {
-    const resolution = await resolver.settle({ service, datacenter, selector: byTag(tag) });
+    const resolution = await resolver.settle(query);
     for (const { key, problem } of resolver.status.catalog.unreadable()) {
       const isConcerned = key.startsWith(routingPrefix()) || key.split('/').includes(service);
       if (isConcerned) session.out.complain(`unreadable: ${key}: ${problem}`);

@@ -1,6 +1,7 @@
 // `service show`: all instances of one service with all their details, including unreadable ones.
 
 import type { Instance } from '../../registry/model/instance.ts';
+import { portTexts } from '../../registry/model/named-ports.ts';
 import { problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { hex16 } from '../format/go-number.ts';
@@ -32,6 +33,9 @@ export const serviceShow = defineVerb({
         `service "${service}" has no instances${await serviceHint(session, service)}`,
       );
     }
+    // Scripts read the columns of other services.
+    const hasPorts = instances.some(({ instance }) => instance.ports !== undefined);
+    const ifPorts = (cell: string): readonly string[] => (hasPorts ? [cell] : []);
     const readable = instances.map(({ instance, lease, isUnchecked }) => [
       instance.id,
       placeOf(instance),
@@ -40,11 +44,22 @@ export const serviceShow = defineVerb({
       instance.tags.join(',') || '-',
       instance.node || '-',
       lease === 0n ? '-' : hex16(lease),
+      ...ifPorts(portTexts(instance).join(',') || '-'),
       problemOf(verdictOf(instance, { leaseId: lease, isUnchecked })) ?? '-',
     ]);
-    const broken = unreadable.map(({ key, problem }) => [key, '-', 'unreadable', '-', '-', '-', '-', problem]);
+    const broken = unreadable.map(({ key, problem }) => [
+      key,
+      '-',
+      'unreadable',
+      '-',
+      '-',
+      '-',
+      '-',
+      ...ifPorts('-'),
+      problem,
+    ]);
     printService(session, {
-      header: ['ID', 'ADDRESS', 'STATUS', 'SINCE', 'TAGS', 'NODE', 'LEASE', 'PROBLEM'],
+      header: ['ID', 'ADDRESS', 'STATUS', 'SINCE', 'TAGS', 'NODE', 'LEASE', ...ifPorts('PORTS'), 'PROBLEM'],
       rows: [...readable, ...broken],
       json: {
         service,

@@ -24,7 +24,8 @@ withEtcd('services are listed, shown and resolved, and what cannot be read is re
     etcd.endpoint,
     'put',
     '/rollcall/services/db/db-1',
-    '{"address":"fe80::1","port":5432,"tags":["main"]}',
+    '{"address":"fe80::1","port":5432,"tags":["main"],' +
+      '"ports":[{"name":"sql","port":5432,"isDefault":true},{"name":"stats","port":8125,"protocol":"udp"}]}',
   );
   const unreadable =
     'unreadable: /rollcall/services/web/web-3: "nonsense" is neither a JSON object nor host:port or [v6]:port\n';
@@ -72,6 +73,9 @@ withEtcd('services are listed, shown and resolved, and what cannot be read is re
 
   t.is((await service('service resolve web')).stdout, '10.0.0.1:80\n');
   t.is((await service('service resolve db --tag main')).stdout, '[fe80::1]:5432\n');
+  t.is((await service('service resolve db --tag main --port Stats')).stdout, '[fe80::1]:8125\n');
+  t.regex((await service('service resolve web --port sql')).stderr, /no passing instance with a port named "sql"\n$/);
+  t.regex((await service('service show db')).stdout, / PORTS +PROBLEM\n.* sql=5432,stats=8125\/udp +-\n$/);
   const none = await service('service resolve db --tag spare');
   t.deepEqual([none.exitCode, none.stderr], [1, 'Error: service "db" has no passing instance with tag "spare"\n']);
   const unknown = await service('service show nope');

@@ -75,8 +75,9 @@ function Steps({ service, instance }: Pick<InstanceProps, 'service' | 'instance'
 }
 
 function Facts({ instance }: { readonly instance: InstanceDetails }) {
-  const { place, tags, meta, weight, priority, foreignLayout, lastChange } = instance;
+  const { place, ports, tags, meta, weight, priority, foreignLayout, lastChange } = instance;
   const facts: (readonly [string, string])[] = [['Address', place]];
+  if (ports !== undefined) facts.push(['Ports', ports.join('  ')]);
   if (tags.length > 0) facts.push(['Tags', tags.join('  ')]);
   if (weight !== 1) facts.push(['Weight', String(weight)]);
   if (priority !== 1) facts.push(['Priority', String(priority)]);
