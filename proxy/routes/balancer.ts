@@ -6,7 +6,7 @@ import type { OpenTraffic } from '../../registry/catalog/reader-presence.ts';
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import { dnsLabel, instanceLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
-import { isAtPort } from '../../registry/model/named-ports.ts';
+import { isAtPort } from '../../registry/model/port-views.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';

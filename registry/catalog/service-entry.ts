@@ -4,7 +4,7 @@
 
 import { dnsLabel, instanceLabel, namesBelow } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
-import { portViews } from '../model/named-ports.ts';
+import { portViews } from '../model/port-views.ts';
 import {
   emptySelection,
   Group,

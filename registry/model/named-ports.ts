@@ -2,8 +2,6 @@
 // not know this field uses that. A list that cannot be read counts as absent, and never keeps an
 // instance out of the answers.
 
-import { dnsLabel } from './dns-label.ts';
-
 export interface NamedPort {
   /** Unique in its instance, without regard to case. */
   readonly name: string;
@@ -44,30 +42,6 @@ function isNamedPort(value: unknown): value is NamedPort {
   const { name, port } = Object(value) as Record<string, unknown>;
   const hasName = typeof name === 'string' && name !== '' && name.length <= portNameCharsMax;
   return hasName && typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535;
-}
-
-interface Listening extends NamedPorts {
-  readonly port: number;
-  readonly protocol: string;
-}
-
-/**
- * The instance as the clients of each named port see it: with the number and protocol of that port.
- * By the DNS label of the name; if two names have one label, the first counts. Never stored.
- */
-export function portViews<T extends Listening>(instance: T): ReadonlyMap<string, T> {
-  const views = new Map<string, T>();
-  for (const { name, port, protocol = instance.protocol } of instance.ports ?? []) {
-    const label = dnsLabel(name);
-    if (!views.has(label)) views.set(label, { ...instance, port, protocol: protocol.toLowerCase() });
-  }
-  return views;
-}
-
-/** Whether an instance, or a view of it, has the number of this port; without a name, of the default. */
-export function isAtPort({ port, ports }: Listening, name?: string): boolean {
-  if (name === undefined) return (ports?.find(({ isDefault }) => isDefault)?.port ?? port) === port;
-  return ports?.find((each) => dnsLabel(each.name) === dnsLabel(name))?.port === port;
 }
 
 /** For people: `http=8080`, `dns=53/udp`. */
