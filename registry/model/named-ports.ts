@@ -19,7 +19,7 @@ export interface NamedPorts {
 }
 
 export const namedPortsMax = 32;
-const portNameCharsMax = 63;
+export const portNameCharsMax = 63;
 
 /** The same field with its parts in the order in which they are stored. */
 export function namedPorts({ ports = [] }: { readonly ports?: readonly NamedPort[] | undefined }): NamedPorts {
@@ -42,4 +42,9 @@ function isNamedPort(value: unknown): value is NamedPort {
   const { name, port } = Object(value) as Record<string, unknown>;
   const hasName = typeof name === 'string' && name !== '' && name.length <= portNameCharsMax;
   return hasName && typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535;
+}
+
+/** For people: `http=8080`, `dns=53/udp`. */
+export function portTexts({ ports = [] }: NamedPorts): readonly string[] {
+  return ports.map(({ name, port, protocol }) => `${name}=${port}${protocol === undefined ? '' : `/${protocol}`}`);
 }
