@@ -193,6 +193,8 @@ export interface InstanceDetails {
   readonly place: string;
   /** `http=8080`; absent without named ports. */
   readonly ports?: readonly string[];
+  /** What a sync has copied it from. */
+  readonly origin?: string | undefined;
   readonly state: InstanceState;
   readonly since?: number;
   /** All of its node is in maintenance, not only this instance. */

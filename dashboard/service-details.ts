@@ -124,6 +124,7 @@ function instanceDetails(explained: ExplainedInstance): Omit<InstanceDetails, 's
     weight,
     priority,
     zone: instance.zone,
+    origin: instance.origin,
     checks: instance.checks
       .filter((check) => !isMaintenance(check) && (check.notes || check.status !== 'passing'))
       .map(({ id, notes = '', status, output }) => ({ id, notes, output: status === 'passing' ? '' : output })),

@@ -1,5 +1,5 @@
-# Alerts for services, checks, DNS, proxy routes, certificates, backups and releases. The core nodes
-# have etcd's metrics, so etcd's own alerts cover the rest.
+# Alerts for services, checks, DNS, proxy routes, syncs, certificates, backups and releases. The core
+# nodes have etcd's metrics, so etcd's own alerts cover the rest.
 # Test: promtool test rules *.test.yml
 groups:
   - name: rollcall
@@ -81,6 +81,30 @@ groups:
         annotations:
           summary: "The proxy {{ $labels.instance }} fails to reach instances of {{ $labels.service }}"
           description: "GET /proxy/status lists the recent failures and their causes."
+      # Only a process that runs has metrics, so this compares with the last six hours.
+      - alert: RollcallSyncGone
+        expr: |
+          count by (sync) (max_over_time(rollcall_sync_is_leader[6h]))
+            unless on (sync) rollcall_sync_is_leader == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No copy of the sync {{ $labels.sync }} is working"
+          description: "Its instances are not updated, and leave after --keep-for. Run: rollcall doctor"
+      - alert: RollcallSyncWithoutSource
+        expr: rollcall_sync_source_failing == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The copy {{ $labels.instance }} of the sync {{ $labels.sync }} cannot use its source"
+          description: "Unless another copy can, its instances are not updated. See its log, and: rollcall doctor"
+      - alert: RollcallSyncProblems
+        expr: rollcall_sync_problems > 0 or rate(rollcall_sync_write_failures_total[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The sync {{ $labels.sync }} cannot register everything as it was asked to"
+          description: "Run: rollcall doctor"
       # Less than 14 days and less than a fifth of its life are left. A certificate that renews
       # itself does so earlier.
       - alert: RollcallCertificateExpiring

@@ -75,13 +75,14 @@ function Steps({ service, instance }: Pick<InstanceProps, 'service' | 'instance'
 }
 
 function Facts({ instance }: { readonly instance: InstanceDetails }) {
-  const { place, ports, tags, meta, weight, priority, foreignLayout, lastChange } = instance;
+  const { place, ports, tags, meta, weight, priority, foreignLayout, origin, lastChange } = instance;
   const facts: (readonly [string, string])[] = [['Address', place]];
   if (ports !== undefined) facts.push(['Ports', ports.join('  ')]);
   if (tags.length > 0) facts.push(['Tags', tags.join('  ')]);
   if (weight !== 1) facts.push(['Weight', String(weight)]);
   if (priority !== 1) facts.push(['Priority', String(priority)]);
   if (foreignLayout !== undefined) facts.push(['Owner', `another system (${foreignLayout}): change it there`]);
+  if (origin !== undefined) facts.push(['Origin', origin]);
   if (lastChange?.actor) {
     facts.push(['Changed by', `${lastChange.actor}, ${clockText(lastChange.atMs, nowMs.value)}`]);
   }
