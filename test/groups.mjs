@@ -13,7 +13,7 @@ export const suites = {
     /^(ui|proxy\/http\/differential)\/.*\.integration\./,
     /^contract\/(?!core\.)/,
     /^regular-expressions\./,
-    /^(upgrade\/interface|bin\/command-line|access\/(join-)?routes|docs\/deploys|agent\/run-secured)\./,
+    /^(upgrade\/interface|bin\/command-line|access\/(join-)?routes|docs\/deploys|agent\/run-secured|sync\/real-cluster)\./,
     /^(cli\/restore\/|deploy\/rpm-package\.)/,
   ],
   main: [/./],

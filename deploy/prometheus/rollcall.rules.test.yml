@@ -66,6 +66,22 @@ tests:
           - { labels: '{alertname="RollcallChecksLate", instance="a"}', value: 1 }
           - { labels: '{alertname="RollcallDnsFailures", instance="a"}', value: 1 }
           - { labels: '{alertname="RollcallRouteFailing", instance="a"}', value: 1 }
+  - name: one sync changes its leader, all copies of another are gone, and a third has trouble
+    interval: 1m
+    input_series:
+      - { series: 'rollcall_sync_is_leader{instance="a",sync="east"}', values: 1x4 stale }
+      - { series: 'rollcall_sync_is_leader{instance="b",sync="east"}', values: 0x4 1x20 }
+      - { series: 'rollcall_sync_is_leader{instance="c",sync="west"}', values: 1x4 stale }
+      - { series: 'rollcall_sync_is_leader{instance="d",sync="north"}', values: 1x25 }
+      - { series: 'rollcall_sync_source_failing{instance="d",sync="north"}', values: 1x25 }
+      - { series: 'rollcall_sync_problems{instance="d",sync="north"}', values: 2x25 }
+    promql_expr_test:
+      - expr: count by (alertname, sync) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="RollcallSyncGone", sync="west"}', value: 1 }
+          - { labels: '{alertname="RollcallSyncWithoutSource", sync="north"}', value: 1 }
+          - { labels: '{alertname="RollcallSyncProblems", sync="north"}', value: 1 }
   - name: certificates with 13 and 15 days left of a year, and with 19 and 28 percent of ten days
     interval: 1m
     input_series:

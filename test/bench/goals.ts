@@ -78,6 +78,13 @@ export const goals: Readonly<Record<string, Goals>> = {
     'health/service, 50 connections, while 1000 clients block': atLeast(10),
     'resident with 100 services': { kind: 'within', figure: 80 },
   },
+  kubernetes: {
+    'first start to all instances': { kind: 'within', figure: 15 },
+    'sync: largest resident size': { kind: 'within', figure: 200 },
+    'changed EndpointSlice to DNS answer, p99': { kind: 'within', figure: 100 },
+    'instances written by a restart and while idle': { kind: 'within', figure: 0 },
+    'empty answers in a rolling update': { kind: 'within', figure: 0 },
+  },
   memory: {
     '100000 keys: resident': atMost(1.2),
     '1000000 keys: resident': atMost(1.2),

@@ -10,6 +10,7 @@ import { failover } from './suites/failover.ts';
 import { fleet } from './suites/fleet.ts';
 import { health } from './suites/health.ts';
 import { keys } from './suites/keys.ts';
+import { kubernetes } from './suites/kubernetes.ts';
 import { lease } from './suites/lease.ts';
 import { memory } from './suites/memory.ts';
 import { mixed } from './suites/mixed.ts';
@@ -41,6 +42,7 @@ export const suites: readonly Suite[] = [
   httpRoute,
   dns,
   sites,
+  kubernetes,
   health,
   agent,
   memory,

@@ -6,10 +6,10 @@ import { writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { eventually } from './eventually.ts';
+import { eventually, Hopeless } from './eventually.ts';
 import { freePort } from './free-ports.ts';
-import { execute, type Scope, spawnProgram, temporaryDirectory } from './rollcall.ts';
-import { missingTools } from './tools.ts';
+import { missingTools } from './installed.ts';
+import { execute, type Running, type Scope, spawnProgram, temporaryDirectory } from './rollcall.ts';
 
 /** What the tests need; each controller costs start time. */
 const controllers = ['serviceaccount', 'statefulset', 'daemonset', 'disruption', 'endpointslice'];
@@ -25,6 +25,7 @@ export class Kubernetes {
   readonly #directory: string;
   readonly #port: number;
   readonly #config: string;
+  #restart: () => Promise<void> = async () => {};
   /** The API server makes its own certificate. */
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 8, rejectUnauthorized: false });
 
@@ -57,11 +58,12 @@ export class Kubernetes {
       publicKeyEncoding: { type: 'spki', format: 'pem' },
     });
     const signingKey = this.#write('accounts.key', privateKey);
-    const server = spawnProgram(t, [
+    const argv = [
       'kube-apiserver',
       `--etcd-servers=${etcd.join()}`,
       `--secure-port=${this.#port}`,
       '--bind-address=127.0.0.1',
+      '--advertise-address=127.0.0.1',
       '--endpoint-reconciler-type=none',
       `--cert-dir=${this.#directory}`,
       `--service-cluster-ip-range=${services}`,
@@ -70,12 +72,21 @@ export class Kubernetes {
       `--service-account-signing-key-file=${signingKey}`,
       `--token-auth-file=${this.#write('tokens.csv', `${token},administrator,1,system:masters\n`)}`,
       '--authorization-mode=RBAC',
-    ]);
-    await eventually(
-      () => `the API server is not ready:\n${server.output()}`,
-      async () => (await this.read('/readyz')) === 'ok',
-      startTimeoutMs,
-    );
+    ];
+    let server: Running | undefined;
+    this.#restart = async () => {
+      await server?.end('SIGKILL');
+      server = spawnProgram(t, argv);
+      await eventually(
+        () => `the API server is not ready:\n${server?.output()}`,
+        async () => {
+          if (server?.child.exitCode !== null) throw new Hopeless(`the API server has ended:\n${server?.output()}`);
+          return (await this.read('/readyz')) === 'ok';
+        },
+        startTimeoutMs,
+      );
+    };
+    await this.#restart();
     spawnProgram(t, [
       'kube-controller-manager',
       `--kubeconfig=${this.#config}`,
@@ -84,6 +95,27 @@ export class Kubernetes {
       `--controllers=${controllers.map((name) => `${name}-controller`).join()}`,
       `--service-account-private-key-file=${signingKey}`,
     ]);
+  }
+
+  /** Kills the API server, and starts it again. */
+  restartApiServer(): Promise<void> {
+    return this.#restart();
+  }
+
+  /** A kubeconfig that verifies the API server, for the credentials in `user`. */
+  kubeconfigOf(user: object): string {
+    const cluster = { server: `https://127.0.0.1:${this.#port}`, 'certificate-authority': 'apiserver.crt' };
+    return this.#write('user.json', {
+      clusters: [{ name: 'test', cluster }],
+      users: [{ name: 'test', user }],
+      contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
+      'current-context': 'test',
+    });
+  }
+
+  /** Resolves with the object in the answer. A PATCH is a merge patch. */
+  async send<T>(method: 'POST' | 'PATCH' | 'DELETE', path: string, object?: object): Promise<T> {
+    return JSON.parse(await this.#request(method, path, JSON.stringify(object))) as T;
   }
 
   #write(name: string, content: string | object): string {
@@ -110,7 +142,8 @@ export class Kubernetes {
   }
 
   #request(method: string, path: string, body?: string): Promise<string> {
-    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const headers = { authorization: `Bearer ${token}`, 'content-type': type };
     return new Promise((resolve, reject) => {
       const sent = request({ port: this.#port, method, path, headers, agent: this.#agent }, (response) => {
         text(response).then((answer) => {

@@ -1,41 +1,15 @@
 // Tests that need something this machine may lack: a program, a package, a privilege. Where it is
 // missing, ava reports them as skipped, never as passed, and their titles say why.
 
-import { accessSync, constants } from 'node:fs';
-import { delimiter, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { missingTools } from './installed.ts';
+
+export { isInstalled, isQuick, missingTools, pathOf } from './installed.ts';
 
 type Declare = (title: string, body: (t: ExecutionContext) => void | Promise<void>) => void;
 
-/** Set by a plain `npm test`, which uses no other products and shortens the longest loops. */
-export const isQuick = process.env.ROLLCALL_TEST_QUICK !== undefined;
-
 /** Permissions of files do not apply to root. */
 export const isRoot = process.getuid?.() === 0;
-
-export function isInstalled(program: string): boolean {
-  return !isQuick && pathOf(program) !== undefined;
-}
-
-/** Where a shell would find the program. */
-export function pathOf(program: string): string | undefined {
-  const paths = (process.env.PATH ?? '').split(delimiter).map((directory) => join(directory, program));
-  return paths.find((path) => {
-    try {
-      accessSync(path, constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
-}
-
-/** Why tests that need these programs are skipped, or undefined if they can run. */
-export function missingTools(...programs: readonly string[]): string | undefined {
-  if (isQuick) return 'only in the full run';
-  const missing = programs.filter((program) => !isInstalled(program));
-  return missing.length === 0 ? undefined : `not installed: ${missing.join(', ')}`;
-}
 
 /** Declares tests that run unless there is a reason to skip them. */
 export function testUnless(reason: string | undefined): Declare & { readonly serial: Declare } {
