@@ -26,6 +26,12 @@ const cutAnswersMax = 1024;
 const costlyMs = 0.2;
 const outdatedPerCost = 200;
 export const outdatedMsMax = 100;
+/**
+ * On a busy machine, any answer can take that long. So nothing is outdated while building answers again
+ * takes less than this share of the time, of which so much can be saved up.
+ */
+const spareShare = 0.01;
+const spareMsMax = 20;
 
 export interface AnswerCacheBounds {
   readonly entriesMax: number;
@@ -96,6 +102,8 @@ export class AnswerCache {
    */
   readonly #byHash = new Map<number, Entry>();
   #octets = 0;
+  /** The spare time is used up until then, on the monotonic clock. */
+  #paidUntilMs = 0;
 
   constructor(clock: Clock, random: Random, bounds: AnswerCacheBounds = defaultAnswerCacheBounds, host = '') {
     this.#host = host;
@@ -193,7 +201,12 @@ export class AnswerCache {
 
   #isTooCostly({ madeAtMs, costMs }: Entry): boolean {
     if (costMs < costlyMs) return false;
-    return this.#clock.monotonicMs() - madeAtMs < Math.min(outdatedPerCost * costMs, outdatedMsMax);
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - madeAtMs >= Math.min(outdatedPerCost * costMs, outdatedMsMax)) return false;
+    const paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + costMs / spareShare;
+    if (paidUntilMs > nowMs + spareMsMax / spareShare) return true;
+    this.#paidUntilMs = paidUntilMs;
+    return false;
   }
 
   #entryOf(key: string, dependsOn: Versioned, madeAtMs: number): Entry {

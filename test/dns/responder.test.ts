@@ -192,7 +192,7 @@ test('over all clients, each of many instances gets into cut answers equally oft
   for (const count of counts.values()) t.true(count > mean * 0.75 && count < mean * 1.25, `${count} of ${mean}`);
 });
 
-test('an answer that takes long to make is sent a little longer than it is true', async (t) => {
+test('an answer that takes long to make is sent a little longer than it is true, unless there is time to spare', async (t) => {
   const clock = new SimulatedClock();
   const monotonicMs = clock.monotonicMs.bind(clock);
   /** Each reading of the clock takes this long. */
@@ -210,11 +210,15 @@ test('an answer that takes long to make is sent a little longer than it is true'
   t.is(count(), 3);
   lookMs = 0;
   zone.put('/rollcall/services/web/web-4', '10.0.0.4:1');
-  t.is(count(), 3);
-  await clock.runFor(99);
-  t.is(count(), 3);
-  await clock.runFor(1);
+  lookMs = 30;
   t.is(count(), 4);
+  lookMs = 0;
+  zone.put('/rollcall/services/web/web-5', '10.0.0.5:1');
+  t.is(count(), 4);
+  await clock.runFor(99);
+  t.is(count(), 4);
+  await clock.runFor(1);
+  t.is(count(), 5);
 });
 
 test('an answer that does not fit says so over UDP and is whole over TCP', (t) => {
