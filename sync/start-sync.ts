@@ -10,7 +10,9 @@ import { checkJoinValues, readJoinToken } from '../common/config/join-options.ts
 import { MetricsRegistry } from '../common/operations/metrics.ts';
 import { Operations } from '../common/operations/operations-routes.ts';
 import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
+import type { Timer } from '../common/runtime/clock.ts';
 import { Closers } from '../common/runtime/closers.ts';
+import { collectGarbage } from '../common/runtime/collect-garbage.ts';
 import { type RoleEnvironment, type RunningRole, UsageError } from '../common/runtime/role.ts';
 import { BrowserPolicy } from '../common/serve/browser-policy.ts';
 import type { ListenAddress } from '../common/serve/client-port.ts';
@@ -23,6 +25,8 @@ import type { Source } from './source.ts';
 import { SyncCopy } from './sync-copy.ts';
 import { registerSyncMetrics } from './sync-metrics.ts';
 import type { SyncValues } from './sync-options.ts';
+
+const writesPerCollection = 5_000;
 
 /** Throws a UsageError. Opens no file. */
 export function checkSyncValues(values: SyncValues): void {
@@ -67,6 +71,8 @@ export async function startSync(
     });
     copy = running;
     closers.add(() => running.stop());
+    const collector = collectAfterWrites(running, environment);
+    closers.add(() => collector.cancel());
     return {
       addresses: [
         `as ${node}`,
@@ -79,6 +85,16 @@ export async function startSync(
     await closers.close();
     throw error;
   }
+}
+
+/** The buffers of a bulk write grow old while they wait for the cluster, and V8 lets 30 MB of them pile up. */
+function collectAfterWrites({ counters }: SyncCopy, { clock }: RoleEnvironment): Timer {
+  let collectedAt = 0;
+  return clock.every(500, () => {
+    if (counters.writes - collectedAt < writesPerCollection) return;
+    collectedAt = counters.writes;
+    void collectGarbage();
+  });
 }
 
 /** Undefined without a token. A copy keeps nothing: it gets a certificate at each start. */

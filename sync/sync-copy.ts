@@ -154,7 +154,8 @@ export class SyncCopy {
   }
 
   #asLeader(revision: number): Service {
-    return fenced(this.#options.service, { key: syncLeaderKey(this.#options.node), revision });
+    const { clock, node, service } = this.#options;
+    return fenced(service, { key: syncLeaderKey(node), revision, clock });
   }
 
   #identify(identity: string | undefined): void {

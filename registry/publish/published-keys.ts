@@ -27,8 +27,8 @@ const unknownValue = { value: '', essence: '', modRevision: 0 } as const;
 export interface PublishedKeysOptions extends SharedRecordsOptions {
   readonly log: Logger;
   readonly holder?: LeaseHolder;
-  /** What an earlier owner has put. */
-  readonly known?: Publications | undefined;
+  /** What an earlier owner has put. The map is changed from now on. */
+  readonly known?: Map<string, Publication> | undefined;
   readonly retired: RetiredLeases;
   readonly written: WrittenChanges;
   /** A write has failed, but may still take effect, also after later ones. */
@@ -53,7 +53,7 @@ export class PublishedKeys {
 
   constructor(options: PublishedKeysOptions) {
     this.#options = options;
-    this.#known = new Map(options.known);
+    this.#known = options.known ?? new Map();
     this.#shared = new SharedRecords(options);
   }
 
@@ -130,7 +130,7 @@ export class PublishedKeys {
     this.#known.set(key, { kind: 'held', ...record, ...unknownValue, leaseId, putAtMs });
     const outcome = record.isShared
       ? await this.#write(this.#shared.put(key, record, leaseId))
-      : { ...(await this.#write(putRecord(service, { key, value: record.value, leaseId }))), record };
+      : { record, ...(await this.#write(putRecord(service, { key, value: record.value, leaseId }))) };
     counters.puts++;
     const { clusterId, modRevision } = outcome;
     this.#known.set(key, { kind: 'held', ...outcome.record, leaseId, modRevision, putAtMs });

@@ -6,14 +6,15 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { CallOrder } from './call-order.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
-import type { Publications } from './reconcile.ts';
+import type { Publication } from './reconcile.ts';
 import type { LeaseJournal } from './retired-leases.ts';
 import type { MergeRecord } from './shared-records.ts';
 
 export interface Inheritance {
   /** The lease to continue, if it still exists. Those to retire are in the journal. */
   readonly leaseId: bigint | undefined;
-  readonly publications: Publications;
+  /** The registrar takes the map over. */
+  readonly publications: Map<string, Publication>;
 }
 
 export interface RegistrarOptions {

@@ -104,7 +104,6 @@ function metaOf(
   { clusterName, kind, optIn, service, settings }: Subject,
 ): Readonly<Record<string, string>> {
   const meta: Record<string, string> = {
-    ...settings.meta,
     'external-source': 'kubernetes',
     'external-k8s-cluster': clusterName,
     'external-k8s-ns': service.namespace,
@@ -114,6 +113,7 @@ function metaOf(
   if (kind === 'pod' && place.name) meta['external-k8s-ref-name'] = place.name;
   if (place.node) meta['external-k8s-node-name'] = place.node;
   if (place.zone) meta['external-k8s-topology-zone'] = place.zone;
+  for (const [name, value] of Object.entries(settings.meta)) if (!Object.hasOwn(meta, name)) meta[name] = value;
   const room = metaPairsMax - Object.keys(meta).length;
   for (const { name, port } of service.ports.slice(0, room)) meta[`port-${name}`] ??= String(port);
   return meta;

@@ -37,7 +37,7 @@ export function placesOf(service: KubeService, surroundings: Surroundings): read
   const kind = placeKindOf(service, surroundings);
   if (kind === 'front') return fronts(service, surroundings);
   const { problems, slices } = surroundings;
-  if (kind === 'pod') return slices.flatMap(({ endpoints, ports }) => endpoints.map((it) => ({ ...it, ports })));
+  if (kind === 'pod') return slices.flatMap(({ endpoints, ports }) => endpoints.map((it) => ({ ports, ...it })));
   const ports = service.ports.flatMap(({ name, nodePort }) => (nodePort ? { name, port: nodePort } : []));
   const places = slices.flatMap(({ endpoints, family }) =>
     endpoints.flatMap(({ node: name, readiness }) => {

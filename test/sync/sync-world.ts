@@ -151,7 +151,7 @@ export class SyncWorld {
         return { ...stream, message: (request) => (isDead() ? undefined : stream.message(request)) };
       },
       txn: alive(async (request, call) => {
-        const key = String((request.success[0]?.requestPut ?? request.success[0]?.requestDeleteRange)?.key);
+        const key = request.success.map((it) => (it.requestPut ?? it.requestDeleteRange)?.key).join();
         if (key.includes('/services/')) {
           await new Promise<void>((resolve) => this.clock.after(writeMs(), resolve));
           const refusal = this.refuses(key);
