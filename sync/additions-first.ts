@@ -28,7 +28,7 @@ export function additionsFirst(counters: WriteCounters): CallOrder {
         if (parsed.kind === 'instance') counters.writes++;
       } catch (error) {
         failed.add(subject);
-        if (parsed.kind === 'instance' && isDenied((error as Error).cause)) return;
+        if (parsed.kind === 'instance' && isDenied((error as Error).cause ?? error)) return;
         counters.failures++;
         throw error;
       }

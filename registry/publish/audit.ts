@@ -15,6 +15,8 @@ const periodMaxMs = 60_000;
  * until the next audit. A restored snapshot brings back such leases.
  */
 const yieldedPeriodMs = 1000;
+/** Such an audit reads all keys, so many keys make the period longer. */
+const yieldedMsPerKey = 1;
 
 export interface Findings {
   /** Keys that must be put again. */
@@ -70,7 +72,8 @@ export function findingsOf(
 export function auditPeriodMs(published: Publications, leaseTtlSeconds: number, random: Random): number {
   const isYielding = [...published.values()].some(({ kind }) => kind === 'yielded');
   const quietMs = Math.min(periodMaxMs, periodTtls * leaseTtlSeconds * 1000);
-  const periodMs = isYielding ? yieldedPeriodMs : Math.max(promptAuditMs(leaseTtlSeconds), quietMs);
+  const yieldedMs = Math.max(yieldedPeriodMs, published.size * yieldedMsPerKey);
+  const periodMs = isYielding ? yieldedMs : Math.max(promptAuditMs(leaseTtlSeconds), quietMs);
   return periodMs * (0.9 + random.next() / 5);
 }
 
