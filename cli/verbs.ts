@@ -1,5 +1,6 @@
 // The table of client verbs: dispatch and help are loops over it.
 
+import { corednsAdd, corednsRemove } from './coredns/coredns.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
 import { joinTokenPrepare } from './join/prepare-tokens.ts';
@@ -134,6 +135,8 @@ export const verbs: readonly Verb[] = [
   joinTokenRevoke,
   joinTokenPrepare,
   tokenCreate,
+  corednsAdd,
+  corednsRemove,
   makeMirror,
   checkPerf,
   checkDatascale,
@@ -164,5 +167,6 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   cert: 'creates and renews certificates, for TLS on every connection',
   'join-token': 'tokens with which hosts and core nodes join a secure cluster',
   token: "tokens for the agent's HTTP API",
+  coredns: 'makes the CoreDNS of a Kubernetes cluster forward the domain',
   check: 'measures whether the cluster is fit for a load',
 };

@@ -33,7 +33,6 @@ USER rollcall
 WORKDIR /var/lib/rollcall
 VOLUME /var/lib/rollcall
 EXPOSE 2379 2380 8500 8600/tcp 8600/udp 23790
-ENV ROLLCALL_ENDPOINTS=http://127.0.0.1:2379
 # One heap for all threads, and free memory at its end given back: 15 to 30 MB less for a core node.
 ENV MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072
 # Less space for new objects: 70 MB less under load.

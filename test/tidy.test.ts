@@ -157,6 +157,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/join/machine-files.ts', 'keys and certificates'],
   ['server/join/first-secrets.ts', 'the files of --init-dir'],
   ['server/join/own-ports.ts', 'listening sockets'],
+  ['server/join/waiting-port.ts', 'listening sockets'],
   ['server/join/keeper-thread.ts', 'the thread of the keeper'],
   ['server/join/keeper-worker.ts', 'the thread of the keeper'],
   ['cli/join/own-machine.ts', 'the process table, and the files of a joined machine'],

@@ -111,7 +111,8 @@ export async function claimsOf(
   connectMs = connectMsMin,
 ): Promise<{ certificate: string; nowMs: number }> {
   const { body, status } = await exchange({ endpoint, path: joinPaths.authorities, connectMs });
-  const { certificates, nowMs } = (body ?? {}) as Partial<AuthoritiesAnswer>;
+  const { certificates, error, nowMs } = (body ?? {}) as Partial<AuthoritiesAnswer & RefusalBody>;
+  if (status === 503 && typeof error === 'string') throw new JoinDelayed('it waits for the other core nodes');
   if (!Array.isArray(certificates) || typeof nowMs !== 'number') throw withoutRoutes(status);
   const certificate = certificates.find((pem) => digestOf({ certificate: pem }) === token.authority);
   if (certificate !== undefined) return { certificate, nowMs };

@@ -9,6 +9,8 @@ export const joinPaths = {
   host: '/rollcall/join/host',
   rights: '/rollcall/join/rights',
   core: '/rollcall/join/core',
+  /** Only a core node that has no data and waits for its cluster answers it. */
+  waiting: '/rollcall/join/waiting',
 } as const;
 
 export interface AuthoritiesAnswer {

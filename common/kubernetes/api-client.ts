@@ -46,6 +46,7 @@ export interface KubernetesApi {
 interface Exchange {
   readonly path: string;
   readonly body?: object;
+  readonly isApply?: boolean;
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -69,6 +70,12 @@ export class ApiClient implements KubernetesApi {
     return this.#exchange({ path, body }, async (response) => parsed(await textOf(response)));
   }
 
+  /** Server-side apply: creates the object, or sets these of its fields. */
+  apply(path: string, body: object): Promise<unknown> {
+    const exchange = { path: `${path}?fieldManager=rollcall&force=true`, body, isApply: true };
+    return this.#exchange(exchange, async (response) => parsed(await textOf(response)));
+  }
+
   watch(path: string, { onEvent, onOpen, ...limits }: WatchRequest): Promise<void> {
     return this.#exchange({ path, ...limits }, async (response) => {
       onOpen();
@@ -83,7 +90,7 @@ export class ApiClient implements KubernetesApi {
   }
 
   async #exchange<T>(exchange: Exchange, read: (response: IncomingMessage) => Promise<T>): Promise<T> {
-    const { body, path, signal, timeoutMs = answerTimeoutMs } = exchange;
+    const { body, isApply, path, signal, timeoutMs = answerTimeoutMs } = exchange;
     const access = this.#access();
     const url = `${access.server.href.replace(/\/$/, '')}${path}`;
     // As with kubectl, credentials are never sent without TLS.
@@ -93,9 +100,9 @@ export class ApiClient implements KubernetesApi {
       accept: 'application/json',
       'user-agent': `rollcall/${productVersion}`,
       ...(token ? { authorization: `Bearer ${token}` } : {}),
-      ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+      ...(body === undefined ? {} : { 'content-type': isApply ? 'application/apply-patch+yaml' : 'application/json' }),
     };
-    const method = body === undefined ? 'GET' : 'POST';
+    const method = body === undefined ? 'GET' : isApply ? 'PATCH' : 'POST';
     const request = (isSecure ? tlsRequest : plainRequest)(url, { ...tls, method, headers, signal, agent: false });
     let silence: Error | undefined;
     const timer = this.#clock.after(timeoutMs, () => {

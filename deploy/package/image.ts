@@ -108,7 +108,7 @@ function programLayer(program: FileTree): FileTree {
 }
 
 /** Docker reads `Healthcheck`, which the OCI specification does not have. */
-function settings(version: string): object {
+export function settings(version: string): object {
   return {
     User: `${user}:${user}`,
     WorkingDir: '/var/lib/rollcall',
@@ -118,7 +118,6 @@ function settings(version: string): object {
       // With `node`, for checks like that of the host in deploy/compose.yaml.
       `PATH=/usr/bin:/${home}/bin`,
       'SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt',
-      'ROLLCALL_ENDPOINTS=http://127.0.0.1:2379',
       // One heap for all threads, and free memory at its end given back.
       'MALLOC_ARENA_MAX=1',
       'MALLOC_TRIM_THRESHOLD_=131072',

@@ -6,7 +6,7 @@ import { readJoinToken, refuseOtherCluster } from '../../common/config/join-opti
 import { findAddress } from '../../common/host/find-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { digestOf, firstAuthority, newGeneration, trustedPem } from '../../common/join/authority.ts';
-import { askUntilDecided, claimsOf } from '../../common/join/join-client.ts';
+import { askUntilDecided } from '../../common/join/join-client.ts';
 import { type CoreAnswer, type CoreRequest, joinPaths } from '../../common/join/join-routes.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
 import { endpointsOf, endpointUrl, MachineFiles } from '../../common/join/machine-files.ts';
@@ -14,11 +14,19 @@ import { randomMark } from '../../common/runtime/random.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../../common/runtime/role.ts';
 import { ownNodeName } from '../../registry/model/own-node-name.ts';
 import type { FirstMembers } from '../node/durable-state.ts';
-import { checkJoining, hostsOfUrls, urlsAt, wantsToJoin, withOwnCertificates } from '../options/joining.ts';
+import {
+  checkJoining,
+  coreNodesOf,
+  hostsOfUrls,
+  urlsAt,
+  wantsToJoin,
+  withOwnCertificates,
+} from '../options/joining.ts';
 import { dataDirOf, type ServerConfig, serverConfig } from '../options/server-config.ts';
 import type { ServerValues } from '../options/server-options.ts';
 import { defaultPeerLimits } from '../peer/limits.ts';
 import { holdsMember } from '../proxy-mode/choose-mode.ts';
+import { awaitGroup, type CoreGroup, isRunning } from './core-group.ts';
 import { CoreIdentity, type CoreState, clientsCaFile } from './core-identity.ts';
 import { readAuthority, readCertificates, readTokens } from './first-secrets.ts';
 import { listenForCallers } from './own-ports.ts';
@@ -45,6 +53,7 @@ interface Start extends RoleEnvironment {
   readonly files: MachineFiles<CoreState>;
   readonly saved: CoreState | undefined;
   readonly hasData: boolean;
+  readonly address: string;
 }
 
 type Entry = Omit<CoreState, 'kind' | 'name' | 'address'>;
@@ -77,7 +86,7 @@ export async function enterCluster(
   const address = given.address || saved?.address || hostsOfUrls(given)[0] || (await ownAddress(token, environment));
   const placed = { ...given, ...urlsAt(address, given), name, dataDir };
   const values = withOwnCertificates(placed, files.paths(), files.pathOf(clientsCaFile));
-  const start = { ...environment, given, config: serverConfig(values), files, saved, hasData };
+  const start = { ...environment, given, config: serverConfig(values), files, saved, hasData, address };
   const firstTokens = readTokens(given.initDir);
   const entry = await entryOf(start, token, firstTokens);
   const { isFounder, place } = entry;
@@ -93,7 +102,7 @@ export async function enterCluster(
     ...environment,
     files,
     state: { ...entry, kind: 'core', name, address },
-    hosts: [address, ...hostsOfUrls(placed)],
+    hosts: [address, ...hostsOfUrls(placed), ...(given.certNames ?? [])],
     endpoint,
     clientAuthorities: readCertificates('--trusted-ca-file', given.trustedCaFile),
   });
@@ -110,11 +119,14 @@ export async function enterCluster(
   };
 }
 
-function refuseJoiningOptions({ address, certLifetime, initDir, replaceCa }: ServerValues): undefined {
+function refuseJoiningOptions(given: ServerValues): undefined {
+  const { address, certLifetime, certNames, coreNodes, initDir, replaceCa } = given;
   if (replaceCa) throw new UsageError('--replace-ca: needs --init');
   if (initDir !== '') throw new UsageError('--init-dir: needs --init');
   if (address !== '') throw new UsageError('--address: needs --init or --join');
   if (certLifetime !== undefined) throw new UsageError('--cert-lifetime: needs --init or --join');
+  if (certNames !== undefined) throw new UsageError('--cert-names: needs --init or --join');
+  if (coreNodes !== undefined) throw new UsageError('--core-nodes: needs --init-dir');
   return undefined;
 }
 
@@ -129,6 +141,8 @@ async function ownAddress(token: JoinToken | undefined, { log }: RoleEnvironment
 
 async function entryOf(start: Start, token: JoinToken | undefined, firstTokens: readonly JoinToken[]): Promise<Entry> {
   const { config, clock, given, hasData, saved } = start;
+  const isInGroup = given.coreNodes !== undefined;
+  if (hasData && saved === undefined && isInGroup) return adoptInGroup(start, await groupOf(start, firstTokens));
   if (hasData) return saved ?? (token === undefined ? newEntry(start) : join(start, token));
   if (given.initialCluster !== '' || config.bootstrap.source.kind !== 'static' || config.bootstrap.state !== 'new') {
     throw new UsageError(
@@ -137,7 +151,9 @@ async function entryOf(start: Start, token: JoinToken | undefined, firstTokens: 
   }
   // A node that cannot listen must not take the place of another.
   await listenForCallers([...config.listenClients, ...config.listenPeers], clock, 0);
-  const known = token ?? (await tokenOfRunningCluster(firstTokens));
+  const known = isInGroup
+    ? await tokenOfGroup(await groupOf(start, firstTokens))
+    : (token ?? (await tokenOfRunningCluster(firstTokens)));
   if (known !== undefined || (saved?.others.length ?? 0) > 0) return join(start, known);
   const caller = await listenForCallers(config.listenPeers, clock, foundingWaitMs);
   if (caller === undefined) return saved ?? newEntry(start);
@@ -149,9 +165,41 @@ async function entryOf(start: Start, token: JoinToken | undefined, firstTokens: 
 
 async function tokenOfRunningCluster(tokens: readonly JoinToken[]): Promise<JoinToken | undefined> {
   const token = tokens.find(({ kind }) => kind === 'core');
-  if (token === undefined) return undefined;
-  const answers = await Promise.allSettled(token.endpoints.map((endpoint) => claimsOf(endpoint, token)));
-  return answers.some(({ status }) => status === 'fulfilled') ? token : undefined;
+  return token !== undefined && (await isRunning(token)) ? token : undefined;
+}
+
+async function groupOf(start: Start, tokens: readonly JoinToken[]): Promise<CoreGroup> {
+  const { config, files, given } = start;
+  const token = tokens.find(({ kind }) => kind === 'core');
+  if (token === undefined) throw new StartError(`--core-nodes: --init-dir ${given.initDir} has no core.token`);
+  const [all, own] = [coreNodesOf(given), endpointsOf(config.node.clientUrls)];
+  const others = all.filter((endpoint) => !own.includes(endpoint));
+  return {
+    ...start,
+    others,
+    isFirst: own.includes(all[0]!),
+    listenClients: config.listenClients,
+    // The cluster may have grown since the token was made.
+    token: { ...token, endpoints: [...new Set([...others, ...token.endpoints])] },
+    authority: readAuthority(given.initDir),
+    key: await files.key(),
+  };
+}
+
+/** Undefined if this node is to found the cluster. */
+async function tokenOfGroup(group: CoreGroup): Promise<JoinToken | undefined> {
+  return (await awaitGroup(group)) === 'join' ? group.token : undefined;
+}
+
+/** The node has data, but no CA. All nodes of a group take that of --init-dir, so none needs a leader for it. */
+async function adoptInGroup(start: Start, { others, token }: CoreGroup): Promise<Entry> {
+  const acceptsPlaintext = start.config.listenPeers.some(({ secure }) => !secure);
+  if (acceptsPlaintext || others.length === 0) return newEntry(start);
+  if (await isRunning(token)) return join(start, token);
+  throw new StartError(
+    '--core-nodes: this node has the data of a cluster that was not started with --init, and its members would not ' +
+      'reach each other with TLS. Nothing was changed; see "From the manifests of 0.2.0" in docs/upgrading.md',
+  );
 }
 
 function newEntry({ clock, given, hasData, random }: Start): Entry {

@@ -2,7 +2,7 @@
 // ordinary settings that they stand for. server/join does the work.
 
 import { isIP } from 'node:net';
-import { formatHostPort } from '../../common/config/host-port.ts';
+import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
 import { checkJoinValues, joinOptions } from '../../common/config/join-options.ts';
 import { defineOptions } from '../../common/config/option.ts';
 import type { ClientFiles } from '../../common/join/machine-files.ts';
@@ -34,6 +34,20 @@ export const joiningOptions = defineOptions({
     placeholder: 'DIR',
     section,
     help: 'with --init: use the CA in DIR (ca.pem, ca-key.pem), and accept the tokens of "rollcall join-token prepare"',
+  },
+  'core-nodes': {
+    kind: 'list',
+    default: undefined,
+    placeholder: 'ADDR[:PORT],…',
+    section,
+    help: 'with --init-dir on all core nodes: their addresses; the first founds the cluster when no other has data, and the others join',
+  },
+  'cert-names': {
+    kind: 'list',
+    default: undefined,
+    placeholder: 'NAME,…',
+    section,
+    help: 'with --init or --join: further names and addresses for the certificate of this node, such as that of a load balancer',
   },
   'replace-ca': {
     kind: 'boolean',
@@ -69,6 +83,20 @@ export function checkJoining(values: ServerValues): void {
   const parsed = address === '' ? undefined : parseAddress(address);
   if (parsed !== undefined && 'problem' in parsed) throw new UsageError(`--address: ${parsed.problem}`);
   if (isUnspecified(address)) throw new UsageError('--address: must be one at which others reach this node');
+  if (values.coreNodes !== undefined && initDir === '') throw new UsageError('--core-nodes: needs --init-dir');
+  const hosts = (values.coreNodes ?? []).map((text) => parseHostPort(text)?.host ?? text);
+  for (const host of hosts) checkHost('--core-nodes', host);
+  for (const name of values.certNames ?? []) checkHost('--cert-names', name);
+}
+
+function checkHost(flag: string, host: string): void {
+  const parsed = parseAddress(host);
+  if ('problem' in parsed) throw new UsageError(`${flag}: "${host}" ${parsed.problem}`);
+}
+
+/** `host:port` of the client ports in --core-nodes. */
+export function coreNodesOf({ coreNodes = [] }: ServerValues): string[] {
+  return coreNodes.map((text) => formatHostPort(parseHostPort(text) ?? { host: text, port: 2379 }));
 }
 
 type UrlValues = Required<{

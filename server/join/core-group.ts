@@ -1,0 +1,74 @@
+// --core-nodes: decides whether a node without data founds the cluster or joins it, where all core
+// nodes have the same settings. Silence proves nothing, because a node that is off may have data. So
+// the first one founds only when every other one says that it has none.
+
+import { createPublicKey, type KeyObject } from 'node:crypto';
+import { digestOf, firstAuthority, type NewGeneration, signed, signerOf } from '../../common/join/authority.ts';
+import { claimsOf } from '../../common/join/join-client.ts';
+import { exchange } from '../../common/join/join-exchange.ts';
+import { joinPaths } from '../../common/join/join-routes.ts';
+import type { JoinToken } from '../../common/join/join-token.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { ListenUrl } from '../options/server-config.ts';
+import { type WaitingCertificate, whileWaiting } from './waiting-port.ts';
+
+const askEveryMs = 500;
+const connectMs = 3_000;
+
+export interface CoreGroup extends RoleEnvironment {
+  /** `host:port` of the other nodes of --core-nodes. */
+  readonly others: readonly string[];
+  readonly isFirst: boolean;
+  readonly address: string;
+  readonly listenClients: readonly ListenUrl[];
+  /** The token for core nodes and the CA, both of --init-dir. */
+  readonly token: JoinToken;
+  readonly authority: NewGeneration;
+  readonly key: KeyObject;
+}
+
+/** Whether a server at one of the token's addresses has its CA. */
+export async function isRunning(token: JoinToken): Promise<boolean> {
+  const answers = await Promise.allSettled(token.endpoints.map((endpoint) => claimsOf(endpoint, token)));
+  return answers.some(({ status }) => status === 'fulfilled');
+}
+
+/** Waits for as long as it takes. */
+export function awaitGroup(group: CoreGroup): Promise<'found' | 'join'> {
+  const { clock, isFirst, log, others, token } = group;
+  return whileWaiting(group.listenClients, certificateOf(group), async () => {
+    let logged = '';
+    for (;;) {
+      if (await isRunning(token)) return 'join';
+      const answers = isFirst ? await Promise.all(others.map((endpoint) => isWaiting(endpoint, group))) : [];
+      const silent = others.filter((_, i) => answers[i] === false);
+      if (isFirst && silent.length === 0) return 'found';
+      const line = isFirst
+        ? `this node has no data; it founds no cluster while these may have one: ${silent.join(', ')}`
+        : 'this node has no data; it waits until another core node runs';
+      if (line !== logged) log.info(line);
+      logged = line;
+      await new Promise<void>((resolve) => clock.after(askEveryMs, resolve));
+    }
+  });
+}
+
+function isWaiting(endpoint: string, { authority, key }: CoreGroup): Promise<boolean> {
+  const post = { body: {}, trusted: authority.certificate, key };
+  return exchange({ endpoint, path: joinPaths.waiting, connectMs, post }).then(
+    ({ status }) => status === 200,
+    () => false,
+  );
+}
+
+/** It opens no port of a member: it is not for clients, and names no user. */
+function certificateOf({ address, authority, clock, key }: CoreGroup): WaitingCertificate {
+  const nowMs = clock.wallMs();
+  const first = firstAuthority(authority.certificate, nowMs);
+  const signer = signerOf(first, { [digestOf(authority)]: authority.key })!;
+  const subject = { commonName: 'waiting', publicKey: createPublicKey(key), names: [address] };
+  return {
+    cert: signed({ ...subject, usages: ['server'] }, signer, { lifeMs: first.certificateLifeMs, nowMs }),
+    key: String(key.export({ type: 'pkcs8', format: 'pem' })),
+  };
+}
