@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { loadRole, type RoleName, roleNames, roles, roleTable } from '../bin/roles.ts';
 import { environmentSample } from '../common/config/option-text.ts';
 import { definitionSchema } from './definition-schema.ts';
+import { hasHelm, kubernetesManifests } from './kubernetes-manifests.ts';
 import { type GeneratedFile, metricsPage, referencePages } from './reference.ts';
 
 export async function deployFiles(): Promise<GeneratedFile[]> {
@@ -180,5 +181,7 @@ WantedBy=multi-user.target
 
 if (process.argv[1] === import.meta.filename) {
   const files = [...(await deployFiles()), ...(await referencePages()), await metricsPage()];
+  if (hasHelm()) files.push(...kubernetesManifests());
+  else console.error('helm is not installed, so the manifests in deploy/kubernetes stay as they are');
   for (const { path, text } of files) writeFileSync(join(process.cwd(), path), text);
 }

@@ -6,15 +6,10 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { productVersion } from '../common/version.ts';
+import { hasHelm, kubernetesManifests } from './kubernetes-manifests.ts';
 
-/** Files that name the current version. npm changes its own. */
-export const versionedFiles = [
-  'common/version.ts',
-  'deploy/kubernetes/README.md',
-  'deploy/kubernetes/core.yaml',
-  'deploy/kubernetes/node.yaml',
-  'deploy/kubernetes/web.yaml',
-];
+/** Files that name the current version. npm changes its own, and helm the plain manifests. */
+export const versionedFiles = ['common/version.ts', 'deploy/helm/rollcall/Chart.yaml'];
 const changelog = 'CHANGELOG.md';
 const branch = 'main';
 
@@ -71,11 +66,13 @@ function release(version: string, root: string): void {
     changelog: read(changelog),
   });
   if (step === 'prepare') {
+    if (!hasHelm()) throw new Error('helm is not installed; it writes the new version into deploy/kubernetes');
     const date = new Date().toISOString().slice(0, 10);
     writeFileSync(join(root, changelog), datedChangelog(read(changelog), version, date));
     for (const path of versionedFiles) {
       writeFileSync(join(root, path), read(path).replaceAll(productVersion, version));
     }
+    for (const { path, text } of kubernetesManifests()) writeFileSync(join(root, path), text);
     run('npm', 'version', version, '--no-git-tag-version', '--allow-same-version');
     run('git', 'commit', '--all', '--message', `release: ${version}`);
   }

@@ -1,17 +1,16 @@
-# An example: three pods of a web server, registered as the service web. An agent in each pod
-# registers it with the address of the pod, checks it, and deregisters it before it stops.
+# An example: three pods of a web server. The sync registers them as the service web, because their
+# Service has the annotation. docs/kubernetes.md is the guide.
 apiVersion: v1
-kind: ConfigMap
+kind: Service
 metadata:
-  name: web-service
-data:
-  # docs/registration.md lists the keys.
-  web.yaml: |
-    service: web
-    port: 8080
-    checks:
-      - http: /hostname
-        interval: 5s
+  name: web
+  annotations:
+    rollcall/sync: "true"
+    rollcall/name: web
+spec:
+  selector: { app.kubernetes.io/name: web }
+  ports:
+    - { name: http, port: 8080 }
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -19,14 +18,13 @@ metadata:
   name: web
 spec:
   replicas: 3
-  # Time to register and pass the checks, before Kubernetes stops the next old pod.
-  minReadySeconds: 5
   selector:
     matchLabels: { app.kubernetes.io/name: web }
   template:
     metadata:
       labels: { app.kubernetes.io/name: web }
     spec:
+      automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -35,28 +33,12 @@ spec:
         - name: web
           image: busybox:1.36
           command: [httpd, -f, -p, "8080", -h, /etc]
+          readinessProbe:
+            httpGet: { path: /hostname, port: 8080 }
           lifecycle:
-            # The agent deregisters at once, but clients keep DNS answers for 5 s.
+            # A pod that terminates leaves the answers at once, but clients keep them for 5 s.
             preStop:
               sleep: { seconds: 7 }
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
-        - name: agent
-          image: rollcall:0.3.0
-          args: [agent, --config-dir=/etc/rollcall/services]
-          env:
-            # The namespace of core.yaml.
-            - name: ROLLCALL_ENDPOINTS
-              value: http://rollcall.rollcall:2379
-          resources:
-            requests: { cpu: 10m, memory: 96Mi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: services, mountPath: /etc/rollcall/services }
-      volumes:
-        - name: services
-          configMap: { name: web-service }

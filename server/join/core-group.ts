@@ -24,7 +24,6 @@ export interface CoreGroup extends RoleEnvironment {
   /** The token for core nodes and the CA, both of --init-dir. */
   readonly token: JoinToken;
   readonly authority: NewGeneration;
-  readonly key: KeyObject;
 }
 
 /** Whether a server at one of the token's addresses has its CA. */
@@ -34,13 +33,13 @@ export async function isRunning(token: JoinToken): Promise<boolean> {
 }
 
 /** Waits for as long as it takes. */
-export function awaitGroup(group: CoreGroup): Promise<'found' | 'join'> {
+export function awaitGroup(group: CoreGroup, key: KeyObject): Promise<'found' | 'join'> {
   const { clock, isFirst, log, others, token } = group;
-  return whileWaiting(group.listenClients, certificateOf(group), async () => {
+  return whileWaiting(group.listenClients, certificateOf(group, key), async () => {
     let logged = '';
     for (;;) {
       if (await isRunning(token)) return 'join';
-      const answers = isFirst ? await Promise.all(others.map((endpoint) => isWaiting(endpoint, group))) : [];
+      const answers = isFirst ? await Promise.all(others.map((endpoint) => isWaiting(endpoint, group, key))) : [];
       const silent = others.filter((_, i) => answers[i] === false);
       if (isFirst && silent.length === 0) return 'found';
       const line = isFirst
@@ -53,7 +52,7 @@ export function awaitGroup(group: CoreGroup): Promise<'found' | 'join'> {
   });
 }
 
-function isWaiting(endpoint: string, { authority, key }: CoreGroup): Promise<boolean> {
+function isWaiting(endpoint: string, { authority }: CoreGroup, key: KeyObject): Promise<boolean> {
   const post = { body: {}, trusted: authority.certificate, key };
   return exchange({ endpoint, path: joinPaths.waiting, connectMs, post }).then(
     ({ status }) => status === 200,
@@ -62,7 +61,7 @@ function isWaiting(endpoint: string, { authority, key }: CoreGroup): Promise<boo
 }
 
 /** It opens no port of a member: it is not for clients, and names no user. */
-function certificateOf({ address, authority, clock, key }: CoreGroup): WaitingCertificate {
+function certificateOf({ address, authority, clock }: CoreGroup, key: KeyObject): WaitingCertificate {
   const nowMs = clock.wallMs();
   const first = firstAuthority(authority.certificate, nowMs);
   const signer = signerOf(first, { [digestOf(authority)]: authority.key })!;

@@ -2,6 +2,7 @@
 // address, gets the CA, and turns all that into ordinary settings. A node that has data and has
 // joined before asks nobody.
 
+import type { KeyObject } from 'node:crypto';
 import { readJoinToken, refuseOtherCluster } from '../../common/config/join-options.ts';
 import { findAddress } from '../../common/host/find-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
@@ -142,7 +143,7 @@ async function ownAddress(token: JoinToken | undefined, { log }: RoleEnvironment
 async function entryOf(start: Start, token: JoinToken | undefined, firstTokens: readonly JoinToken[]): Promise<Entry> {
   const { config, clock, given, hasData, saved } = start;
   const isInGroup = given.coreNodes !== undefined;
-  if (hasData && saved === undefined && isInGroup) return adoptInGroup(start, await groupOf(start, firstTokens));
+  if (hasData && saved === undefined && isInGroup) return adoptInGroup(start, groupOf(start, firstTokens));
   if (hasData) return saved ?? (token === undefined ? newEntry(start) : join(start, token));
   if (given.initialCluster !== '' || config.bootstrap.source.kind !== 'static' || config.bootstrap.state !== 'new') {
     throw new UsageError(
@@ -152,7 +153,7 @@ async function entryOf(start: Start, token: JoinToken | undefined, firstTokens: 
   // A node that cannot listen must not take the place of another.
   await listenForCallers([...config.listenClients, ...config.listenPeers], clock, 0);
   const known = isInGroup
-    ? await tokenOfGroup(await groupOf(start, firstTokens))
+    ? await tokenOfGroup(groupOf(start, firstTokens), await start.files.key())
     : (token ?? (await tokenOfRunningCluster(firstTokens)));
   if (known !== undefined || (saved?.others.length ?? 0) > 0) return join(start, known);
   const caller = await listenForCallers(config.listenPeers, clock, foundingWaitMs);
@@ -168,8 +169,8 @@ async function tokenOfRunningCluster(tokens: readonly JoinToken[]): Promise<Join
   return token !== undefined && (await isRunning(token)) ? token : undefined;
 }
 
-async function groupOf(start: Start, tokens: readonly JoinToken[]): Promise<CoreGroup> {
-  const { config, files, given } = start;
+function groupOf(start: Start, tokens: readonly JoinToken[]): CoreGroup {
+  const { config, given } = start;
   const token = tokens.find(({ kind }) => kind === 'core');
   if (token === undefined) throw new StartError(`--core-nodes: --init-dir ${given.initDir} has no core.token`);
   const [all, own] = [coreNodesOf(given), endpointsOf(config.node.clientUrls)];
@@ -182,13 +183,12 @@ async function groupOf(start: Start, tokens: readonly JoinToken[]): Promise<Core
     // The cluster may have grown since the token was made.
     token: { ...token, endpoints: [...new Set([...others, ...token.endpoints])] },
     authority: readAuthority(given.initDir),
-    key: await files.key(),
   };
 }
 
 /** Undefined if this node is to found the cluster. */
-async function tokenOfGroup(group: CoreGroup): Promise<JoinToken | undefined> {
-  return (await awaitGroup(group)) === 'join' ? group.token : undefined;
+async function tokenOfGroup(group: CoreGroup, key: KeyObject): Promise<JoinToken | undefined> {
+  return (await awaitGroup(group, key)) === 'join' ? group.token : undefined;
 }
 
 /** The node has data, but no CA. All nodes of a group take that of --init-dir, so none needs a leader for it. */

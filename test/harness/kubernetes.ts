@@ -2,7 +2,7 @@
 // keep their objects in any etcd. Nothing schedules or runs the pods.
 
 import { generateKeyPairSync } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -12,7 +12,16 @@ import { execute, type Scope, spawnProgram, temporaryDirectory } from './rollcal
 import { missingTools } from './tools.ts';
 
 /** What the tests need; each controller costs start time. */
-const controllers = ['serviceaccount', 'statefulset', 'daemonset', 'disruption', 'endpointslice'];
+const controllers = [
+  'serviceaccount',
+  'statefulset',
+  'daemonset',
+  'disruption',
+  'endpointslice',
+  'job',
+  'deployment',
+  'replicaset',
+];
 const token = 'administrator';
 const services = '10.96.0.0/16';
 const kubectlTimeoutMs = 60_000;
@@ -88,7 +97,7 @@ export class Kubernetes {
 
   #write(name: string, content: string | object): string {
     const path = join(this.#directory, name);
-    writeFileSync(path, typeof content === 'string' ? content : JSON.stringify(content));
+    writeFileSync(path, typeof content === 'string' ? content : JSON.stringify(content), { mode: 0o600 });
     return path;
   }
 
@@ -97,6 +106,36 @@ export class Kubernetes {
     const all = [`--kubeconfig=${this.#config}`, `--cache-dir=${join(this.#directory, 'cache')}`, ...args];
     const { code, stderr } = await execute('kubectl', all, { timeoutMs: kubectlTimeoutMs });
     if (code !== 0 || stderr !== '') throw new Error(`kubectl ${args.join(' ')}: ${code}\n${stderr}`);
+  }
+
+  /** Runs helm. Throws if it fails, or if the API server warns of something. */
+  async helm(...args: readonly string[]): Promise<void> {
+    const env = { HELM_CACHE_HOME: this.#directory, KUBECACHEDIR: join(this.#directory, 'cache') };
+    const { code, stderr } = await execute('helm', [`--kubeconfig=${this.#config}`, ...args], { env });
+    if (code !== 0 || stderr !== '') throw new Error(`helm ${args.join(' ')}: ${code}\n${stderr}`);
+  }
+
+  get port(): number {
+    return this.#port;
+  }
+
+  /** The path of the administrator's kubeconfig. */
+  get kubeconfig(): string {
+    return this.#config;
+  }
+
+  /** That of the API server, with its CA. */
+  get certificate(): string {
+    return readFileSync(join(this.#directory, 'apiserver.crt'), 'utf8');
+  }
+
+  async tokenOf(namespace: string, account: string): Promise<string> {
+    const path = `/api/v1/namespaces/${namespace}/serviceaccounts/${account}/token`;
+    return (JSON.parse(await this.#request('POST', path, '{}')) as { status: { token: string } }).status.token;
+  }
+
+  async list<T>(path: string): Promise<readonly T[]> {
+    return (JSON.parse(await this.read(path)) as { readonly items: readonly T[] }).items;
   }
 
   /** Creates an object below a path. */

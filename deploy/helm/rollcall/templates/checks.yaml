@@ -1,0 +1,23 @@
+{{- /* Refuses the combinations of values that the schema cannot explain well. It renders nothing. */ -}}
+{{- $core := .Values.core }}
+{{- if or (not $core.enabled) $core.existingSecret }}
+{{- $because := $core.enabled | ternary "with core.existingSecret" "with core.enabled=false" }}
+{{- if and .Values.host.enabled (not .Values.host.existingSecret) }}
+{{- fail (printf "host.existingSecret is required %s: name a Secret whose key \"token\" has a token of \"rollcall join-token create --ttl 0\", or set host.enabled=false" $because) }}
+{{- end }}
+{{- if and .Values.sync.enabled (not .Values.sync.existingSecret) }}
+{{- fail (printf "sync.existingSecret is required %s: name a Secret whose key \"token\" has a token of \"rollcall join-token create --ttl 0 --sync %s\", or set sync.enabled=false" $because .Values.sync.clusterName) }}
+{{- end }}
+{{- end }}
+{{- if and $core.outside.enabled (not $core.enabled) }}
+{{- fail "core.outside.enabled needs core.enabled" }}
+{{- end }}
+{{- if and .Values.coredns.forward (not .Values.host.enabled) }}
+{{- fail "coredns.forward needs host.enabled, because the hosts answer the queries" }}
+{{- end }}
+{{- if hasSuffix (print "." .Values.domain) (print "." .Values.clusterDomain) }}
+{{- fail "domain must not cover clusterDomain, whose names Kubernetes answers" }}
+{{- end }}
+{{- if not (or .Values.sync.readNodes .Values.sync.onlyNamespaces) }}
+{{- fail "sync.readNodes=false needs sync.onlyNamespaces" }}
+{{- end }}
