@@ -1,6 +1,8 @@
 # Put over compose.yaml: one core node instead of three.
 services:
   core-1:
+    environment:
+      ROLLCALL_ENDPOINTS: http://core-1:2379
     command:
       - server
       - --name=core-1
@@ -14,3 +16,6 @@ services:
     profiles: [cluster]
   core-3:
     profiles: [cluster]
+  host:
+    environment:
+      ROLLCALL_ENDPOINTS: http://core-1:2379

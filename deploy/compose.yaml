@@ -1,12 +1,12 @@
-# Three core nodes and a host (agent, DNS responder and proxy) on one machine:
+# Three core nodes, a host (agent, DNS responder and proxy) and an example service on one machine:
 #   docker compose -f deploy/compose.yaml up --build
 # With one core node instead:
 #   docker compose -f deploy/compose.yaml -f deploy/compose.single.yaml up --build
-x-rollcall: &rollcall
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+# The cluster has no TLS and no users, so its ports are published only on loopback. docs/install.md
+# has commands to try.
+x-rollcall: &rollcall # Only core-1 builds it, and no registry has it.
   image: rollcall
+  pull_policy: never
   restart: unless-stopped
   environment: &environment
     ROLLCALL_ENDPOINTS: http://core-1:2379,http://core-2:2379,http://core-3:2379
@@ -14,6 +14,9 @@ x-rollcall: &rollcall
 services:
   core-1:
     <<: *rollcall
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
     command:
       - server
       - --name=core-1
@@ -73,19 +76,24 @@ services:
     <<: *rollcall
     command:
       - host
+      # By default it would be the id of the container, which changes with each upgrade.
+      - --node=host
       - --config-dir=/etc/rollcall/services
       - --data-dir=/var/lib/rollcall/agent
       - --http-addr=0.0.0.0:8500
       - --dns-listen=0.0.0.0:8600
       - --proxy-listen-addr=0.0.0.0:23790
-      - --endpoints=http://core-1:2379,http://core-2:2379,http://core-3:2379
+      - --proxy-http-listen=0.0.0.0:8680
     environment:
+      <<: *environment
       # Requests through the published port come from outside the container, so they need a token.
-      ROLLCALL_HOST_HTTP_TOKEN: ${ROLLCALL_AGENT_HTTP_TOKEN:-}
+      ROLLCALL_HOST_HTTP_TOKEN: ${ROLLCALL_AGENT_HTTP_TOKEN:-rollcall-example-token}
+    depends_on: [core-1]
     networks:
       default:
         aliases: [agent, dns, proxy]
     ports:
+      - "127.0.0.1:8680:8680"
       - "127.0.0.1:8500:8500"
       - "127.0.0.1:8600:8600/udp"
       - "127.0.0.1:8600:8600/tcp"
@@ -104,6 +112,18 @@ services:
       interval: 5s
       timeout: 10s
       retries: 12
+
+  # The service that services/web.yaml defines. The image has Node.js, so it needs no other.
+  web:
+    <<: *rollcall
+    entrypoint: [node, -e]
+    command: ["http.createServer((request, response) => response.end('Hello from web\\n')).listen(8080)"]
+    # As process 1, Node.js would ignore SIGTERM.
+    init: true
+    depends_on: [core-1]
+    # The agent checks it. The check of the image is for core nodes.
+    healthcheck:
+      disable: true
 
 volumes:
   core-1:

@@ -1,4 +1,4 @@
-# Makes CoreDNS forward rollcall.internal to the hosts. For the namespace rollcall.
+# Makes CoreDNS forward rollcall.internal to the hosts in the namespace rollcall. Apply it without -n.
 # Generated from deploy/helm/rollcall by `npm run generate`. docs/kubernetes.md is the guide.
 ---
 # Reads the address of the responders' Service, and writes it into the configuration of CoreDNS.

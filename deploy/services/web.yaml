@@ -1,8 +1,10 @@
-# A service definition as the agent reads it; docs/registration.md has all keys.
+# A service definition as the agent reads it; docs/registration.md has all keys. The service runs in
+# the container `web` of compose.yaml.
 service: web
+address: web
 port: 8080
 tags: [v1]
 checks:
-  - tcp: 127.0.0.1:8080
+  - http: http://web:8080/
     interval: 5s
     timeout: 1s

@@ -45,6 +45,7 @@ test('every setting of an environment file, taken out of its comment, is accepte
 });
 
 interface KubernetesObject {
+  readonly kind: string;
   readonly spec?: { readonly template?: { readonly spec: { readonly containers: readonly KubernetesContainer[] } } };
 }
 
@@ -56,7 +57,9 @@ interface KubernetesContainer {
 test('the roles accept every setting in the Kubernetes manifests', async (t) => {
   for (const file of ['core.yaml', 'node.yaml']) {
     const objects = parseAllDocuments(read(`deploy/kubernetes/${file}`)).map((text) => text.toJS() as KubernetesObject);
-    const containers = objects.flatMap(({ spec }) => spec?.template?.spec.containers ?? []);
+    const containers = objects.flatMap(({ kind, spec }) =>
+      kind === 'Job' ? [] : (spec?.template?.spec.containers ?? []),
+    );
     t.true(containers.length > 0, file);
     for (const { args, env } of containers) {
       const settings = env.map(({ name, value }) => [name, (value ?? '10.0.0.1').replace(/\$\(\w+\)/g, 'rollcall-0')]);
@@ -66,7 +69,7 @@ test('the roles accept every setting in the Kubernetes manifests', async (t) => 
 });
 
 withTools('kubernetes-validate')('the manifests are valid by the schemas of Kubernetes', async (t) => {
-  for (const file of ['core.yaml', 'node.yaml', 'coredns.yaml', 'web.yaml']) {
+  for (const file of ['core.yaml', 'node.yaml', 'sync.yaml', 'coredns.yaml', 'web.yaml']) {
     const path = join(root, 'deploy/kubernetes', file);
     const { code, stdout, stderr } = await execute('kubernetes-validate', ['--strict', path]);
     t.is(code, 0, stdout + stderr);
@@ -129,8 +132,9 @@ interface Compose {
 
 test('compose runs three core nodes and a host with flags that they accept', async (t) => {
   const compose = parse(read('deploy/compose.yaml'), { merge: true }) as Compose;
-  t.deepEqual(Object.keys(compose.services), ['core-1', 'core-2', 'core-3', 'host']);
-  for (const { command, volumes } of Object.values(compose.services)) {
+  const { web: _, ...ours } = compose.services;
+  t.deepEqual(Object.keys(ours), ['core-1', 'core-2', 'core-3', 'host']);
+  for (const { command, volumes } of Object.values(ours)) {
     const [role, ...argv] = command!;
     t.deepEqual(await accept(role as RoleName, argv), []);
     for (const volume of volumes ?? []) {
