@@ -8,7 +8,14 @@ import { messageOf } from '../runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../runtime/role.ts';
 import { digestOf } from './authority.ts';
 import { exchange, type Reply, TooSlow } from './join-exchange.ts';
-import { type AuthoritiesAnswer, JoinDelayed, JoinRefused, joinPaths, type RefusalBody } from './join-routes.ts';
+import {
+  type AuthoritiesAnswer,
+  JoinDelayed,
+  JoinRefused,
+  joinPaths,
+  type RefusalBody,
+  type WaitingBody,
+} from './join-routes.ts';
 import type { JoinToken } from './join-token.ts';
 
 /** More would make new certificates seem invalid to somebody. */
@@ -111,8 +118,8 @@ export async function claimsOf(
   connectMs = connectMsMin,
 ): Promise<{ certificate: string; nowMs: number }> {
   const { body, status } = await exchange({ endpoint, path: joinPaths.authorities, connectMs });
-  const { certificates, error, nowMs } = (body ?? {}) as Partial<AuthoritiesAnswer & RefusalBody>;
-  if (status === 503 && typeof error === 'string') throw new JoinDelayed('it waits for the other core nodes');
+  const { certificates, isWaiting, nowMs } = (body ?? {}) as Partial<AuthoritiesAnswer & WaitingBody>;
+  if (isWaiting === true) throw new JoinDelayed('it waits for the other core nodes');
   if (!Array.isArray(certificates) || typeof nowMs !== 'number') throw withoutRoutes(status);
   const certificate = certificates.find((pem) => digestOf({ certificate: pem }) === token.authority);
   if (certificate !== undefined) return { certificate, nowMs };

@@ -19,6 +19,11 @@ export interface AuthoritiesAnswer {
   readonly nowMs: number;
 }
 
+/** With status 503, on the other routes of a core node that waits for its cluster. */
+export interface WaitingBody extends RefusalBody {
+  readonly isWaiting: true;
+}
+
 /** Joins with a secret. Without one, it renews the certificate of a recorded key. */
 export interface HostRequest {
   readonly node: string;

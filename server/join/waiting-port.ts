@@ -2,7 +2,7 @@
 // other core nodes just that, with a certificate of their CA. Every other request gets status 503.
 
 import { createServer } from 'node:https';
-import { joinPaths, type RefusalBody } from '../../common/join/join-routes.ts';
+import { joinPaths, type WaitingBody } from '../../common/join/join-routes.ts';
 import { listenFailure } from '../../common/listener/listen-failure.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { protocolOptions } from '../../common/tls/protocol.ts';
@@ -10,7 +10,7 @@ import type { ListenUrl } from '../options/server-config.ts';
 
 const connectionsMax = 256;
 const idleMsMax = 5_000;
-const refusal: RefusalBody = { error: 'it has no data, and waits for the other core nodes' };
+const refusal: WaitingBody = { error: 'it has no data, and waits for the other core nodes', isWaiting: true };
 
 /** PEM. */
 export interface WaitingCertificate {

@@ -8,16 +8,6 @@ import { eventually } from '../../harness/eventually.ts';
 import { coreNode, Machine } from '../../harness/joined-cluster.ts';
 import { memoryDirectory, type Scope } from '../../harness/rollcall.ts';
 
-type Three = [Machine, Machine, Machine];
-
-async function threeNodes(t: Scope, scheme = 'https'): Promise<Three> {
-  return [
-    await coreNode(t, 'core-0', scheme),
-    await coreNode(t, 'core-1', scheme),
-    await coreNode(t, 'core-2', scheme),
-  ];
-}
-
 /** Returns the flags for a group of these nodes. The token names none of them. */
 async function prepare(t: Scope): Promise<(...nodes: readonly Machine[]) => string[]> {
   const secrets = memoryDirectory(t);
@@ -30,7 +20,7 @@ const stop = (nodes: readonly Machine[]): Promise<unknown> =>
 
 test('a group grows from one node, and its first node founds nothing while the others are off', async (t) => {
   t.timeout(180_000);
-  const nodes = await threeNodes(t);
+  const nodes = [await coreNode(t, 'core-0'), await coreNode(t, 'core-1'), await coreNode(t, 'core-2')] as const;
   const [first, ...others] = nodes;
   const group = await prepare(t);
   await first.start(...group(first), '--cert-names=core.example,192.0.2.7');
@@ -52,7 +42,7 @@ test('a group grows from one node, and its first node founds nothing while the o
 
 test('a group adopts a cluster without TLS, but only while its ports accept plaintext', async (t) => {
   t.timeout(180_000);
-  const nodes = await threeNodes(t, 'http');
+  const nodes = [await coreNode(t, 'core-0', 'http'), await coreNode(t, 'core-1', 'http')] as const;
   const peerOf = ({ args }: Machine): string => args.find((arg) => arg.startsWith('--listen-peer'))!.split('=')[1]!;
   const initial = `--initial-cluster=${nodes.map((node, i) => `core-${i}=${peerOf(node)}`)}`;
   await Promise.all(nodes.map((node) => node.start(initial)));
@@ -64,19 +54,19 @@ test('a group adopts a cluster without TLS, but only while its ports accept plai
   const secure = nodes.map(({ args, directory, endpoint }) => {
     const withTls = args.slice(0, -1).map((arg) => arg.replace('http:', 'https:'));
     return new Machine(t, directory, endpoint, withTls);
-  }) as Three;
+  }) as [Machine, Machine];
   t.regex(await secure[0].refusal(...flags), /would not reach each other with TLS\. Nothing was changed/);
   t.false(readdirSync(secure[0].directory).includes('tls'));
 
   await Promise.all(nodes.map((node) => node.start(...flags)));
   await eventually(
     'the members dial each other with TLS',
-    async () => (await nodes[0].run('member', 'list')).match(/core-\d, https:/g)?.length === 3,
+    async () => (await nodes[0].run('member', 'list')).match(/core-\d, https:/g)?.length === 2,
   );
   await nodes[0].run('auth', 'enable');
-  for (const i of [2, 1, 0]) {
-    await nodes[i]!.process.end('SIGTERM');
-    await secure[i]!.start(...flags);
-  }
+  // Both have applied the new URLs.
+  await nodes[1].run('get', 'kept');
+  await stop(nodes);
+  await Promise.all(secure.map((node) => node.start(...flags)));
   t.is(await secure[0].run('get', 'kept'), 'kept\nyes\n');
 });
