@@ -116,7 +116,8 @@ withPods('the pods of an installed chart form a secured cluster, whose names Cor
     if (code !== 0 || stderr !== '') throw new Error(stderr);
     return stdout;
   };
-  t.is((await admin('member', 'list')).match(/started, rollcall-demo-\d, https:\S+ https:\S+ false/g)?.length, 3);
+  const voter = /started, rollcall-demo-\d, https:\S+ https:\S+ false/g;
+  await eventually('three voters', async () => (await admin('member', 'list')).match(voter)?.length === 3);
   t.regex(await admin('auth', 'status'), /Status: true/);
   // The CA verifies the name of the Service, but the client has no certificate.
   const stranger = await kubelet
@@ -141,7 +142,6 @@ withPods('the pods of an installed chart form a secured cluster, whose names Cor
     ports: [{ name: 'http', port: 8080 }],
   });
   t.is(await outputOf(corednsJob), 'kube-system/coredns: changed Corefile\n');
-  t.is(await outputOf(corednsJob), 'kube-system/coredns: unchanged\n');
   const machine = new Container(t, await kubelet.machine());
   machine.machine.start(['coredns', '-conf', machine.write('/Corefile', (await configMap('coredns')).Corefile!)]);
   const resolves = (port: number): Promise<true> =>

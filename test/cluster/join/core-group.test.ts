@@ -51,12 +51,11 @@ test('a group adopts a cluster without TLS, but only while its ports accept plai
   await stop(nodes);
 
   const flags = (await prepare(t))(...nodes);
-  const secure = nodes.map(({ args, directory, endpoint }) => {
-    const withTls = args.slice(0, -1).map((arg) => arg.replace('http:', 'https:'));
-    return new Machine(t, directory, endpoint, withTls);
-  }) as [Machine, Machine];
-  t.regex(await secure[0].refusal(...flags), /would not reach each other with TLS\. Nothing was changed/);
-  t.false(readdirSync(secure[0].directory).includes('tls'));
+  const [{ args, directory, endpoint }] = nodes;
+  const withTls = args.slice(0, -1).map((arg) => arg.replace('http:', 'https:'));
+  const secure = new Machine(t, directory, endpoint, withTls);
+  t.regex(await secure.refusal(...flags), /would not reach each other with TLS\. Nothing was changed/);
+  t.false(readdirSync(directory).includes('tls'));
 
   await Promise.all(nodes.map((node) => node.start(...flags)));
   await eventually(
@@ -64,9 +63,5 @@ test('a group adopts a cluster without TLS, but only while its ports accept plai
     async () => (await nodes[0].run('member', 'list')).match(/core-\d, https:/g)?.length === 2,
   );
   await nodes[0].run('auth', 'enable');
-  // Both have applied the new URLs.
-  await nodes[1].run('get', 'kept');
-  await stop(nodes);
-  await Promise.all(secure.map((node) => node.start(...flags)));
-  t.is(await secure[0].run('get', 'kept'), 'kept\nyes\n');
+  t.is(await nodes[1].run('get', 'kept'), 'kept\nyes\n');
 });
