@@ -9,12 +9,19 @@ export const joinPaths = {
   host: '/rollcall/join/host',
   rights: '/rollcall/join/rights',
   core: '/rollcall/join/core',
+  /** Only a core node that has no data and waits for its cluster answers it. */
+  waiting: '/rollcall/join/waiting',
 } as const;
 
 export interface AuthoritiesAnswer {
   /** PEM, the newest first. */
   readonly certificates: readonly string[];
   readonly nowMs: number;
+}
+
+/** With status 503, on the other routes of a core node that waits for its cluster. */
+export interface WaitingBody extends RefusalBody {
+  readonly isWaiting: true;
 }
 
 /** Joins with a secret. Without one, it renews the certificate of a recorded key. */
