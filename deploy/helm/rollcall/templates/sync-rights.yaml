@@ -26,10 +26,15 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list, watch]
+  # Its id tells this cluster from another one with the same name.
+  - apiGroups: [""]
+    resources: [namespaces]
+    resourceNames: [kube-system]
+    verbs: [get]
   {{- if not $sync.onlyNamespaces }}
   - apiGroups: [""]
     resources: [namespaces]
-    verbs: [get, list, watch]
+    verbs: [list, watch]
   {{- include "rollcall.serviceRules" . | nindent 2 }}
   {{- end }}
 ---
