@@ -100,7 +100,8 @@ export class HostIdentity {
 
   /** Gets a new certificate. A new token may name the CA and the addresses of a cluster that was rebuilt. */
   async renew(): Promise<void> {
-    const token = this.newToken;
+    // A sync shows its token each time, as each of its starts does.
+    const token = this.#parts.token?.sync === undefined ? this.newToken : this.#parts.token;
     const byKey = async (): Promise<void> =>
       this.#take(await askCluster(this.#question(joinPaths.host, await this.#request()), this.#parts));
     try {
@@ -128,8 +129,9 @@ export class HostIdentity {
     const { log, node, values } = this.#parts;
     const body = { ...(await this.#request()), ...readCredentials(values), secret: token.secret };
     const question = { ...this.#question(joinPaths.host, body), trust: token };
+    const isNew = this.newToken !== undefined;
     await this.#take(await ask<HostAnswer>(question, this.#parts), token);
-    log.info('joined the cluster', { node, tokenId: tokenIdOf(token.secret) });
+    if (isNew) log.info('joined the cluster', { node, tokenId: tokenIdOf(token.secret) });
   }
 
   async #request(): Promise<HostRequest> {

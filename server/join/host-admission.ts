@@ -16,7 +16,6 @@ import { agentUser, joinedHostAccess } from '../../registry/access/wanted-access
 import { drainedKey } from '../../registry/model/drained-instances.ts';
 import { instancePrefix } from '../../registry/model/instance-slot.ts';
 import { allowsService, type HostRecord, hostRecordKey } from '../../registry/model/join-records.ts';
-import { parseKey } from '../../registry/model/key-layout.ts';
 import { isSyncNode, syncServicesMax } from '../../registry/model/sync-records.ts';
 import type { CoreIdentity } from './core-identity.ts';
 import type { Received } from './entrance.ts';
@@ -66,20 +65,13 @@ export async function grantServices(
   const { foreignPrefixes, store } = parts;
   const { record } = await store.read<HostRecord>(hostRecordKey(node));
   if (record?.key !== keyDigest(publicKey)) throw notRecorded(node);
-  const granted = await grantedServices(store, node);
+  const granted = await store.servicesOf(node);
   const wanted = services.filter((service) => allowsService(record, service));
   await makeRoom(store, node, { granted, wanted });
   await store.grant(joinedHostAccess(node, wanted, { kv: record.kv, foreignPrefixes }));
   // An operator may have granted more than the token allows.
   const refused = services.filter((service) => !wanted.includes(service) && !granted.includes(service));
   return { refused, allowed: record.services };
-}
-
-async function grantedServices(store: JoinStore, node: string): Promise<string[]> {
-  return ((await store.permissionsOf(agentUser(node))) ?? []).flatMap(({ key }) => {
-    const parsed = parseKey(key.toString());
-    return parsed.kind === 'instance' && parsed.id === `${node}~` ? parsed.service : [];
-  });
 }
 
 /** At the limit, takes back the rights to the services that the host does not run any more. */

@@ -12,12 +12,13 @@ import { agentUser } from '../../registry/access/wanted-access.ts';
 import { readerRecordsOf } from '../../registry/catalog/reader-presence.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { failedNodesPrefix } from '../../registry/model/failed-records.ts';
-import { type HostRecord, hostRecordKey, type TokenRecord } from '../../registry/model/join-records.ts';
+import { type HostRecord, hostRecordKey } from '../../registry/model/join-records.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
-import { isSyncNode, syncNode } from '../../registry/model/sync-records.ts';
+import { isSyncNode } from '../../registry/model/sync-records.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { Received } from './entrance.ts';
 import type { JoinStore, Stored } from './join-store.ts';
+import { refuseOtherUse, succeedSync } from './sync-succession.ts';
 import { acceptToken } from './token-check.ts';
 
 /** A host that has just joined may not have registered yet. */
@@ -53,23 +54,18 @@ export async function claimName(parts: NameParts, claim: Claim): Promise<HostRec
   if (secret === undefined) throw notRecorded(formerNode ?? node);
   const token = await acceptToken(store, { kind: 'host', secret, key, from }, clock.wallMs());
   refuseOtherUse(token.record, node);
-  const isOwn = stored.record === undefined && (await ownsByHand(parts, claim));
-  // The token of a sync names it, so a new one replaces the last.
-  if (!isOwn && !isSyncNode(node)) await refuseTaken(parts, node, stored.record);
-  await token.spend();
-  // The successor of a host must not inherit its rights.
-  if (!isOwn) await deleteHostUser(store.service, node, store.call);
+  if (isSyncNode(node)) {
+    await succeedSync(store, { node, token: token.record, before: stored.record, nowMs: clock.wallMs() });
+    await token.spend();
+  } else {
+    const isOwn = stored.record === undefined && (await ownsByHand(parts, claim));
+    if (!isOwn) await refuseTaken(parts, node, stored.record);
+    await token.spend();
+    // The successor of a host must not inherit its rights.
+    if (!isOwn) await deleteHostUser(store.service, node, store.call);
+  }
   const { services, kv } = token.record;
   return write(store, node, stored, { key, signer, services, kv, tokenId: token.id, joinedMs: clock.wallMs() });
-}
-
-function refuseOtherUse({ sync }: TokenRecord, node: string): void {
-  if (sync !== undefined && node !== syncNode(sync)) throw new JoinRefused(`this token is only for the sync "${sync}"`);
-  if (sync === undefined && isSyncNode(node)) {
-    throw new JoinRefused(
-      `the name "${node}" is that of a sync, which needs a token of "rollcall join-token create --sync"`,
-    );
-  }
 }
 
 export function notRecorded(node: string): JoinRefused {

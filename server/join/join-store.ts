@@ -8,8 +8,9 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { planAccess } from '../../registry/access/access-plan.ts';
 import { takeStep, unless } from '../../registry/access/change-access.ts';
-import { rootName, type WantedAccess } from '../../registry/access/wanted-access.ts';
+import { agentUser, rootName, type WantedAccess } from '../../registry/access/wanted-access.ts';
 import { type JoinRecord, parseJoinRecord } from '../../registry/model/join-records.ts';
+import { parseKey } from '../../registry/model/key-layout.ts';
 import { decorated } from '../service/decorated-service.ts';
 
 /** Bounds what one log entry makes a member write: the changes in it, times the size of their role. */
@@ -71,6 +72,14 @@ export class JoinStore {
   async permissionsOf(role: string): Promise<readonly m.Permission[] | undefined> {
     const ask = () => this.service.roleGet(m.AuthRoleGetRequest.create({ role }), this.call());
     return (await unless(['roleNotFound'], ask))?.perm;
+  }
+
+  /** The services whose instances this node may write. */
+  async servicesOf(node: string): Promise<string[]> {
+    return ((await this.permissionsOf(agentUser(node))) ?? []).flatMap(({ key }) => {
+      const parsed = parseKey(key.toString());
+      return parsed.kind === 'instance' && parsed.id === `${node}~` ? parsed.service : [];
+    });
   }
 
   /** Undefined if there is no such user. */
