@@ -12,8 +12,8 @@ import { recordOf, type SyncedRecord, storedInstance } from './synced-records.ts
 const keysAtOnce = 1_000;
 
 export interface SyncInheritance extends Inheritance {
-  /** Leases with another TTL, or from an interrupted change of it. Their records move to the current one. */
-  readonly retired: readonly bigint[];
+  /** All leases. The records of those that are not continued move to the current one. */
+  readonly leaseIds: readonly bigint[];
   readonly byOrigin: ReadonlyMap<string, ReadonlyMap<string, SyncedRecord>>;
   readonly services: ReadonlySet<string>;
   readonly status: SyncStatus | undefined;
@@ -46,6 +46,5 @@ export async function readInheritance(
     }
   }
   const leaseId = leases.findLast(({ record }) => record.ttlSeconds === ttlSeconds)?.leaseId;
-  const retired = leases.map((lease) => lease.leaseId).filter((id) => id !== leaseId);
-  return { leaseId, retired, publications, byOrigin, services, status };
+  return { leaseId, leaseIds: leases.map((lease) => lease.leaseId), publications, byOrigin, services, status };
 }

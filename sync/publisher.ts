@@ -53,10 +53,12 @@ export class Publisher {
   #probeFailure: string | undefined;
   #isDue = false;
   #phase: 'reading' | 'following' | 'closed' = 'reading';
+  /** For the log: the instances that were registered at the start, and are not wanted. */
+  #removed = 0;
 
   constructor({ inherited, ...options }: PublisherOptions) {
     const { counters, keepForSeconds, log, node, source } = options;
-    const { byOrigin, leaseId, publications, retired, status } = inherited;
+    const { byOrigin, leaseId, leaseIds, publications, status } = inherited;
     this.#options = options;
     this.#identity = status?.source;
     this.#wanted = new WantedOrigins(node, byOrigin);
@@ -69,8 +71,9 @@ export class Publisher {
       // A hold tests only the port, and the addresses of pods soon belong to others.
       holder: { node, name: syncHolder, dropExpired: true },
       inherited: { leaseId, publications },
-      journal: { ...noLeaseJournal, last: { clusterId: 0n, leaseIds: retired } },
+      journal: { ...noLeaseJournal, last: { clusterId: 0n, leaseIds } },
       order: additionsFirst(counters),
+      deletesRetired: true,
       onDenied: (keys) => this.#denied(keys),
     });
     this.#feed = source.follow({
@@ -139,7 +142,7 @@ export class Publisher {
   #publish(): void {
     this.#isDue = false;
     if (this.#phase === 'closed') return;
-    const { clock, node, prepareRights } = this.#options;
+    const { clock, prepareRights } = this.#options;
     const all = new Map<string, DesiredRecord | undefined>();
     const services = new Set<string>();
     let hasNews = false;
@@ -153,7 +156,7 @@ export class Publisher {
       for (const [key, record] of changes) {
         all.set(key, record);
         if (record !== undefined) services.add(record.service);
-        else this.#registrar.explainDeletion(key, { by: node, why: `no longer in ${origin}` });
+        else this.#explainDeletion(key, origin);
       }
       work += 1 + (reading.instances?.length ?? 0);
       if (work >= instancesPerTurn) break;
@@ -165,10 +168,19 @@ export class Publisher {
     else if (this.#phase === 'reading' && this.#feed.isComplete) void this.#announce();
   }
 
+  #explainDeletion(key: string, origin: string): void {
+    if (this.#phase === 'reading') this.#removed++;
+    this.#registrar.explainDeletion(key, { by: this.#options.node, why: `no longer in ${origin}` });
+  }
+
   async #announce(): Promise<void> {
     this.#phase = 'following';
     await this.#registrar.idle();
-    this.#options.log.info('in sync', { instances: this.#wanted.size, problems: this.problemCount });
+    this.#options.log.info('in sync', {
+      instances: this.#wanted.size,
+      problems: this.problemCount,
+      removed: this.#removed,
+    });
   }
 
   #denied(keys: readonly string[]): void {

@@ -53,7 +53,7 @@ export interface LeaseKeeperOptions {
   readonly resumes?: boolean;
   /** A lease of another process, which is continued if it still exists. */
   readonly leaseId?: bigint | undefined;
-  /** A lease with a longer TTL is renewed as often as one with this TTL. */
+  /** A lease with a longer TTL is renewed, and given up, as if this were its TTL. */
   readonly renewsAsForSeconds?: number | undefined;
   /**
    * There is a new lease: write all its keys (again). `ttlSeconds` is the TTL that the server
@@ -142,7 +142,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
 
   continueLease(leaseId: bigint): void {
     this.#wantedId = leaseId;
-    this.#ttlMs = this.#options.ttlSeconds * 1000;
+    this.#setTtl(this.#options.ttlSeconds);
     this.#doubt();
   }
 
@@ -154,9 +154,13 @@ class SingleLeaseKeeper implements LeaseKeeper {
     } catch (error) {
       // The response to an earlier attempt was lost: the lease is ours, but its age is unknown.
       if (!isApiError(error, 'leaseExists') || this.#attempts === 1) throw error;
-      this.#ttlMs = request.ttl * 1000;
+      this.#setTtl(request.ttl);
       this.#doubt();
     }
+  }
+
+  #setTtl(seconds: number): void {
+    this.#ttlMs = Math.min(seconds, this.#options.renewsAsForSeconds ?? seconds) * 1000;
   }
 
   #doubt(): void {
@@ -178,7 +182,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
     this.#backoff.reset();
     this.leaseId = id;
     this.#isInDoubt = false;
-    this.#ttlMs = ttlSeconds * 1000;
+    this.#setTtl(ttlSeconds);
     this.#renewed(sentMs);
     this.#stream.open();
     this.#options.onGranted(id, ttlSeconds);
@@ -203,10 +207,10 @@ class SingleLeaseKeeper implements LeaseKeeper {
   }
 
   #keepAlive(): void {
-    const { clock, renewsAsForSeconds = Number.POSITIVE_INFINITY } = this.#options;
+    const { clock } = this.#options;
     if (this.leaseId === undefined && !this.#isInDoubt) return;
     this.#keepAliveTimer?.cancel();
-    this.#keepAliveTimer = clock.after(Math.min(this.#ttlMs, renewsAsForSeconds * 1000) / 3, () => this.#keepAlive());
+    this.#keepAliveTimer = clock.after(this.#ttlMs / 3, () => this.#keepAlive());
     if (!this.#stream.isOpen) return;
     this.#sentMs.push(clock.monotonicMs());
     this.#armAnswerTimer();
@@ -240,7 +244,7 @@ class SingleLeaseKeeper implements LeaseKeeper {
     this.#armAnswerTimer();
     if (sentMs === undefined) return;
     this.#stream.healthy();
-    this.#ttlMs = ttl * 1000;
+    this.#setTtl(ttl);
     if (this.#isInDoubt) this.#granted(id, ttl, sentMs);
     else this.#renewed(sentMs);
   }

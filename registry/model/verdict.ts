@@ -149,6 +149,10 @@ function maintenanceFinding(instance: Instance): Finding {
     };
   }
   if (status !== 'draining') return { isBad: false, evidence: 'neither in maintenance nor draining' };
+  if (instance.origin !== undefined && checks.some((check) => check.status !== 'passing')) {
+    const advice = `nothing, if it is about to stop; only ${instance.origin} can return it`;
+    return { isBad: true, sinceMs: since, evidence: 'is draining: it gets no new work', advice };
+  }
   const what = instance.isNodeDrained
     ? `node drain ${instance.node}`
     : `service drain ${instance.service} ${instance.id}`;

@@ -30,6 +30,8 @@ export interface Situation {
   readonly nowMs: number;
   /** If a record differs only in its text, it is written again once its last write is this old. */
   readonly wordingDelayMs: number;
+  /** Keys under our earlier leases count as under `leaseId`, if they are not wanted. */
+  readonly deletesRetired?: boolean | undefined;
 }
 
 export interface Plan {
@@ -47,7 +49,8 @@ export interface Plan {
   readonly nextDueMs: number | undefined;
 }
 
-export function reconcile({ desired, published, leaseId, nowMs, wordingDelayMs }: Situation): Plan {
+export function reconcile(situation: Situation): Plan {
+  const { desired, published, leaseId, nowMs, wordingDelayMs, deletesRetired = false } = situation;
   const puts: string[] = [];
   let nextDueMs: number | undefined;
   for (const [key, record] of desired) {
@@ -62,7 +65,8 @@ export function reconcile({ desired, published, leaseId, nowMs, wordingDelayMs }
     }
   }
   const unwanted = [...published].filter(([key]) => !desired.has(key));
-  const isOurs = ([, known]: [string, Publication]): boolean => known.kind === 'held' && known.leaseId === leaseId;
+  const isOurs = ([, known]: [string, Publication]): boolean =>
+    known.kind === 'held' && (deletesRetired || known.leaseId === leaseId);
   const successors = new Map(puts.map((key) => [desired.get(key)?.subject ?? key, key]));
   const deletes: string[] = [];
   const replaced = new Map<string, string[]>();

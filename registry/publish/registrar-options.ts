@@ -11,7 +11,7 @@ import type { LeaseJournal } from './retired-leases.ts';
 import type { MergeRecord } from './shared-records.ts';
 
 export interface Inheritance {
-  /** The lease to continue, if it still exists. Those to retire are in the journal. */
+  /** The lease to continue, if that is possible. The journal has all leases, this one too. */
   readonly leaseId: bigint | undefined;
   /** The registrar takes the map over. */
   readonly publications: Map<string, Publication>;
@@ -28,6 +28,8 @@ export interface RegistrarOptions {
   readonly inherited?: Inheritance;
   /** For a long lease: it is renewed, and its keys are audited, as if this were its TTL. */
   readonly attentionSeconds?: number;
+  /** Deletes the unwanted keys of earlier leases one by one, because revoking a long lease may be denied. */
+  readonly deletesRetired?: boolean;
   /** Default: `allAtOnce`. */
   readonly order?: CallOrder;
   /** Who holds the lease. Without it, instances are dropped as soon as the lease expires. */

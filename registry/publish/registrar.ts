@@ -317,6 +317,7 @@ export class Registrar {
       leaseId,
       nowMs: clock.monotonicMs(),
       wordingDelayMs,
+      deletesRetired: this.#options.deletesRetired,
     });
     const puts = new Map(plan.puts.map((key) => [key, desired.get(key)!]));
     await atMost(clock, journalPatienceMs, this.#retired.recorded);
@@ -333,7 +334,7 @@ export class Registrar {
       puts: mayPut ? puts : new Map(),
       latest: (key) => this.#wantedRecords.all?.get(key),
       put: (key, record) => this.#published.put({ key, record, leaseId }),
-      delete: (key) => this.#published.delete(key, leaseId),
+      delete: (key) => this.#published.delete(key, this.#published.all.get(key)?.leaseId ?? leaseId),
     }).finally(() => this.#options.onDenied?.(this.#published.denied(desired)));
     // If there is a new lease by now, one of these is the old one, which still has the records.
     if (mayPut && this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));

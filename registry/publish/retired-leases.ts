@@ -65,7 +65,9 @@ export class RetiredLeases {
     return this.#recorded;
   }
 
+  /** It may be one of the journal, which is continued. */
   granted(leaseId: bigint): void {
+    this.#retired = this.#retired.filter((id) => id !== leaseId);
     if (this.#current !== undefined) this.#retired = [...this.#retired, this.#current].slice(-retiredMax);
     this.#current = leaseId;
     this.#save();

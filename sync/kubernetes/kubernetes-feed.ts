@@ -76,8 +76,10 @@ export class KubernetesFeed implements Feed {
         },
       ]),
     );
-    const changedNamespaces = (names: readonly string[]): void =>
+    const changedNamespaces = (names: readonly string[]): void => {
       listener.changed([...this.origins()].filter((origin) => names.includes(kube.namespaceOf(origin))));
+      listener.changedState();
+    };
     this.#namespaces = this.#scopes.has(undefined) ? this.#follow(kube.namespaces, changedNamespaces) : undefined;
   }
 
@@ -93,7 +95,13 @@ export class KubernetesFeed implements Feed {
   /** Without the right to read namespaces or nodes, most Services still work. */
   get problems(): readonly string[] {
     const others = [this.#namespaces, ...(this.#onNodes.size > 0 ? [this.#nodes] : [])];
-    return others.flatMap((it) => (it?.isDenied ? it.trouble! : []));
+    const missing = this.#options.settings.namespaces.filter(
+      (it) => this.#namespaces?.isListed && this.#namespaces.of(it).length === 0,
+    );
+    return [
+      ...others.flatMap((it) => (it?.isDenied ? it.trouble! : [])),
+      ...missing.map((name) => `the namespace ${name} of --namespaces does not exist`),
+    ];
   }
 
   *origins(): Iterable<string> {
@@ -136,7 +144,11 @@ export class KubernetesFeed implements Feed {
       namespace,
       signal,
       verify: () => verify(signal),
-      onChange: (groups) => (groups === undefined ? listener.changedAll() : changed(groups)),
+      onChange: (groups) => {
+        if (groups !== undefined) return changed(groups);
+        listener.changedAll();
+        listener.changedState();
+      },
       onTrouble: () => listener.changedState(),
     });
   }
@@ -161,7 +173,8 @@ export class KubernetesFeed implements Feed {
       if (!this.#nodes.isListed) return undefined;
     }
     if (!scope.slices.isListed) return undefined;
-    if (service.ports.length > namedPortsMax) problems.push(`only ${namedPortsMax} of its ports are registered`);
+    if (service.ports.length > namedPortsMax)
+      problems.push(`only ${namedPortsMax} of its ports are registered: the default one, and the first others`);
     const nodeOf = (name: string): kube.KubeNode | undefined => this.#nodes?.of(name)[0];
     const places = placesOf(service, { ...flags, slices: scope.slices.of(origin), nodeOf, problems });
     const instances = instancesOf(places, { service, settings, kind, optIn, clusterName: flags.clusterName });

@@ -188,8 +188,12 @@ export const namespaces: Resource<Annotations> = {
   reduce: ({ metadata }: { readonly metadata: Metadata }) => ownAnnotations(metadata),
 };
 
-function ownAnnotations({ annotations = {} }: Metadata): Annotations {
-  return Object.fromEntries(Object.entries(annotations).filter(([key]) => isOwnAnnotation(key)));
+/** Other tools opt in with labels, so people write these too. */
+function ownAnnotations({ annotations, labels }: Metadata): Annotations {
+  const ofLabels = Object.entries(labels ?? {}).filter(([key]) => key === 'rollcall/sync');
+  return Object.fromEntries(
+    [...ofLabels, ...Object.entries(annotations ?? {})].filter(([key]) => isOwnAnnotation(key)),
+  );
 }
 
 /** The registry would take SCTP for TCP. */

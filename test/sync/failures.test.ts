@@ -188,6 +188,23 @@ test('a service that the sync may not write is reported, and registered once it 
   t.deepEqual([world.answers, world.status?.problems], [both, []]);
 });
 
+for (const restarts of [true, false]) {
+  test(`after the loss of the right to one service, the others follow their pods, ${restarts ? 'after' : 'without'} a restart`, async (t) => {
+    const world = twoServices();
+    const first = await world.start();
+    if (restarts) await first.stop();
+    world.deniedLeases.add([...world.etcd.rows.values()].find(({ key }) => key.includes('db-shop'))!.lease);
+    world.refuses = (key) => (key.includes('db-shop') ? 'denied' : undefined);
+    world.kube.put('endpointslices', slice('web', ['10.0.0.2', '10.0.0.3']));
+    if (restarts) await world.start();
+    await world.run(restarts ? 1 : 90);
+    t.deepEqual(world.answers.slice(1), ['web-shop 10.0.0.2:8080', 'web-shop 10.0.0.3:8080']);
+    t.regex(String(world.status?.problems), /^the sync may not register db-shop[^,]*$/);
+    await world.run(3_700);
+    t.deepEqual([world.answers.length, world.fewestPassing('web-shop') > 0], [2, true]);
+  });
+}
+
 test('a sync restores instances that were deleted, and those of a registry that has lost everything', async (t) => {
   const world = twoServices();
   await world.start();

@@ -70,15 +70,28 @@ try {
 
   console.log('a revoked token shuts its sync out, and a new one continues');
   await core.run('join-token', 'revoke', token.slice('--join='.length));
-  await second.logs(/was removed from the cluster/);
+  await second.logs(/the token \w+ was revoked/);
   await second.end('SIGKILL');
-  const third = await site.sync(await core.token('--sync=prod'));
+  const wide = await core.token('--sync=prod');
+  const third = await site.sync(wide);
   await site.answers('db-shop', '198.51.100.1');
   await third.logs(/in sync/);
   assert.equal(await third.metric('writes_total'), 2);
 
-  console.log('"node forget" removes the instances');
+  console.log('a narrower token replaces that one for good, and its services go on following their pods');
   await third.end('SIGTERM');
+  const fourth = await site.sync(await core.token('--sync=prod', '--services=web-shop'));
+  await site.answers('db-shop');
+  await site.addPod('web', 'web-3', '198.51.100.3');
+  await site.deletePod('web-1', 0);
+  await site.answers('web-shop', '198.51.100.3');
+  assert.match(await core.run('join-token', 'list'), /sync-prod +revoked.*sync-prod +revoked.*sync-prod +valid/s);
+
+  console.log('"node forget" removes the instances of a sync that does not run');
+  await assert.rejects(core.run('node', 'forget', 'prod.sync'), /is running/);
+  assert.match(await core.run('node', 'list'), /prod.sync +- +up/);
+  await fourth.end('SIGTERM');
+  assert.match(await core.run('node', 'list'), /no copy of this sync is working/);
   await core.run('node', 'forget', 'prod.sync');
   await site.answers('web-shop');
   scope.passed = true;

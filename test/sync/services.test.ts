@@ -41,6 +41,13 @@ test('a namespace opts in, and its Services stay while the namespaces may not be
   await world.run();
   t.deepEqual(names(world), ['consul-other', 'plain-other', 'yes-shop']);
   await first.stop();
+  world.kube.put('namespaces', { metadata: { name: 'other', labels: synced } });
+  const second = await world.start({ namespaces: ['shpo'] });
+  t.deepEqual(
+    [names(world).length, world.status?.problems],
+    [3, ['the namespace shpo of --namespaces does not exist']],
+  );
+  await second.stop();
   world.kube.fails = denies('namespaces');
   const { sync } = await world.start();
   world.kube.put('services', service('yes', {}));

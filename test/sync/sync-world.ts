@@ -45,6 +45,8 @@ export class SyncWorld {
   readonly kube = new ModelKubernetes(this.clock);
   /** Returns the error with which the write of an instance fails. */
   refuses: (key: string) => 'denied' | 'lost' | undefined = () => undefined;
+  /** These leases have a key that the sync may not write, so it may not renew, use or revoke them. */
+  readonly deniedLeases = new Set<bigint>();
   #seed: number;
 
   constructor(seed = 1) {
@@ -145,13 +147,21 @@ export class SyncWorld {
       ...model,
       range: alive(model.range),
       leaseGrant: alive(model.leaseGrant),
-      leaseRevoke: alive(model.leaseRevoke),
+      leaseRevoke: alive((request, call) => {
+        if (this.deniedLeases.has(request.id)) throw apiError('permissionDenied');
+        return model.leaseRevoke(request, call);
+      }),
       leaseKeepAlive: (call, out) => {
         const stream = model.leaseKeepAlive(call, out);
-        return { ...stream, message: (request) => (isDead() ? undefined : stream.message(request)) };
+        const message: typeof stream.message = (request) => {
+          if (this.deniedLeases.has(request.id)) out.fail(apiError('permissionDenied'));
+          else if (!isDead()) stream.message(request);
+        };
+        return { ...stream, message };
       },
       txn: alive(async (request, call) => {
         const key = request.success.map((it) => (it.requestPut ?? it.requestDeleteRange)?.key).join();
+        if (this.deniedLeases.has(request.success[0]?.requestPut?.lease ?? 0n)) throw apiError('permissionDenied');
         if (key.includes('/services/')) {
           await new Promise<void>((resolve) => this.clock.after(writeMs(), resolve));
           const refusal = this.refuses(key);
