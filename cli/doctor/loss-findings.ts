@@ -1,5 +1,6 @@
 // What is missing from the answers: nodes that disappeared, and services that are not well. Pure.
 
+import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
 import type { ListedNode } from '../service/node-rows.ts';
 import type { JudgedService } from '../service/service-rows.ts';
@@ -9,9 +10,14 @@ import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 export function nodeFindings(nodes: readonly ListedNode[], nowMs: number): Finding[] {
   const gone = nodes.filter(({ end }) => end === 'expired');
   if (gone.length === 0) return [ok('nodes', 'no agent disappeared in the last day')];
-  const advice = 'start the host or its agent; if it is gone for good, there is nothing to do';
+  const adviceFor = (node: string): string =>
+    `start the ${isSyncNode(node) ? 'sync' : 'host or its agent'}; if it is gone for good, there is nothing to do`;
   const findings = gone.map(({ node, since = nowMs, cause }) =>
-    warning('nodes', `${node} has been gone since ${timeText(since)} (${ageText(since, nowMs)}): ${cause}`, advice),
+    warning(
+      'nodes',
+      `${node} has been gone since ${timeText(since)} (${ageText(since, nowMs)}): ${cause}`,
+      adviceFor(node),
+    ),
   );
   return shortened(findings);
 }

@@ -11,17 +11,21 @@ export function syncFindings(syncs: readonly ListedSync[], instances: readonly I
     const count = instances.filter((instance) => instance.node === node).length;
     if (leader === undefined) {
       const end = leftSeconds === undefined ? '' : `, and leave in ${formatDuration(Math.max(0, leftSeconds) * 1000)}`;
-      const advice = `start it again; if its source is gone for good: rollcall node forget ${node}`;
-      return problem('sync', `no copy of ${node} runs; its instances (${count}) are not updated${end}`, advice);
+      const advice = `start it, or see the log of a copy that waits; if its source is gone for good: rollcall node forget ${node}`;
+      return problem('sync', `no copy of ${node} is working; its instances (${count}) are not updated${end}`, advice);
     }
     const { problemCount = 0, problems = [], trouble } = status ?? {};
     const more = problemCount > problems.length ? [`${problemCount - problems.length} more problems`] : [];
     return [
       trouble === undefined
         ? ok('sync', `${node} runs on ${leader}; instances: ${count}`)
-        : problem('sync', `${node}: ${trouble}`, `its instances stay as they are; see the log of ${leader}`),
-      ...problems.map((text) => warning('sync', `${node}: ${text}`, 'correct that; other services are not affected')),
-      ...more.map((text) => warning('sync', `${node}: ${text}`, `see the log of ${leader}`)),
+        : problem(
+            'sync',
+            `${node}: ${trouble}`,
+            `its instances stay as they are; see the log of the sync on ${leader}`,
+          ),
+      ...problems.map((text) => warning('sync', `${node}: ${text}`, 'correct that where it comes from')),
+      ...more.map((text) => warning('sync', `${node}: ${text}`, `see the log of the sync on ${leader}`)),
     ];
   });
 }

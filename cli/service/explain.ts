@@ -1,6 +1,7 @@
 // `explain`: why each instance of a service is answered or not, since when, and what to do; and
 // the instances that disappeared in the last day.
 
+import { printableLine } from '../../common/printable-text.ts';
 import { type Explanation, explain as explainService, goneForMs } from '../../registry/journal/explanation.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
@@ -19,10 +20,12 @@ import { foundElsewhere } from './elsewhere.ts';
 import { explanationText } from './explanation-text.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
-import { recordedNodes } from './node-read.ts';
+import { recordedLeases, recordedNodes } from './node-read.ts';
 import { probePorts } from './port-probes.ts';
 import { readServiceNames } from './registry-read.ts';
 import { judgedServices } from './service-rows.ts';
+import { syncNotes } from './sync-notes.ts';
+import { readSyncs } from './sync-read.ts';
 
 export const explain = defineVerb({
   name: 'explain',
@@ -82,6 +85,10 @@ async function explainOne(session: Session, service: string, id: string | undefi
       `${name} may not register ${service}; to allow it: rollcall auth setup --agent ${name} --services ${service}`,
     );
   }
+  const syncs = await recordedLeases(session)
+    .then((leases) => readSyncs(session, leases))
+    .catch(() => []);
+  for (const note of syncNotes(syncs, { service, instances: explained })) out.complain(printableLine(note));
   if (isFound) return 0;
   const obstacle = id === undefined ? placed.obstacle : undefined;
   const doubt = obstacle && `cannot tell whether service "${service}" exists: ${obstacleText(obstacle)}`;

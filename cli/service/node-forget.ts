@@ -32,13 +32,13 @@ export const nodeForget = defineVerb({
   details:
     'A host that has joined also loses its access, even if it still runs, and needs a new token to return. Any other\n' +
     'host registers again if its agent returns. A drain of the node stays until it is taken back.\n' +
-    'The node of a sync, NAME.sync, loses its instances at once.',
+    'The node of a sync that does not run, NAME.sync, loses its instances, but not its access.',
   options: noOptions,
   async run({ args, session }) {
     const [node, ...more] = args;
     if (!node || more.length > 0) throw usageError('node forget needs one argument, the name of the node');
-    const hasJoined = await endAccess(session, node);
-    if (!hasJoined) await (isSyncNode(node) ? endSync(session, node) : refuseUnlessFailed(session, node));
+    const hasEnded = await (isSyncNode(node) ? endSync(session, node) : endAccess(session, node));
+    if (!hasEnded) await refuseUnlessFailed(session, node);
     await orExit(forgetNode(session.client, node, () => session.call()));
     session.out.write(`forgot ${node}\n`);
     const { instances } = await readRegistry(session);
@@ -52,12 +52,16 @@ export const nodeForget = defineVerb({
   },
 });
 
-/** A sync that still ran would register everything again. */
-async function endSync(session: Session, node: string): Promise<void> {
+/** False if it has no instances. Its token decides about its access: a copy may be waiting for this very command. */
+async function endSync(session: Session, node: string): Promise<boolean> {
   const sync = (await readSyncs(session, await recordedLeases(session))).find((each) => each.node === node);
-  if (sync === undefined) throw new ExitError(exitCodes.error, `no sync "${node}" has instances`);
-  if (sync.leader !== undefined) throw new ExitError(exitCodes.error, `${node} is running; stop all its copies first`);
+  if (sync === undefined) return false;
+  if (sync.leader !== undefined) {
+    const advice = 'stop all its copies first, or revoke its token';
+    throw new ExitError(exitCodes.error, `${node} is running, and would register everything again; ${advice}`);
+  }
   await orExit(endLeases(session.client, node, () => session.call()));
+  return true;
 }
 
 async function refuseUnlessFailed(session: Session, node: string): Promise<void> {

@@ -12,6 +12,7 @@ import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import type { Session } from '../session.ts';
 import { type ListedNode, nodeRows } from './node-rows.ts';
 import { readRows, readRowsIfAllowed } from './registry-read.ts';
+import { readSyncs } from './sync-read.ts';
 
 /** The records of nodes that can be read. */
 export async function recordedNodes(session: Session): Promise<readonly Node[]> {
@@ -39,5 +40,6 @@ export async function readNodes(
   const failed = nodesIn(await readRowsIfAllowed(session, failedNodesPrefix()), failedNodesPrefix());
   const marks = await readRowsIfAllowed(session, drainedNodesPrefix());
   const drained = new Set(marks.map(({ key }) => key.toString().slice(drainedNodesPrefix().length)));
-  return nodeRows({ nodes, leases, instances, entries, failed, drained, nowMs: session.clock.wallMs() });
+  const syncing = new Set((await readSyncs(session, leases)).flatMap(({ leader, node }) => (leader ? node : [])));
+  return nodeRows({ nodes, leases, instances, entries, failed, drained, syncing, nowMs: session.clock.wallMs() });
 }

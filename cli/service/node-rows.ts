@@ -5,6 +5,7 @@ import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { hasEnded, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
+import { isSyncNode, syncHolder } from '../../registry/model/sync-records.ts';
 import { isInMaintenance, problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { hostReleases } from '../releases.ts';
 
@@ -36,12 +37,14 @@ export interface NodeFacts {
   readonly failed?: readonly Node[];
   /** The names of the drained nodes. */
   readonly drained?: ReadonlySet<string>;
+  /** The nodes of the syncs of which a copy is elected. */
+  readonly syncing?: ReadonlySet<string>;
   readonly nowMs: number;
 }
 
 /** Sorted by name. */
 export function nodeRows(facts: NodeFacts): ListedNode[] {
-  const { nodes, leases, instances, entries, drained = new Set(), nowMs } = facts;
+  const { nodes, leases, instances, entries, drained = new Set(), syncing = new Set(), nowMs } = facts;
   const agents = new Map(leases.filter(({ holder }) => holder === 'agent').map((lease) => [lease.node, lease]));
   const releases = new Map(hostReleases(leases).map(({ name, release }) => [name, { release }]));
   const known = new Map(nodes.map((node) => [node.name, node]));
@@ -49,6 +52,11 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
   const last = new Map<string, JournalEntry>();
   for (const entry of entries) if (entry.kind === 'node') last.set(entry.name, entry);
   const ends = new Map([...last].filter(([, entry]) => hasEnded(entry)));
+  // A sync has no record of its node.
+  const syncs = new Set(leases.filter(({ holder }) => holder === syncHolder).map(({ node }) => node));
+  for (const entry of entries) {
+    if (entry.event === 'expired' && isSyncNode(entry.node) && !syncs.has(entry.node)) ends.set(entry.node, entry);
+  }
   const counts = new Map<string, { passing: number; total: number }>();
   const problems = new Map<string, string>();
   for (const instance of instances) {
@@ -59,7 +67,7 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
     else if (!problems.has(name)) problems.set(name, problemText(instance));
     counts.set(name, count);
   }
-  const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys(), ...failed.keys(), ...drained]);
+  const names = new Set([...known.keys(), ...counts.keys(), ...ends.keys(), ...failed.keys(), ...drained, ...syncs]);
   return [...names].sort().map((name) => {
     const end = known.has(name) ? undefined : ends.get(name);
     const hasFailed = !known.has(name) && failed.has(name);
@@ -67,13 +75,19 @@ export function nodeRows(facts: NodeFacts): ListedNode[] {
     return {
       node: name,
       address: (known.get(name) ?? failed.get(name))?.address ?? '',
-      status: end !== undefined || hasFailed ? 'gone' : known.has(name) ? 'up' : 'no agent',
+      status: end !== undefined || hasFailed ? 'gone' : known.has(name) || syncing.has(name) ? 'up' : 'no agent',
       since: end?.atMs ?? upSince(agents.get(name), last.get(name), nowMs),
       ...(counts.get(name) ?? { passing: 0, total: 0 }),
       ...(end === undefined && !hasFailed
         ? {}
         : { end: hasFailed || end?.event === 'expired' ? 'expired' : 'deregistered' }),
-      cause: [why, drained.has(name) && 'the node is drained'].filter(Boolean).join('; '),
+      cause: [
+        syncs.has(name) && !syncing.has(name) && 'no copy of this sync is working',
+        why,
+        drained.has(name) && 'the node is drained',
+      ]
+        .filter(Boolean)
+        .join('; '),
       ...releases.get(name),
     };
   });

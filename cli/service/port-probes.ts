@@ -32,7 +32,9 @@ export async function probePorts(instances: readonly Instance[], probesMax: numb
 }
 
 /** What to do about an instance that is answered, but refuses connections. */
-export function refusalAdvice({ checks }: Pick<Instance, 'checks'>): string {
+export function refusalAdvice({ checks, origin }: Pick<Instance, 'checks' | 'origin'>): string {
+  if (origin !== undefined)
+    return `see whether this host has a route to that address, and whether ${origin} has the right port`;
   return checks.length === 0
     ? 'start the service, or correct its address or port where it is registered; give it a check'
     : 'start the service, or let it listen on this address; its checks do not notice this: let one of them connect there';

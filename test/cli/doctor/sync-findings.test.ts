@@ -1,5 +1,6 @@
 import test from 'ava';
 import { syncFindings } from '../../../cli/doctor/sync-findings.ts';
+import { syncNotes } from '../../../cli/service/sync-notes.ts';
 
 test('doctor says which sync is gone and for how long its instances stay, and what the others report', (t) => {
   const status = { term: 1, trouble: 'cannot read', problems: ['a/b: wrong'], problemCount: 12 };
@@ -13,10 +14,27 @@ test('doctor says which sync is gone and for how long its instances stay, and wh
   t.deepEqual(
     findings.map(({ state, text }) => `${state}: ${text}`),
     [
-      'problem: no copy of east.sync runs; its instances (0) are not updated, and leave in 10m',
+      'problem: no copy of east.sync is working; its instances (0) are not updated, and leave in 10m',
       'problem: west.sync: cannot read',
       'warning: west.sync: a/b: wrong',
       'warning: west.sync: 11 more problems',
     ],
   );
+});
+
+test('explain says that instances are not updated, and why a Service may be missing', (t) => {
+  const origin = 'Kubernetes Service shop/web';
+  const status = { term: 1, problems: [`${origin}: wrong`, 'Kubernetes Service shop/db: wrong'], problemCount: 2 };
+  const running = { node: 'prod.sync', leader: 'pod-1', status, leftSeconds: undefined };
+  const ofWeb = { service: 'other-name', instances: [{ node: 'prod.sync', origin }] };
+  t.deepEqual(syncNotes([running], ofWeb), [`prod.sync reports: ${origin}: wrong`]);
+  t.regex(
+    syncNotes([{ ...running, leader: undefined }], ofWeb)[0]!,
+    /^the instances of prod.sync may be out of date: no copy/,
+  );
+  t.deepEqual(syncNotes([running], { service: 'db-shop', instances: [] }), [
+    `prod.sync reports: ${status.problems[1]}`,
+  ]);
+  t.regex(syncNotes([running], { service: 'cart', instances: [] })[0]!, /"rollcall doctor" lists them$/);
+  t.deepEqual(syncNotes([running], { service: 'cart', instances: [{ node: 'host-a' }] }), []);
 });
