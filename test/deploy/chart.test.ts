@@ -36,6 +36,9 @@ withHelm('wrong and missing values are refused by their names', async (t) => {
     'core.replicas=2,core.replica=3,sync.clusterName=East': /^(?=.*core\/replicas)(?=.*'replica')(?=.*clusterName)/s,
     'core.enabled=false': /host\.existingSecret is required with core\.enabled=false/,
     'core.existingSecret=own,host.enabled=false': /sync\.existingSecret is required.*--sync kubernetes/,
+    'sync.keepFor=9s': /sync\.keepFor must be/,
+    'host.ports.dns=8500': /host\.ports must differ/,
+    'sync.namespaces={c},sync.onlyNamespaces={a}': /sync\.namespaces has c/,
     'domain=local': /domain must not cover clusterDomain/,
   };
   for (const [values, message] of Object.entries(refusals)) t.regex((await template(values)).stderr, message);

@@ -16,6 +16,7 @@ import { Catalog } from '../../registry/catalog/catalog.ts';
 import { registerRegistryMetrics } from '../../registry/resolve/registry-metrics.ts';
 import { registerSiteMetrics } from '../../registry/resolve/site-metrics.ts';
 import { ServerMetrics } from '../../server/metrics/server-metrics.ts';
+import { registerSyncMetrics } from '../../sync/sync-metrics.ts';
 import { execute } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
@@ -39,6 +40,7 @@ function metricNames(): ReadonlySet<string> {
   registerDnsMetrics(dns, createStats, () => 'live');
   registerRegistryMetrics(dns, { catalog: new Catalog([]), lostForMs: 0 });
   registerSiteMetrics(dns, { remotes: new Map(), placements: new Map() } as never);
+  registerSyncMetrics(dns, 'prod', () => undefined);
   const agent = new MetricsRegistry();
   const printAgent = registerAgentMetrics(agent, { services: () => [], registrar: () => undefined });
   registerProbeMetrics(agent, { gate: { running: 0, queued: 0 }, late: { count: 0 } } as unknown as Parameters<

@@ -60,7 +60,7 @@ test('the table of the stored value has the fields that are stored', (t) => {
   const documented = firstCells(read('docs/registry-keys.md'), '## The stored value');
   return t.deepEqual(
     documented.toSorted(),
-    [...stored, 'localId', 'dropExpired', 'holdChecks', 'zone', 'wanAddress', 'ports'].toSorted(),
+    [...stored, 'localId', 'dropExpired', 'holdChecks', 'zone', 'wanAddress', 'ports', 'origin'].toSorted(),
   );
 });
 

@@ -21,3 +21,16 @@
 {{- if not (or .Values.sync.readNodes .Values.sync.onlyNamespaces) }}
 {{- fail "sync.readNodes=false needs sync.onlyNamespaces" }}
 {{- end }}
+{{- range .Values.sync.namespaces }}
+{{- if or (has . $.Values.sync.excludeNamespaces) (and $.Values.sync.onlyNamespaces (not (has . $.Values.sync.onlyNamespaces))) }}
+{{- fail (printf "sync.namespaces has %s, which sync.onlyNamespaces or sync.excludeNamespaces leaves out" .) }}
+{{- end }}
+{{- end }}
+{{- /* Helm can add a duration to a date, but cannot compare one. */}}
+{{- $keepFor := toDate "2006-01-02 MST" "1970-01-01 UTC" | mustDateModify .Values.sync.keepFor | unixEpoch | atoi }}
+{{- if or (lt $keepFor 10) (gt $keepFor 604800) }}
+{{- fail "sync.keepFor must be from 10s to 168h" }}
+{{- end }}
+{{- if lt (values .Values.host.ports | toStrings | uniq | len) 3 }}
+{{- fail "host.ports must differ from each other" }}
+{{- end }}
