@@ -137,11 +137,11 @@ export class Collection<T> {
     const trouble =
       error === undefined ? error : `cannot read the ${resource.plural} of Kubernetes: ${messageOf(error)}`;
     if (trouble === this.trouble) return;
-    const wasDenied = this.isDenied;
+    const [wasDenied, isOver] = [this.isDenied, trouble === undefined];
     this.trouble = trouble;
     this.isDenied = error instanceof KubernetesError && error.code === 403;
     onTrouble();
-    if (this.isDenied !== wasDenied) onChange(undefined);
+    if (isOver || this.isDenied !== wasDenied) onChange(undefined);
   }
 }
 

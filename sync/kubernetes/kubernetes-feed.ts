@@ -2,6 +2,7 @@
 // instances. The kinds of objects arrive independently, so a Service is unknown until those that it
 // depends on are complete and agree.
 
+import { setMaxListeners } from 'node:events';
 import type { KubernetesApi } from '../../common/kubernetes/api-client.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Instance } from '../../registry/model/instance.ts';
@@ -66,6 +67,8 @@ export class KubernetesFeed implements Feed {
   constructor(options: KubernetesFeedOptions) {
     const { listener, settings } = options;
     this.#options = options;
+    // Each watch listens to it, and Node.js would warn of more than ten.
+    setMaxListeners(0, this.#closing.signal);
     const changed = (origins: readonly string[]): void => listener.changed(origins);
     this.#scopes = new Map(
       scopesOf(settings).map((namespace) => [
@@ -170,7 +173,8 @@ export class KubernetesFeed implements Feed {
       this.#onNodes.add(origin);
       this.#nodes ??= this.#follow(kube.nodes, () => listener.changed([...this.#onNodes]));
       if (this.#nodes.isDenied) problems.push('its node ports are not updated, because the nodes may not be read');
-      if (!this.#nodes.isListed) return undefined;
+      // Its pods may have moved to nodes that an old list does not have.
+      if (!this.#nodes.isListed || this.#nodes.trouble !== undefined) return undefined;
     }
     if (!scope.slices.isListed) return undefined;
     if (service.ports.length > namedPortsMax)
@@ -183,7 +187,8 @@ export class KubernetesFeed implements Feed {
     // A change of the ports arrives for the Service and for its slices at different times.
     this.#unsettled.set(origin, unsettledMs ?? clock.monotonicMs());
     if (unsettledMs === undefined) clock.after(settleMs + 1, () => listener.changed([origin]));
-    if (unsettledMs === undefined || clock.monotonicMs() < unsettledMs + settleMs) return undefined;
+    const isEarly = unsettledMs === undefined || clock.monotonicMs() < unsettledMs + settleMs;
+    if (isEarly || this.trouble !== undefined) return undefined;
     problems.push(`no ready endpoint has its port "${settings.port ?? service.ports[0]?.name}"`);
     return instances;
   }

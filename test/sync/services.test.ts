@@ -144,6 +144,31 @@ test('node ports, load balancers and external IPs pass while a pod behind them i
   t.is(world.answers[0], 'lb-shop 10.0.0.1:8080');
 });
 
+test('while only some kinds of objects can be read, an old copy of the others empties no service', async (t) => {
+  const world = new SyncWorld();
+  const node = (number: number) =>
+    world.kube.put('nodes', {
+      metadata: { name: `node-${number}` },
+      status: { addresses: [{ type: 'InternalIP', address: `10.1.0.${number}` }] },
+    });
+  node(1);
+  world.add('np', ['10.0.0.1'], synced, { type: 'NodePort', ports: [{ name: 'http', port: 80, nodePort: 30_080 }] });
+  world.add('web', ['10.0.0.1']);
+  await world.start();
+  world.kube.fails = (path) => (/\/(nodes|services)\?/.test(path) ? new Error('reset') : undefined);
+  world.kube.cut();
+  await world.run();
+  node(2);
+  world.kube.put('endpointslices', slice('np', ['10.0.0.2']));
+  world.kube.put('services', service('web', synced, { ports: [{ name: 'new', port: 80 }] }));
+  world.kube.put('endpointslices', slice('web', ['10.0.0.1'], { ports: [{ name: 'new', port: 81 }] }));
+  await world.run(60);
+  t.deepEqual(world.answers, ['np-shop 10.1.0.1:30080', 'web-shop 10.0.0.1:8080']);
+  world.kube.fails = () => undefined;
+  await world.run(10);
+  t.deepEqual(world.answers, ['np-shop 10.1.0.2:30080', 'web-shop 10.0.0.1:81']);
+});
+
 test('a wrong annotation is reported once, and its Service follows its pods as it is registered', async (t) => {
   const world = new SyncWorld();
   const right = { ...synced, 'rollcall/name': 'web', 'rollcall/weight': '5', 'rollcall/port': '81' };
