@@ -88,10 +88,12 @@ try {
   assert.match(await core.run('join-token', 'list'), /sync-prod +revoked.*sync-prod +revoked.*sync-prod +valid/s);
 
   console.log('"node forget" removes the instances of a sync that does not run');
+  const isListed = (pattern: RegExp) =>
+    eventually(`${pattern}`, async () => pattern.test(await core.run('node', 'list')));
+  await isListed(/prod.sync +- +up/);
   await assert.rejects(core.run('node', 'forget', 'prod.sync'), /is running/);
-  assert.match(await core.run('node', 'list'), /prod.sync +- +up/);
   await fourth.end('SIGTERM');
-  assert.match(await core.run('node', 'list'), /no copy of this sync is working/);
+  await isListed(/no copy of this sync is working/);
   await core.run('node', 'forget', 'prod.sync');
   await site.answers('web-shop');
   scope.passed = true;
