@@ -53,5 +53,8 @@ export function zonesIn(text: string): string[] {
 
 /** k3s and AKS overwrite their Corefile, and import the server blocks of another ConfigMap. */
 export function importsCustomServers(corefile: string): boolean {
-  return /^\s*import\s+\S*custom\/\*\.server\s*$/m.test(corefile);
+  return corefile.split('\n').some((line) => {
+    const [directive, pattern, ...rest] = line.trim().split(/\s+/);
+    return directive === 'import' && rest.length === 0 && pattern?.endsWith('custom/*.server') === true;
+  });
 }
