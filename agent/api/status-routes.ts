@@ -5,8 +5,10 @@ import { MemberListRequest, StatusRequest } from '../../common/api/generated/mes
 import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { rollcallHeader } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import { productVersion } from '../../common/version.ts';
 import { Refusal } from './refusal.ts';
 
 const timeoutMs = 5000;
@@ -15,6 +17,7 @@ export type ClusterStatus = Pick<Service, 'memberList' | 'status'>;
 
 export function addStatusRoutes(router: Routes, cluster: ClusterStatus): void {
   router.get('/v1/status/leader', 'read', async (context) => {
+    context.set(rollcallHeader, productVersion);
     // A string in JSON, empty without a leader.
     context.type = 'application/json';
     context.body = JSON.stringify(await asked(() => leaderOf(cluster)));

@@ -167,6 +167,8 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
     ...localityFields(fields),
     ...parseNamedPorts(fields),
     ...(typeof fields.origin === 'string' ? { origin: fields.origin.slice(0, nameCharsMax) } : {}),
+    ...(typeof fields.sourceNode === 'string' ? { sourceNode: fields.sourceNode.slice(0, nameCharsMax) } : {}),
+    ...(fields.servesWarning === true ? { servesWarning: true as const } : {}),
   };
 }
 

@@ -70,6 +70,10 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts
   readonly checks: readonly InstanceCheck[];
   /** What a sync has copied it from: `Kubernetes Service shop/web`. It can only be changed there. */
   readonly origin?: string;
+  /** The node that it has in the system of its origin. `node` is that of the sync. */
+  readonly sourceNode?: string;
+  /** Its origin returns instances with a warning, so we do as well. */
+  readonly servesWarning?: true;
   /** Why it is returned although its lease has expired. Never stored with it. */
   readonly hold?: Hold;
   /** It is draining because its whole node is. Never stored with it. */
@@ -109,7 +113,8 @@ export const checkOutputCharsMax = 4096;
 
 /** Whether the instance may get new work. */
 export function isServing(instance: Instance): boolean {
-  return instance.status === 'passing' || instance.isAdmitted === true;
+  const { isAdmitted, servesWarning, status } = instance;
+  return status === 'passing' || isAdmitted === true || (status === 'warning' && servesWarning === true);
 }
 
 /** Its share of the clients. As in Consul, an instance with a warning has a weight of its own. */
@@ -145,5 +150,7 @@ export function formatInstance(instance: Instance): string {
     ...locality(instance),
     ...namedPorts(instance),
     origin: instance.origin,
+    sourceNode: instance.sourceNode,
+    servesWarning: instance.servesWarning,
   });
 }

@@ -39,18 +39,21 @@ export interface SyncStatus {
   /** The first of those things that are not synced as their owners have asked. */
   readonly problems: readonly string[];
   readonly problemCount: number;
+  /** It also writes our instances into that system. */
+  readonly exports?: true | undefined;
 }
 
-export function formatSyncStatus({ term, source, trouble, problems, problemCount }: SyncStatus): string {
+export function formatSyncStatus({ term, source, trouble, problems, problemCount, exports }: SyncStatus): string {
   const cut = (text: string): string => text.slice(0, textCharsMax);
   const first = problems.slice(0, problemsMax).map(cut);
-  return JSON.stringify({ term, source, trouble: trouble && cut(trouble), problems: first, problemCount });
+  return JSON.stringify({ term, source, trouble: trouble && cut(trouble), problems: first, problemCount, exports });
 }
 
 /** Undefined if the value is not a status. */
 export function parseSyncStatus(value: Buffer | undefined): SyncStatus | undefined {
   try {
-    const { term, source, trouble, problems, problemCount } = JSON.parse(String(value)) as Record<string, unknown>;
+    const fields = JSON.parse(String(value)) as Record<string, unknown>;
+    const { term, source, trouble, problems, problemCount, exports } = fields;
     if (typeof term !== 'number') return undefined;
     return {
       term,
@@ -58,6 +61,7 @@ export function parseSyncStatus(value: Buffer | undefined): SyncStatus | undefin
       trouble: typeof trouble === 'string' ? trouble : undefined,
       problems: Array.isArray(problems) ? problems.map(String) : [],
       problemCount: Number(problemCount) || 0,
+      ...(exports === true && { exports }),
     };
   } catch {
     return undefined;

@@ -1,0 +1,87 @@
+// The settings with which a command names a Consul, and the access that they describe.
+
+import { defineOptions, type OptionValues } from '../config/option.ts';
+import { readSecretLine, readUserText } from '../files/user-file.ts';
+import { messageOf } from '../runtime/error-text.ts';
+import { UsageError } from '../runtime/role.ts';
+
+const section = 'Consul';
+const file = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
+
+export const consulTlsOptions = defineOptions({
+  'consul-cacert': { ...file, help: "CA for the certificate of Consul's https address (PEM); default: public CAs" },
+  'consul-cert': { ...file, help: 'client certificate for Consul (PEM)' },
+  'consul-key': { ...file, help: 'key of that certificate (PEM)' },
+});
+
+/** The address has no default, because Consul's is also that of our own hosts. */
+export const consulOptions = defineOptions({
+  'consul-addr': {
+    kind: 'string',
+    default: '',
+    placeholder: 'URL',
+    section,
+    help: "address of a Consul server's or agent's HTTP API, such as http://10.0.0.1:8500 (required)",
+  },
+  'consul-token-file': { ...file, help: "file whose first line is the secret of a token of Consul's ACLs" },
+  ...consulTlsOptions,
+});
+
+export type ConsulTlsValues = OptionValues<typeof consulTlsOptions>;
+export type ConsulValues = OptionValues<typeof consulOptions>;
+
+export interface ConsulTls {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+export interface ConsulAccess {
+  readonly url: URL;
+  readonly tls: ConsulTls;
+  /** Reads the file, so that a token can be replaced without a restart. Throws if it has none. */
+  token(): string | undefined;
+}
+
+/** As in Consul, an address without a scheme means http. Throws a UsageError. */
+export function consulUrl(text: string, flag: string): URL {
+  if (text === '') throw new UsageError(`${flag}: is required, such as ${flag} http://10.0.0.1:8500`);
+  const url = URL.parse(text.includes('://') ? text : `http://${text}`);
+  if (url === null || !['http:', 'https:'].includes(url.protocol) || url.href !== `${url.origin}/`) {
+    throw new UsageError(`${flag}: expected http://HOST:PORT or https://HOST:PORT, and nothing else`);
+  }
+  return url;
+}
+
+/** Throws a UsageError. */
+export function consulTls({ consulCacert, consulCert, consulKey }: ConsulTlsValues): ConsulTls {
+  if ((consulCert === '') !== (consulKey === '')) throw new UsageError('--consul-cert and --consul-key go together');
+  return {
+    ...(consulCacert === '' ? {} : { ca: fromFile('--consul-cacert', consulCacert, readUserText) }),
+    ...(consulCert === '' ? {} : { cert: fromFile('--consul-cert', consulCert, readUserText) }),
+    ...(consulKey === '' ? {} : { key: fromFile('--consul-key', consulKey, readUserText) }),
+  };
+}
+
+/** Throws a UsageError. */
+export function consulAccess(values: ConsulValues): ConsulAccess {
+  const path = values.consulTokenFile;
+  const token = (): string | undefined => (path === '' ? undefined : fromFile('--consul-token-file', path, readToken));
+  const url = consulUrl(values.consulAddr, '--consul-addr');
+  token();
+  return { url, tls: consulTls(values), token };
+}
+
+function readToken(path: string): string {
+  const secret = readSecretLine(path).trim();
+  if (!/^[!-~]+$/.test(secret)) throw new Error('its first line must be the secret of a token, and nothing else');
+  return secret;
+}
+
+function fromFile(flag: string, path: string, read: (path: string) => string): string {
+  try {
+    return read(path);
+  } catch (error) {
+    throw new UsageError(`${flag} ${path}: ${messageOf(error)}`);
+  }
+}
