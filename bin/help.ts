@@ -15,7 +15,7 @@ export const devSummary = 'a server and a host in one process, to try things out
 export const validateSummary = 'checks definition files, routes and settings, without a cluster';
 export const runSummary = 'wraps one process: registers it, passes signals on, deregisters it';
 
-const syncSummary = { name: 'sync', summary: 'registers the services of another system: sync kubernetes' };
+const syncSummary = { name: 'sync', summary: 'registers the services of another system: sync kubernetes, sync consul' };
 
 export function syncHelp(): string {
   const lines = syncNames.map((name) => `  rollcall ${name} [flags]   ${roles[name].summary}`);

@@ -10,7 +10,7 @@ export const roleNames = ['server', 'host', 'agent', 'dns', 'proxy'] as const;
 export type RoleName = (typeof roleNames)[number];
 
 /** They start like roles, but have no unit, because a machine may run one for each of many sources. */
-export const syncNames = ['sync kubernetes'] as const;
+export const syncNames = ['sync kubernetes', 'sync consul'] as const;
 export type ServingName = RoleName | (typeof syncNames)[number];
 
 export interface RoleInfo {
@@ -47,6 +47,10 @@ export const roles: Readonly<Record<ServingName, RoleInfo>> = {
     summary: 'registers the Services of a Kubernetes cluster',
     prefixes: ['ROLLCALL_SYNC_'],
   },
+  'sync consul': {
+    summary: "keeps Consul's services and ours in both; --hand-over NODE, --copy-keys and --remove run once",
+    prefixes: ['ROLLCALL_SYNC_'],
+  },
 };
 
 /** Written out, because bundle.ts only follows imports that it can read. */
@@ -57,6 +61,7 @@ const modules: Readonly<Record<ServingName, () => Promise<unknown>>> = {
   dns: () => import('../dns/main.ts'),
   proxy: () => import('../proxy/main.ts'),
   'sync kubernetes': () => import('../sync/kubernetes/main.ts'),
+  'sync consul': () => import('../sync/consul/main.ts'),
 };
 
 export async function loadRole(name: ServingName): Promise<RoleModule> {

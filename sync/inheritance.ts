@@ -1,7 +1,13 @@
 // Reads what the last elected copy has left in the cluster: its lease, and the records under it.
 
 import type { Service } from '../common/api/generated/service.ts';
-import { parseSyncStatus, type SyncStatus, syncHolder, syncStatusKey } from '../registry/model/sync-records.ts';
+import {
+  parseSyncStatus,
+  type SyncStatus,
+  syncHolder,
+  syncPrefix,
+  syncStatusKey,
+} from '../registry/model/sync-records.ts';
 import { heldLeases } from '../registry/publish/held-leases.ts';
 import type { Publication } from '../registry/publish/reconcile.ts';
 import { keysOfLease, readKeys } from '../registry/publish/record-calls.ts';
@@ -15,6 +21,8 @@ export interface SyncInheritance extends Inheritance {
   /** All leases. The records of those that are not continued move to the current one. */
   readonly leaseIds: readonly bigint[];
   readonly byOrigin: ReadonlyMap<string, ReadonlyMap<string, SyncedRecord>>;
+  /** The values of the other records, by key. */
+  readonly listed: ReadonlyMap<string, string>;
   readonly services: ReadonlySet<string>;
   readonly status: SyncStatus | undefined;
 }
@@ -27,6 +35,7 @@ export async function readInheritance(
   const { leases } = await heldLeases(service, { node, holder: syncHolder });
   const publications = new Map<string, Publication>();
   const byOrigin = new Map<string, Map<string, SyncedRecord>>();
+  const listed = new Map<string, string>();
   const services = new Set<string>();
   let status: SyncStatus | undefined;
   for (const lease of leases) {
@@ -36,9 +45,14 @@ export async function readInheritance(
         if (key === syncStatusKey(node)) status = parseSyncStatus(stored.value);
         const value = stored.value.toString();
         const instance = storedInstance(key, value);
-        if (instance === undefined) continue;
+        const isListed = key.startsWith(syncPrefix(node)) && key !== syncStatusKey(node);
+        if (instance === undefined && !isListed) continue;
         const { leaseId, modRevision } = stored;
         publications.set(key, { kind: 'held', value, essence: value, leaseId, modRevision, putAtMs: 0 });
+        if (instance === undefined) {
+          listed.set(key, value);
+          continue;
+        }
         services.add(instance.service);
         const { origin = '' } = instance;
         byOrigin.set(origin, (byOrigin.get(origin) ?? new Map()).set(key, recordOf(instance, value)));
@@ -46,5 +60,5 @@ export async function readInheritance(
     }
   }
   const leaseId = leases.findLast(({ record }) => record.ttlSeconds === ttlSeconds)?.leaseId;
-  return { leaseId, leaseIds: leases.map((lease) => lease.leaseId), publications, byOrigin, services, status };
+  return { leaseId, leaseIds: leases.map((lease) => lease.leaseId), publications, byOrigin, listed, services, status };
 }

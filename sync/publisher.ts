@@ -5,14 +5,15 @@ import type { Service } from '../common/api/generated/service.ts';
 import type { Logger } from '../common/log.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import { parseKey } from '../registry/model/key-layout.ts';
-import { formatSyncStatus, syncHolder, syncStatusKey } from '../registry/model/sync-records.ts';
+import { formatSyncStatus, syncHolder, syncListPrefix, syncStatusKey } from '../registry/model/sync-records.ts';
 import type { DesiredRecord } from '../registry/publish/desired-record.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import { noLeaseJournal } from '../registry/publish/retired-leases.ts';
 import { additionsFirst, type WriteCounters } from './additions-first.ts';
 import type { SyncInheritance } from './inheritance.ts';
+import { ListedRecords } from './listed-records.ts';
 import { OpenProblems } from './open-problems.ts';
-import type { Feed, Source } from './source.ts';
+import type { Feed, FeedListener, Source } from './source.ts';
 import { WantedOrigins } from './wanted-origins.ts';
 
 /** The lease is renewed every 20 s, and the keys are audited once a minute, however long it lasts. */
@@ -59,6 +60,7 @@ export class Publisher {
   constructor({ inherited, ...options }: PublisherOptions) {
     const { counters, keepForSeconds, log, node, source } = options;
     const { byOrigin, leaseId, leaseIds, publications, status } = inherited;
+    const lists = new ListedRecords(inherited.listed);
     this.#options = options;
     this.#identity = status?.source;
     this.#wanted = new WantedOrigins(node, byOrigin);
@@ -76,13 +78,18 @@ export class Publisher {
       deletesRetired: true,
       onDenied: (keys) => this.#denied(keys),
     });
-    this.#feed = source.follow({
+    const listener: FeedListener = {
       changed: (origins) => this.#change(origins),
       changedAll: () => this.#change([...this.#feed.origins(), ...this.#wanted.origins(), ...this.#troubledOrigins()]),
       changedState: () => this.#report(),
       confirm: (identity) => this.#confirm(identity),
-    });
-    this.#registrar.setDesired(new Map([...this.#wanted.records(), this.#status()]));
+      listed: (list, values) => {
+        const changes = lists.replace(syncListPrefix(node, list), values);
+        if (changes.size > 0) this.#registrar.change(changes);
+      },
+    };
+    this.#feed = source.follow(listener, { service: options.service, node, counters });
+    this.#registrar.setDesired(new Map([...this.#wanted.records(), ...lists.records(), this.#status()]));
   }
 
   get instanceCount(): number {
@@ -204,10 +211,10 @@ export class Publisher {
   }
 
   #status(): readonly [string, DesiredRecord] {
-    const { node, term } = this.#options;
+    const { node, source, term } = this.#options;
     const problems = this.#problems.all();
     const status = { term, source: this.#identity, trouble: this.trouble, problems, problemCount: problems.length };
-    const value = formatSyncStatus(status);
+    const value = formatSyncStatus({ ...status, exports: source.exports || undefined });
     return [syncStatusKey(node), { value, essence: value }];
   }
 }

@@ -1,7 +1,9 @@
 // What a source tells the publisher: which instances should exist, for each origin by itself. An origin
 // is the unit in which the other system changes, such as one Service of Kubernetes.
 
+import type { Service } from '../common/api/generated/service.ts';
 import type { Instance } from '../registry/model/instance.ts';
+import type { WriteCounters } from './additions-first.ts';
 
 /** The publisher adds the rest. */
 export type SourceInstance = Omit<Instance, 'slot' | 'node' | 'origin' | 'since'>;
@@ -21,6 +23,8 @@ export interface FeedListener {
   changed(origins: Iterable<string>): void;
   /** So may all, including those of which only the registry knows. */
   changedAll(): void;
+  /** All records of a list that the sync keeps below its prefix, by name. Only after a complete read. */
+  listed(list: string, values: ReadonlyMap<string, string>): void;
   /** `trouble` or `problems` may have changed. */
   changedState(): void;
   /** Called before a list is believed, with what `probe` resolves with. Throws if that is another system. */
@@ -41,8 +45,18 @@ export interface Feed {
   close(): void;
 }
 
+/** For a source that also reads the registry, or writes to its own system. */
+export interface FeedContext {
+  /** It refuses writes after the term. */
+  readonly service: Service;
+  readonly node: string;
+  readonly counters: WriteCounters;
+}
+
 export interface Source {
+  /** It also writes our instances into its system. */
+  readonly exports?: boolean;
   /** Rejects with the reason why it cannot be read. Resolves with a text that identifies the system, if it has one. */
   probe(signal: AbortSignal): Promise<string | undefined>;
-  follow(listener: FeedListener): Feed;
+  follow(listener: FeedListener, context: FeedContext): Feed;
 }

@@ -33,7 +33,9 @@ export function recordsOf(
   const records = new Map<string, SyncedRecord>();
   const problems: string[] = [];
   for (const given of instances) {
-    const slot = instanceSlot({ node, id: given.id, address: given.address, port: given.port });
+    // An id is unique only on its node.
+    const id = given.sourceNode === undefined ? given.id : `${given.sourceNode}:${given.id}`;
+    const slot = instanceSlot({ node, id, address: given.address, port: given.port });
     const key = instanceKey(given.service, slot);
     const last = before.get(key);
     const since = last?.status === given.status ? (last.since ?? wallMs) : wallMs;

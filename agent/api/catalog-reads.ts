@@ -7,7 +7,7 @@ import type { InstanceEntry, Selection } from '../../registry/catalog/selection.
 import type { ServiceTopic } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { nodeNameOf } from '../../registry/model/node.ts';
+import { shownNodeOf } from '../../registry/model/node.ts';
 import {
   type CatalogCheck,
   type CatalogNode,
@@ -166,6 +166,12 @@ export function indexOf(catalog: Catalog, { wakes }: CatalogRead, name: string):
   return Math.max(1, ...wakes.map((part) => catalog.changes.ofPart(part)));
 }
 
+/** A host that follows only some services learns that an absent one has come only when it is asked again. */
+export function isAbsent(catalog: Catalog, { wakes }: CatalogRead, name: string): boolean {
+  if (wakes !== 'service' && wakes !== 'definition') return false;
+  return ![...(catalog.service(labelOf(name))?.whole().members() ?? [])].some(hasName(name));
+}
+
 /**
  * For a read of one service that has instances: a test of whether its answer is still the same. The
  * catalog replaces members and nodes when they change.
@@ -176,7 +182,7 @@ export function unchangedTest(catalog: Catalog, read: CatalogRead, name: string)
   const sources = (): unknown[] => {
     const found: unknown[] = [];
     for (const member of catalog.service(label)?.whole().members() ?? [])
-      found.push(member, catalog.node(member.instance.node));
+      found.push(member, catalog.node(shownNodeOf(member.instance)));
     return found;
   };
   const [index, before] = [indexOf(catalog, read, name), sources()];
@@ -321,7 +327,7 @@ function recordedNodes(catalog: Catalog, query: CatalogQuery): readonly CatalogN
 
 function onNode(catalog: Catalog, name: string) {
   const wanted = name.toLowerCase();
-  const entries = sorted(entriesWith(catalog, (instance) => nodeNameOf(instance).toLowerCase() === wanted));
+  const entries = sorted(entriesWith(catalog, (instance) => shownNodeOf(instance).toLowerCase() === wanted));
   const failed = catalog.failed.node(name);
   const node: CatalogNode | undefined = catalog.node(name) ?? (failed && { ...failed, isFailed: true });
   return { node: node ?? entries[0]?.node, entries };
@@ -342,7 +348,10 @@ function checksOf({ member, node }: Entry): readonly CatalogCheck[] {
 function checksOfNode({ member: { instance }, node }: Entry): readonly CatalogCheck[] {
   const { external } = node;
   if (instance.node === '' && !node.isFailed) return [];
-  return nodeChecks(node, external === undefined ? instance.checks.filter(({ ofNode }) => ofNode) : node.checks);
+  const counted = instance.checks.filter(({ ofNode }) => ofNode);
+  // A copy brings the `serfHealth` of its source.
+  if (instance.sourceNode !== undefined) return nodeChecks({ ...node, external: { id: '' } }, counted);
+  return nodeChecks(node, external === undefined ? counted : node.checks);
 }
 
 /** The checks of nodes and instances that have this status; `any` stands for all. */

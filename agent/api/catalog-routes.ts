@@ -7,7 +7,7 @@ import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import type { Routes } from '../../common/serve/routes.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { AnswerCache, compressedOctetsMin } from './answer-cache.ts';
-import { answerTo, catalogReads, unchangedTest } from './catalog-reads.ts';
+import { answerTo, catalogReads, isAbsent, unchangedTest } from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import type { LongPoll } from './long-polls.ts';
@@ -109,7 +109,7 @@ export function addCatalogRoutes(
         ),
       );
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
-      if (other === undefined && source.hasRevisions && lostForMs === 0) {
+      if (other === undefined && source.hasRevisions && lostForMs === 0 && !isAbsent(catalog, read, name)) {
         hot.add(context.req.url ?? '', catalog, {
           answer,
           headers: { ...headers, ...common },

@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
 import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/instance.ts';
-import { type Node, nodeNameOf } from '../../registry/model/node.ts';
+import { type Node, shownNodeOf } from '../../registry/model/node.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { maintenanceType } from '../state/maintenance.ts';
 import { consulLocality, consulPorts, taggedAddresses } from './consul-shapes.ts';
@@ -37,9 +37,10 @@ export type InstanceRow = Pick<InstanceEntry, 'instance' | keyof Revisions>;
 
 /** A held instance is returned, so its node does not count as failed for it. */
 export function nodeOf(catalog: Catalog, { instance, createRevision, modRevision }: InstanceEntry): CatalogNode {
-  const { node, address } = instance;
+  const { address, sourceNode } = instance;
+  const node = sourceNode ?? instance.node;
   const record = node === '' ? undefined : (catalog.node(node) ?? catalog.failed.node(node));
-  const name = nodeNameOf(instance);
+  const name = shownNodeOf(instance);
   // Nearly always. A copy for each instance would take longer than the rest of an answer.
   if (record?.name === name) return record;
   return { address, meta: {}, createRevision, modRevision, ...record, name };

@@ -120,7 +120,9 @@ async function readNodes(resolver: Resolver, { catalog, name }: Source, service:
     const unread = needs.filter((need) => resolver.list(need, name).kind === 'pending');
     await Promise.all(unread.map((need) => settled((mayWait) => resolver.list(need, name, mayWait))));
   };
-  if (nodes.length > singleNodesMax) return read(['nodes']);
+  // Copied nodes come only with all others.
+  const hasCopies = entries.some(({ instance }) => instance.sourceNode !== undefined);
+  if (hasCopies || nodes.length > singleNodesMax) return read(['nodes']);
   await read(nodes.map((node) => ({ node })));
   await read(nodes.filter((node) => catalog.node(node) === undefined).map((node) => ({ node, isFailed: true })));
 }

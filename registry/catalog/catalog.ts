@@ -4,6 +4,7 @@
 // or complete: follow/datacenter.ts knows that, and the resolver decides what clients get.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import { readCopiedNode } from '../model/copied-nodes.ts';
 import { dnsLabel, serviceOctetsMax } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import { defaultPrefix, type KeyLayout, type Reading } from '../model/key-layout.ts';
@@ -146,7 +147,7 @@ export class Catalog implements Versioned {
 
   /** Parses values ahead of `load`, to shorten it. */
   prepare(layout: KeyLayout, keyValues: readonly KeyValue[]): void {
-    for (const kv of keyValues) this.#prepared.set(kv, layout.read(kv.key.toString(), kv.value));
+    for (const kv of keyValues) this.#prepared.set(kv, read(layout, kv));
   }
 
   /** Replaces all entries of `layout` with the contents of the store at `revision`. */
@@ -276,9 +277,7 @@ export class Catalog implements Versioned {
       return;
     }
     const key = kv.key.toString('latin1');
-    const stored = this.routing.owns(kv.key)
-      ? this.routing.put(kv)
-      : (this.#prepared.get(kv) ?? layout.read(kv.key.toString(), kv.value));
+    const stored = this.routing.owns(kv.key) ? this.routing.put(kv) : (this.#prepared.get(kv) ?? read(layout, kv));
     const reading = this.#withHold(key, this.#translate(stored));
     this.#entries.put({ layout, key, reading, revisions: kv, ...(readAt !== undefined && { readAt }) });
   }
@@ -311,4 +310,9 @@ export class Catalog implements Versioned {
     if (this.silent?.names.settle((label) => this.#entries.hasKeyOf(label))) this.changes.wake();
     this.changes.applied(revision);
   }
+}
+
+function read(layout: KeyLayout, { key, value }: KeyValue): Reading {
+  const text = key.toString();
+  return readCopiedNode(text, value) ?? layout.read(text, value);
 }

@@ -67,5 +67,6 @@ export function dnsNamesOf({ name }: Node): readonly string[] {
 }
 
 function newest<N extends Node>(nodes: readonly N[], name: string): N | undefined {
-  return nodes.findLast((node) => node.name === name || node.name.toLowerCase() === name.toLowerCase());
+  const hasName = (node: N): boolean => node.name === name || node.name.toLowerCase() === name.toLowerCase();
+  return nodes.findLast((node) => node.external?.isCopy !== true && hasName(node)) ?? nodes.findLast(hasName);
 }

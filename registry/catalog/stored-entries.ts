@@ -5,7 +5,7 @@
 import { labelOfService } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import type { KeyLayout, Reading } from '../model/key-layout.ts';
-import { formatNode, type Node, nodeNameOf } from '../model/node.ts';
+import { formatNode, type Node, nodeNameOf, shownNodeOf } from '../model/node.ts';
 import { AddressIndex, type Occupant } from './address-index.ts';
 import type { CatalogChanges } from './catalog-changes.ts';
 import { hasSameDefinition } from './catalog-parts.ts';
@@ -210,7 +210,7 @@ export class StoredEntries {
     changes.touchService(service, revision);
     changes.touchPart('instances', revision);
     for (const { instance } of old === undefined ? [member] : [member, old]) {
-      changes.touchNode(nodeNameOf(instance), revision);
+      changes.touchNode(shownNodeOf(instance), revision);
     }
     if (old !== undefined && hasSameDefinition(old.instance, member.instance)) return;
     changes.touchDefinition(service, revision);
@@ -244,12 +244,14 @@ export class StoredEntries {
   #place(key: string, before: StoredEntry | undefined, after: StoredEntry | undefined): void {
     const byNode = this.#byNode;
     if (byNode === undefined) return;
-    const [from, to] = [before, after].map((entry) =>
-      entry?.kind === 'instance' ? nodeNameOf(entry.registered).toLowerCase() : undefined,
-    );
-    if (from === to) return;
-    if (from !== undefined && byNode.get(from)?.delete(key) && byNode.get(from)!.size === 0) byNode.delete(from);
-    if (to !== undefined) byNode.set(to, (byNode.get(to) ?? new Set<string>()).add(key));
+    for (const nameOf of [nodeNameOf, shownNodeOf]) {
+      const [from, to] = [before, after].map((entry) =>
+        entry?.kind === 'instance' ? nameOf(entry.registered).toLowerCase() : undefined,
+      );
+      if (from === to) continue;
+      if (from !== undefined && byNode.get(from)?.delete(key) && byNode.get(from)!.size === 0) byNode.delete(from);
+      if (to !== undefined) byNode.set(to, (byNode.get(to) ?? new Set<string>()).add(key));
+    }
   }
 
   #serviceFor(name: string): ServiceEntry {

@@ -20,6 +20,7 @@ import { formatKey } from '../model/key-format.ts';
 import { nodeKey, nodesPrefix } from '../model/key-layout.ts';
 import { routingPrefix } from '../model/routing-keys.ts';
 import { namesPrefix } from '../model/service-names.ts';
+import { syncsPrefix } from '../model/sync-records.ts';
 import { AddressFinder } from './address-finder.ts';
 import { CopiedKeys, oneKey, putEvent } from './copied-keys.ts';
 import { FollowedService, type OpenMirror } from './followed-service.ts';
@@ -122,7 +123,8 @@ export class PartialMirror implements Mirror {
     if (!this.directory.isReady) return;
     const key = keyOfTopic(topic);
     if (topic === 'nodes') {
-      for (const each of [nodesPrefix(prefix), failedNodesPrefix(prefix)]) this.#copies.add(key, prefixRange(each));
+      const prefixes = [nodesPrefix(prefix), failedNodesPrefix(prefix), syncsPrefix];
+      for (const each of prefixes) this.#copies.add(key, prefixRange(each));
     } else if ('node' in topic) {
       const record = topic.isFailed === true ? failedNodesPrefix(prefix) + topic.node : nodeKey(topic.node, prefix);
       if (!this.#copies.has(keyOfTopic('nodes'))) this.#copies.add(key, oneKey(record));

@@ -27,7 +27,7 @@ import {
 } from './instance.ts';
 import { type Locality, locality, zoneProblem } from './locality.ts';
 import { parseNamedPorts } from './named-ports.ts';
-import { nodeNameProblem } from './node-name.ts';
+import { isSyncNode, nodeNameProblem } from './node-name.ts';
 
 export type ParsedInstance = { readonly instance: Instance } | { readonly problem: string };
 
@@ -167,7 +167,10 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
     ...localityFields(fields),
     ...parseNamedPorts(fields),
     ...(typeof fields.origin === 'string' ? { origin: fields.origin.slice(0, nameCharsMax) } : {}),
-    ...(typeof fields.sourceNode === 'string' ? { sourceNode: fields.sourceNode.slice(0, nameCharsMax) } : {}),
+    // Only a sync may speak for other nodes.
+    ...(typeof fields.sourceNode === 'string' && isSyncNode(ownerOf(defaults.id))
+      ? { sourceNode: fields.sourceNode.slice(0, nameCharsMax) }
+      : {}),
     ...(fields.servesWarning === true ? { servesWarning: true as const } : {}),
   };
 }

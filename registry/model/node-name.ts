@@ -16,3 +16,8 @@ export function nodeNameProblem(what: string, name: string): string | undefined 
     .find((text) => text !== undefined);
   return problem && `${what} ${quoted(name)} must be DNS labels joined by dots: ${problem}`;
 }
+
+const syncSuffix = '.sync';
+
+export const syncNode = (name: string): string => `${name}${syncSuffix}`;
+export const isSyncNode = (node: string): boolean => node.toLowerCase().endsWith(syncSuffix);

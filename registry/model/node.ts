@@ -36,11 +36,18 @@ export interface ExternalNode {
   /** A UUID, or empty. */
   readonly id: string;
   readonly taggedAddresses?: Readonly<Record<string, string>>;
+  /** A sync has copied it, and any other record of this name hides it. */
+  readonly isCopy?: true;
 }
 
 /** Instances without a node, from other systems, count as on one with the name of their address. */
 export function nodeNameOf({ node, address }: Pick<Instance, 'node' | 'address'>): string {
   return node || address;
+}
+
+/** The node that Consul's clients see: for a copy, the one that it has in its source. */
+export function shownNodeOf(instance: Pick<Instance, 'node' | 'address' | 'sourceNode'>): string {
+  return instance.sourceNode ?? nodeNameOf(instance);
 }
 
 export type ParsedNode = { readonly node: Node } | { readonly problem: string };
@@ -115,13 +122,14 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
 /** Only Consul's clients see the details, so those that cannot be read count as absent. */
 function externalField(value: unknown): Pick<Node, 'external'> {
   if (typeof value !== 'object' || value === null) return {};
-  const { id, taggedAddresses } = value as Readonly<Record<string, unknown>>;
+  const { id, isCopy, taggedAddresses } = value as Readonly<Record<string, unknown>>;
   const hasAddresses = typeof taggedAddresses === 'object' && taggedAddresses !== null;
   const addresses = Object.entries(hasAddresses ? taggedAddresses : {}).filter(([, each]) => typeof each === 'string');
   return {
     external: {
       id: typeof id === 'string' ? id : '',
       ...(hasAddresses ? { taggedAddresses: Object.fromEntries(addresses) } : {}),
+      ...(isCopy === true ? { isCopy } : {}),
     },
   };
 }

@@ -11,17 +11,18 @@ import { registryPrefix } from './keeper-keys.ts';
 export const syncHolder = 'sync';
 /** Each service is a permission, and each grant rewrites the whole role on every member. */
 export const syncServicesMax = 3_000;
-const nodeSuffix = '.sync';
 const problemsMax = 10;
 const textCharsMax = 400;
 
-export const syncNode = (name: string): string => `${name}${nodeSuffix}`;
-export const isSyncNode = (node: string): boolean => node.toLowerCase().endsWith(nodeSuffix);
+export { isSyncNode, syncNode } from './node-name.ts';
 
 export const syncsPrefix = `${registryPrefix()}syncs/`;
 export const syncPrefix = (node: string): string => `${syncsPrefix}${node}/`;
 export const syncLeaderKey = (node: string): string => `${syncPrefix(node)}leader`;
 export const syncStatusKey = (node: string): string => `${syncPrefix(node)}status`;
+export const syncListPrefix = (node: string, list: string): string => `${syncPrefix(node)}${list}/`;
+/** The name of a list. */
+export const copiedNodes = 'nodes';
 
 /** Why a sync cannot have this name, or undefined. `what` begins the text. */
 export function syncNameProblem(what: string, name: string): string | undefined {

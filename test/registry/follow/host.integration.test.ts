@@ -43,7 +43,7 @@ async function started(t: ExecutionContext) {
         resolve(`${response.statusCode} ${(await response.toArray()).join('')}`),
       ).on('error', reject);
     });
-  return { server, dataDir, startHost, resolver, ask, overDns, overApi, overProxy };
+  return { client, server, dataDir, startHost, resolver, ask, overDns, overApi, overProxy };
 }
 
 test('first uses are answered; after a restart in an outage, used services are, and others are errors', async (t) => {
@@ -122,4 +122,15 @@ test('a forwarded call that is stuck on its way to the cluster does not hold up 
   const keys = { key: btoa('/rollcall/services/web/'), range_end: btoa('/rollcall/services/web0') };
   const stored = async () => ((await (await post(client!, 'range', keys)).json()) as { kvs?: unknown[] }).kvs;
   t.is((await eventually('the service is stored', stored)).length, 1);
+});
+
+test('a client that polls for an absent service gets it once another host has registered it', async (t) => {
+  const { client, startHost, overDns, overApi } = await started(t);
+  const host = await startHost('used');
+  await eventually('the keeper', () => host.output().includes('now the keeper'));
+  await eventually('the host answers', async () => (await overDns('d')) === 1);
+  t.deepEqual([await overApi('late'), await overApi('late')], [0, 0]);
+  const body = JSON.stringify({ key: btoa('/rollcall/services/late/1'), value: btoa('127.0.0.1:80') });
+  await fetch(`http://127.0.0.1:${client}/v3/kv/put`, { method: 'POST', body });
+  await eventually('the service', async () => (await overApi('late')) === 1);
 });

@@ -1,0 +1,43 @@
+// `rollcall sync consul`: its settings, and the source that they describe. Its modes that run once are
+// client commands, in cli/consul.
+
+import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { ConsulClient } from '../../common/consul/consul-client.ts';
+import { consulAccess, consulOptions, consulUrl } from '../../common/consul/consul-options.ts';
+import type { RoleEnvironment, RunningRole } from '../../common/runtime/role.ts';
+import { defaultBridgeName } from '../../registry/model/consul-bridge.ts';
+import { checkSyncValues, startSync } from '../start-sync.ts';
+import { syncOptions } from '../sync-options.ts';
+import { ConsulSource } from './consul-source.ts';
+
+const { 'cluster-name': clusterName, ...shared } = syncOptions;
+
+export const options = defineOptions({
+  ...consulOptions,
+  export: {
+    kind: 'boolean',
+    default: false,
+    section: 'Consul',
+    help: "also write Rollcall's instances into Consul",
+  },
+  'cluster-name': {
+    ...clusterName,
+    default: defaultBridgeName,
+    help: 'name of the bridge among the syncs of this registry; all its copies have the same',
+  },
+  ...shared,
+});
+
+type Values = OptionValues<typeof options>;
+
+export function check(values: Values): void {
+  consulUrl(values.consulAddr, '--consul-addr');
+  checkSyncValues(values);
+}
+
+export async function start(values: Values, environment: RoleEnvironment): Promise<RunningRole> {
+  check(values);
+  const api = new ConsulClient(consulAccess(values), environment.clock);
+  const role = await startSync(values, new ConsulSource({ ...environment, api, exports: values.export }), environment);
+  return { ...role, stop: (...args) => role.stop(...args).finally(() => api.close()) };
+}

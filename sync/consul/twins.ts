@@ -1,0 +1,63 @@
+// Which instances cross the bridge. Pure. A copy is never copied back. While a host runs both agents,
+// each registry has an original with the same node and id, and needs no copy of that twin, unless its
+// own fails and the twin does not: a program reports to the TTL check of one agent only.
+
+import { isExported } from '../../registry/model/consul-bridge.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { isInMaintenance, isMaintenance } from '../../registry/model/verdict.ts';
+import { type ConsulEntry, healthOf } from './consul-rows.ts';
+
+/** One service in both registries, with the copies that they have. */
+export interface Sides {
+  readonly theirs: readonly ConsulEntry[];
+  readonly ours: readonly Instance[];
+}
+
+export interface Crossing {
+  readonly imports: readonly ConsulEntry[];
+  readonly exports: readonly Instance[];
+  /** The nodes that have twins, in lower case. */
+  readonly twinNodes: readonly string[];
+}
+
+/** `stopped`: somebody has taken it out on purpose, which no copy may undo. */
+type Condition = 'serving' | 'failing' | 'stopped';
+
+/** `handedOver`: the nodes whose twins are copied anyway, in lower case. */
+export function crossingOf({ ours, theirs }: Sides, handedOver: ReadonlySet<string>): Crossing {
+  const ourOriginals = ours.filter(({ sourceNode }) => sourceNode === undefined);
+  const theirOriginals = theirs.filter(({ Service }) => !isExported(Service.Meta));
+  const ourConditions = new Map(ourOriginals.map((it) => [nameOf(it.node, it.id), ourCondition(it)]));
+  const theirConditions = new Map(
+    theirOriginals.map((it) => [nameOf(it.Node.Node, it.Service.ID), theirCondition(it)]),
+  );
+  const crosses = (node: string, id: string, [from, to]: readonly ReadonlyMap<string, Condition>[]): boolean => {
+    const [original, twin] = [from!.get(nameOf(node, id)), to!.get(nameOf(node, id))];
+    if (twin === undefined) return true;
+    if (twin === 'stopped') return false;
+    return handedOver.has(node.toLowerCase()) || (twin === 'failing' && original === 'serving');
+  };
+  return {
+    imports: theirOriginals.filter((it) => crosses(it.Node.Node, it.Service.ID, [theirConditions, ourConditions])),
+    exports: ourOriginals.filter((it) => crosses(it.node, it.id, [ourConditions, theirConditions])),
+    twinNodes: ourOriginals
+      .filter((it) => theirConditions.has(nameOf(it.node, it.id)))
+      .map((it) => it.node.toLowerCase()),
+  };
+}
+
+function nameOf(node: string, id: string): string {
+  return `${node}\0${id}`.toLowerCase();
+}
+
+function ourCondition(instance: Instance): Condition {
+  if (instance.status === 'draining' || isInMaintenance(instance)) return 'stopped';
+  return instance.status === 'critical' ? 'failing' : 'serving';
+}
+
+function theirCondition(entry: ConsulEntry): Condition {
+  if (healthOf(entry) !== 'critical') return 'serving';
+  // The maintenance of an agent that has died can never be ended.
+  const isDead = entry.Checks.some(({ CheckID, Status }) => CheckID === 'serfHealth' && Status === 'critical');
+  return !isDead && entry.Checks.some(({ CheckID }) => isMaintenance({ id: CheckID })) ? 'stopped' : 'failing';
+}
