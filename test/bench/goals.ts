@@ -85,6 +85,11 @@ export const goals: Readonly<Record<string, Goals>> = {
     'instances written by a restart and while idle': { kind: 'within', figure: 0 },
     'empty answers in a rolling update': { kind: 'within', figure: 0 },
   },
+  bridge: {
+    'change of health, Consul to a host, p99': { kind: 'within', figure: 250 },
+    'change of health, a host to Consul, p99': { kind: 'within', figure: 250 },
+    'instances written while idle': { kind: 'within', figure: 0 },
+  },
   memory: {
     '100000 keys: resident': atMost(1.2),
     '1000000 keys: resident': atMost(1.2),

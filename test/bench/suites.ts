@@ -2,6 +2,7 @@
 
 import type { Suite } from './suite.ts';
 import { agent } from './suites/agent.ts';
+import { bridge } from './suites/bridge.ts';
 import { checkPerf } from './suites/check-perf.ts';
 import { clients } from './suites/clients.ts';
 import { cluster } from './suites/cluster.ts';
@@ -43,6 +44,7 @@ export const suites: readonly Suite[] = [
   dns,
   sites,
   kubernetes,
+  bridge,
   health,
   agent,
   memory,
