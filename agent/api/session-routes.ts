@@ -3,11 +3,11 @@
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix, sessionKey, sessionsPrefix } from '../../registry/model/kv-layout.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { Topic } from '../kv/kv-changes.ts';
-import type { Reading } from '../kv/kv-reads.ts';
 import {
   boundChecks,
   consulSession,

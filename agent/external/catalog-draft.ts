@@ -3,13 +3,13 @@
 // it.
 
 import type { Revisions } from '../../registry/catalog/selection.ts';
+import type { TxnParts } from '../../registry/kv/txn-parts.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { nodeChecks, nodeEntry, serviceChecks, serviceEntry } from '../api/catalog-shapes.ts';
 import { requestSource } from '../api/consul-registration.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { FieldReader, type Problem } from '../definitions/field-reader.ts';
 import { warnOf, warnOfOthers } from '../definitions/idle-fields.ts';
-import type { TxnParts } from '../kv/txn-parts.ts';
 import { type ExternalNode, type ExternalRemoval, withoutRemoved, withRegistration } from './external-node.ts';
 import { readBody, setByAgent } from './external-nodes.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';

@@ -6,13 +6,13 @@ import { PutRequest, RequestOp } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
+import { isUnchanged, remove, type TxnParts } from '../../registry/kv/txn-parts.ts';
 import { heldKey } from '../../registry/model/held-record.ts';
 import { type Instance, instanceBytesMax } from '../../registry/model/instance.ts';
 import { instanceKey, nodeKey, parseInstance } from '../../registry/model/key-layout.ts';
 import { parseNodeValue } from '../../registry/model/node.ts';
 import { readKeys, type StoredKey } from '../../registry/publish/record-calls.ts';
 import { Refusal } from '../api/refusal.ts';
-import { isUnchanged, remove, type TxnParts } from '../kv/txn-parts.ts';
 import { type ExternalNode, externalRecords, hasAgent } from './external-node.ts';
 
 export interface StoredNode extends ExternalNode {

@@ -8,11 +8,11 @@ import { TxnRequest } from '../../common/api/generated/messages.ts';
 import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { entryOf, readKeys, repeatableCall } from '../../registry/kv/kv-reads.ts';
+import { isUnchanged, put, remove } from '../../registry/kv/txn-parts.ts';
 import { type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, delayKey, sessionKey } from '../../registry/model/kv-layout.ts';
-import { entryOf, readKeys, repeatableCall } from './kv-reads.ts';
 import { grantLease, revokeLease } from './lease-calls.ts';
-import { isUnchanged, put, remove } from './txn-parts.ts';
 
 /** Other clients may write the key at the same time. */
 const attemptsMax = 100;

@@ -9,10 +9,20 @@ import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { callTimeoutMs, entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
+import {
+  hasNothingNewer,
+  isAbsent,
+  isUnchanged,
+  noParts,
+  put,
+  remove,
+  removeTree,
+  type TxnParts,
+} from '../../registry/kv/txn-parts.ts';
 import { type KvEntry, type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, delayKey, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
-import { callTimeoutMs, entryOf, type Reading, type Rows, readKeys, readTree } from './kv-reads.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
 import {
   isReadOperation,
@@ -23,16 +33,6 @@ import {
   runOperations,
 } from './run-operations.ts';
 import { holderOf, readSession } from './session.ts';
-import {
-  hasNothingNewer,
-  isAbsent,
-  isUnchanged,
-  noParts,
-  put,
-  remove,
-  removeTree,
-  type TxnParts,
-} from './txn-parts.ts';
 
 /** Attempts to change keys that other clients write all the time. */
 const attemptsMax = 100;

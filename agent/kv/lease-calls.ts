@@ -12,7 +12,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { mayRetry } from '../../common/client/retry-policy.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
-import { callTimeoutMs, repeatableCall } from './kv-reads.ts';
+import { callTimeoutMs, repeatableCall } from '../../registry/kv/kv-reads.ts';
 
 /** How many members a renewal tries. */
 const renewalsMax = 3;

@@ -7,12 +7,12 @@ import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { countTree, type Reading, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
+import { put } from '../../registry/kv/txn-parts.ts';
 import { nodeSessionsPrefix, sessionKey, sessionLocksPrefix, sessionsPrefix } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
-import { countTree, type Reading, readKeys, readTree, repeatableCall } from './kv-reads.ts';
 import { grantLease, renewLease, revokeLease } from './lease-calls.ts';
 import { leaseTtlMs, readSession, type Session, type SessionSettings, storedSession } from './session.ts';
-import { put } from './txn-parts.ts';
 
 /** A client that never ends its sessions must not fill the cluster. */
 export const nodeSessionsMax = 10_000;

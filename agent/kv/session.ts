@@ -1,8 +1,8 @@
 // A session of Consul: what a client asks for, how it is stored, and how long its lease lives.
 
 import { formatDuration, parseDuration } from '../../common/config/units.ts';
+import type { StoredRow } from '../../registry/kv/kv-reads.ts';
 import type { LockHolder, SessionBehavior } from '../../registry/model/kv-entry.ts';
-import type { StoredRow } from './kv-reads.ts';
 
 /** The check that every node with an agent has in Consul: the agent lives. */
 export const nodeCheck = 'serfHealth';

@@ -5,8 +5,8 @@
 import { isApiError } from '../../common/api/errors.ts';
 import { ApiError } from '../../common/api/status.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { KvChanges } from './kv-changes.ts';
-import type { Reading } from './kv-reads.ts';
 
 /** How long the read that needs a majority has before the other one starts as well. */
 const headStartMs = 250;

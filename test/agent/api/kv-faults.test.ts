@@ -3,11 +3,11 @@
 import test, { type ExecutionContext } from 'ava';
 import { KvWaits } from '../../../agent/api/kv-answers.ts';
 import { LongPolls } from '../../../agent/api/long-polls.ts';
-import type { Reading } from '../../../agent/kv/kv-reads.ts';
 import type { KvEntries } from '../../../agent/kv/kv-store.ts';
 import type { Call } from '../../../common/api/call.ts';
 import { apiError } from '../../../common/api/errors.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import type { Reading } from '../../../registry/kv/kv-reads.ts';
 import { dataKey } from '../../../registry/model/kv-layout.ts';
 import { KvAgents, operation } from '../kv/kv-agents.ts';
 
