@@ -12,6 +12,8 @@ export interface ConsulRequest {
   readonly path: string;
   /** Sent as JSON. */
   readonly body?: unknown;
+  /** Integers beyond the safe range arrive as bigints. It takes longer. */
+  readonly isExact?: boolean;
   /** Makes it a blocking query. */
   readonly after?: { readonly index: number; readonly waitMs: number } | undefined;
   readonly signal?: AbortSignal | undefined;

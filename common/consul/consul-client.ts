@@ -3,6 +3,7 @@
 
 import { type IncomingMessage, Agent as PlainAgent, request as plainRequest } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
+import { parseExactJson } from '../api/json-scanner.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { productVersion } from '../version.ts';
 import { type ConsulAnswer, type ConsulApi, ConsulError, type ConsulRequest, rollcallHeader } from './consul-api.ts';
@@ -27,7 +28,7 @@ export class ConsulClient implements ConsulApi {
     this.#agent = access.url.protocol === 'https:' ? new TlsAgent({ ...pool, ...access.tls }) : new PlainAgent(pool);
   }
 
-  async request({ after, body, method = 'GET', path, signal }: ConsulRequest): Promise<ConsulAnswer> {
+  async request({ after, body, isExact = false, method = 'GET', path, signal }: ConsulRequest): Promise<ConsulAnswer> {
     const { url } = this.#access;
     const token = this.#access.token();
     const wait = after && `${path.includes('?') ? '&' : '?'}index=${after.index}&wait=${after.waitMs}ms`;
@@ -48,7 +49,7 @@ export class ConsulClient implements ConsulApi {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         request.on('response', resolve).on('error', reject).end(JSON.stringify(body));
       });
-      return answerOf(response, await textOf(response));
+      return answerOf(response, await textOf(response), isExact);
     } catch (error) {
       throw silence ?? error;
     } finally {
@@ -61,11 +62,12 @@ export class ConsulClient implements ConsulApi {
   }
 }
 
-function answerOf({ headers, statusCode = 0 }: IncomingMessage, text: string): ConsulAnswer {
+function answerOf({ headers, statusCode = 0 }: IncomingMessage, text: string, isExact: boolean): ConsulAnswer {
   if (headers[rollcallHeader.toLowerCase()] !== undefined) throw new Error('this is a host of Rollcall, not Consul');
   const isFiltered = headers['x-consul-results-filtered-by-acls'] === 'true';
   if (statusCode !== 200) throw new ConsulError(statusCode, text, isFiltered);
-  return { value: parsed(text), chars: text.length, index: Number(headers['x-consul-index']) || 0, isFiltered };
+  const value = parsed(text, isExact ? parseExactJson : JSON.parse);
+  return { value, chars: text.length, index: Number(headers['x-consul-index']) || 0, isFiltered };
 }
 
 async function textOf(response: IncomingMessage): Promise<string> {
@@ -77,9 +79,9 @@ async function textOf(response: IncomingMessage): Promise<string> {
   return text;
 }
 
-function parsed(text: string): unknown {
+function parsed(text: string, parse: (text: string) => unknown): unknown {
   try {
-    return text === '' ? undefined : JSON.parse(text);
+    return text === '' ? undefined : parse(text);
   } catch {
     throw new Error('the answer is not JSON, so it is not that of Consul');
   }
