@@ -2,6 +2,7 @@
 // code. All code is loaded on demand, so that `rollcall get` loads no server code.
 
 import { join } from 'node:path';
+import { consulModesIn } from '../cli/consul/mode-flags.ts';
 import { nearestName } from '../common/config/nearest.ts';
 import { withoutJoinTokens } from '../common/join/join-token.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
@@ -27,6 +28,9 @@ async function dispatch(argv: readonly string[]): Promise<number> {
   const [word, ...rest] = argv;
   const role = roleNames.find((name) => name === word);
   if (role !== undefined) return (await import('./run-role.ts')).runRole(role, rest, context);
+  if (isConsulMode(argv)) {
+    return (await import('../cli/consul/modes.ts')).runConsulMode(rest.slice(1), verbEnvironment(context, []));
+  }
   if (word === 'sync') return dispatchSync(rest);
   if (word === 'dev') return (await import('./dev.ts')).runDev(rest, context);
   if (word === 'run') return (await import('./run-wrapped.ts')).runWrapped(rest, context);
@@ -59,9 +63,14 @@ async function dispatchSync([source, ...rest]: readonly string[]): Promise<numbe
   throw new UsageError(`expected a source: ${syncNames.map((each) => `"rollcall ${each}"`).join(' or ')}`);
 }
 
+/** Whether it is `sync consul` with a flag that makes it a client command. */
+function isConsulMode([word, source, ...flags]: readonly string[]): boolean {
+  return word === 'sync' && source === 'consul' && consulModesIn(flags).length > 0;
+}
+
 /** Whether the command runs until it is stopped, and prints only its log. */
 function serves(argv: readonly string[]): boolean {
-  return ([...roleNames, 'sync', 'dev', 'run'] as readonly unknown[]).includes(argv[0]);
+  return !isConsulMode(argv) && ([...roleNames, 'sync', 'dev', 'run'] as readonly unknown[]).includes(argv[0]);
 }
 
 /** The beginning of error messages: `rollcall server`. */

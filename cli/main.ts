@@ -40,10 +40,22 @@ export function isVerb(word: string): boolean {
   return matching([word]).length > 0;
 }
 
-export async function runVerb(argv: readonly string[], surroundings: SessionEnvironment): Promise<number> {
+export function runVerb(argv: readonly string[], surroundings: SessionEnvironment): Promise<number> {
+  return reported(surroundings, (environment) => dispatch(argv, environment));
+}
+
+/** Runs a verb that is not in the table. `argv` has the words after its name. */
+export function runUnlisted(verb: Verb, argv: readonly string[], surroundings: SessionEnvironment): Promise<number> {
+  return reported(surroundings, (environment) => run(verb, argv, environment));
+}
+
+async function reported(
+  surroundings: SessionEnvironment,
+  act: (environment: SessionEnvironment) => Promise<number>,
+): Promise<number> {
   const environment = { ...surroundings, out: safeOutput(surroundings.out) };
   try {
-    return await dispatch(argv, environment);
+    return await act(environment);
   } catch (error) {
     const exitCode = exitCodeOf(error);
     if (exitCode === undefined) throw error;
@@ -123,7 +135,7 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
   const loaded = loadOptions(table, {
     argv,
     env: environment.env,
-    prefixes: ['ROLLCALL_', 'ETCDCTL_'],
+    prefixes: [...(verb.prefixes ?? []), 'ROLLCALL_', 'ETCDCTL_'],
     positionals: 'mixed',
     // The environment may contain variables of the roles; they are not mistakes here.
     foreign: () => true,
@@ -148,7 +160,7 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
     endpoints,
     credentials,
     problem: host.problem,
-    usesRegistry: registryVerbs.includes(verb),
+    usesRegistry: verb.usesRegistry ?? registryVerbs.includes(verb),
   });
   const given = loaded.origins.get('endpoints') ?? loaded.origins.get('discovery-srv');
   const settings = { host, endpoints: given, isAnonymous: credentials === undefined };

@@ -27,6 +27,10 @@ export interface Verb {
   readonly options: OptionTable;
   /** Possible values of the first argument, if they are known, for shell completion. */
   readonly words?: readonly string[];
+  /** Prefixes of variables that take precedence over those of all verbs. */
+  readonly prefixes?: readonly string[];
+  /** It knows what the keys of the registry mean. Default: whether it is one of `registryVerbs`. */
+  readonly usesRegistry?: boolean;
   /** Resolves with the exit code; throws ExitError. */
   run(invocation: Invocation): Promise<number>;
 }

@@ -41,16 +41,20 @@ export const nodeForget = defineVerb({
     if (!hasEnded) await refuseUnlessFailed(session, node);
     await orExit(forgetNode(session.client, node, () => session.call()));
     session.out.write(`forgot ${node}\n`);
-    const { instances } = await readRegistry(session);
-    const held = instances.flatMap(({ instance }) => (instance.node === node && instance.hold ? instance.service : []));
-    for (const service of new Set(held)) {
-      session.out.complain(
-        `Warning: ${service} still responds there, and is held; "rollcall service release ${service}" ends that`,
-      );
-    }
+    await warnOfHolds(session, node);
     return 0;
   },
 });
+
+export async function warnOfHolds(session: Session, node: string): Promise<void> {
+  const { instances } = await readRegistry(session);
+  const held = instances.flatMap(({ instance }) => (instance.node === node && instance.hold ? instance.service : []));
+  for (const service of new Set(held)) {
+    session.out.complain(
+      `Warning: ${service} still responds there, and is held; "rollcall service release ${service}" ends that`,
+    );
+  }
+}
 
 /** False if it has no instances. Its token decides about its access: a copy may be waiting for this very command. */
 async function endSync(session: Session, node: string): Promise<boolean> {

@@ -1,0 +1,20 @@
+// Reads whether a copy of a sync runs, and what it reports.
+
+import { readKeys } from '../../registry/kv/kv-reads.ts';
+import { parseSyncStatus, type SyncStatus, syncLeaderKey, syncStatusKey } from '../../registry/model/sync-records.ts';
+import { orExit } from '../exit-error.ts';
+import type { Bridge } from './mode.ts';
+
+export interface BridgeState {
+  readonly isRunning: boolean;
+  /** It may be that of an earlier copy. */
+  readonly status: SyncStatus | undefined;
+}
+
+export async function readBridgeState({ node, session }: Bridge): Promise<BridgeState> {
+  const { rows } = await orExit(readKeys(session.client, [syncLeaderKey(node), syncStatusKey(node)]));
+  return {
+    isRunning: rows.some(({ key }) => key === syncLeaderKey(node)),
+    status: parseSyncStatus(rows.find(({ key }) => key === syncStatusKey(node))?.value),
+  };
+}

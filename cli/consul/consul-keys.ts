@@ -1,0 +1,87 @@
+// Reads all of Consul's keys in one answer of its leader, so that they are those of one moment.
+
+import { type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
+import type { KvContent } from '../../registry/model/kv-entry.ts';
+
+/** What Consul's JSON has in place of a byte that is not UTF-8. */
+const replacement = '\ufffd';
+const nameChecksMax = 1000;
+
+export interface ConsulKey extends KvContent {
+  /** In latin1. */
+  readonly key: string;
+  readonly modifyIndex: bigint;
+  /** The session that locks it. `holder` is always undefined. */
+  readonly session: string | undefined;
+}
+
+export interface ConsulKeys {
+  readonly keys: readonly ConsulKey[];
+  /** Keys whose true names Consul cannot tell. They are not in `keys`. */
+  readonly misnamed: readonly ConsulKey[];
+}
+
+interface ListedKey {
+  readonly Key: string;
+  readonly Value: string | null;
+  readonly Flags: number | bigint;
+  readonly LockIndex: number | bigint;
+  readonly ModifyIndex: number | bigint;
+  readonly Session?: string;
+}
+
+/** Rejects if Consul says that it has left some out. */
+export async function readConsulKeys(consul: ConsulApi): Promise<ConsulKeys> {
+  const keys: ConsulKey[] = [];
+  const misnamed: ConsulKey[] = [];
+  let checks = 0;
+  for (const listed of await list(consul)) {
+    const isTrue = !listed.Key.includes(replacement) || (++checks <= nameChecksMax && (await exists(consul, listed)));
+    (isTrue ? keys : misnamed).push(keyOf(listed));
+  }
+  return { keys, misnamed };
+}
+
+/** The nodes of the sessions that the token may read, by id. */
+export async function sessionNodes(consul: ConsulApi): Promise<ReadonlyMap<string, string>> {
+  const { value } = await consul.request({ path: 'session/list' });
+  const sessions = (value ?? []) as readonly { readonly ID: string; readonly Node: string }[];
+  return new Map(sessions.map(({ ID, Node }) => [ID, Node]));
+}
+
+/** In a transaction that only reads, because Consul refuses a path with a control character. */
+async function exists(consul: ConsulApi, { Key, ModifyIndex }: ListedKey): Promise<boolean> {
+  const body = [{ KV: { Verb: 'check-index', Key, Index: Number(ModifyIndex) } }];
+  try {
+    await consul.request({ method: 'PUT', path: 'txn?consistent', body });
+    return true;
+  } catch (error) {
+    if (error instanceof ConsulError && error.status === 409) return false;
+    throw error;
+  }
+}
+
+async function list(consul: ConsulApi): Promise<readonly ListedKey[]> {
+  const path = 'kv/?recurse&consistent';
+  const { value, isFiltered } = await consul.request({ path, isExact: true }).catch((error: unknown) => {
+    if (error instanceof ConsulError && error.status === 404) return { value: [], isFiltered: error.isFiltered };
+    throw error;
+  });
+  if (isFiltered)
+    throw new Error('the token may not read all keys; it needs key_prefix "" { policy = "read" } and no deny');
+  if (!Array.isArray(value)) throw new Error('the answer is not a list of keys');
+  return value as readonly ListedKey[];
+}
+
+function keyOf({ Flags, Key, LockIndex, ModifyIndex, Session, Value }: ListedKey): ConsulKey {
+  return {
+    key: Buffer.from(Key).toString('latin1'),
+    value: Buffer.from(Value ?? '', 'base64'),
+    flags: BigInt(Flags),
+    // Clients use it to order the holders of a lock, so it must not start again.
+    lockIndex: Number(LockIndex),
+    holder: undefined,
+    modifyIndex: BigInt(ModifyIndex),
+    session: Session || undefined,
+  };
+}

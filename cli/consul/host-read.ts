@@ -1,0 +1,64 @@
+// Reads what both registries have of one host: the services of its agents, and the bridge's copies.
+
+import type { ConsulApi } from '../../common/consul/consul-api.ts';
+import { exportedNodeName } from '../../registry/model/consul-bridge.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { recordedNodes } from '../service/node-read.ts';
+import { readRegistry } from '../service/registry-read.ts';
+import type { HostService, HostSides } from './host-services.ts';
+import { type Bridge, fromConsul } from './mode.ts';
+import { refusal } from './refusal.ts';
+
+/** Consul's leader registers it for each server. No agent has it. */
+const serverService = 'consul';
+
+interface CatalogNode {
+  readonly Services: Record<string, { readonly ID: string; readonly Service: string; readonly Port: number }> | null;
+}
+
+/** Throws an ExitError if one of the registries does not know the host. */
+export async function readHost({ consul, node, session }: Bridge, host: string): Promise<HostSides> {
+  const isHost = (name: string | undefined): boolean => name?.toLowerCase() === host.toLowerCase();
+  const listed = (await readRegistry(session)).instances.map(({ instance }) => instance);
+  const instances = listed.filter(({ hold }) => hold === undefined);
+  const own = instances.filter((instance) => isHost(instance.node));
+  const name = own[0]?.node ?? (await recordedNodes(session)).find((each) => isHost(each.name))?.name;
+  if (name === undefined)
+    throw refusal(session, `Rollcall has no node "${host}"; start its agent under that name first`);
+  const inConsul = await fromConsul(consulServices(consul, host));
+  if (inConsul === undefined) throw refusal(session, `Consul has no node "${host}", or the token may not read it`);
+  const imported = instances.filter((instance) => instance.node === node && isHost(instance.sourceNode));
+  return {
+    rollcall: { own: own.map(serviceOf), copies: imported.map(serviceOf) },
+    consul: { own: inConsul, copies: (await fromConsul(consulServices(consul, exportedNodeName(name)))) ?? [] },
+  };
+}
+
+function serviceOf({ id, port, service, status }: Instance): HostService {
+  return { id, service, port, isPassing: status === 'passing' };
+}
+
+/** Undefined if there is no such node. */
+async function consulServices(consul: ConsulApi, node: string): Promise<readonly HostService[] | undefined> {
+  const read = async (path: string): Promise<unknown> => {
+    const { value, isFiltered } = await consul.request({ path: `${path}/${encodeURIComponent(node)}?consistent` });
+    if (isFiltered) throw new Error(`the token may not read the node ${node} with all its services`);
+    return value;
+  };
+  const listed = (await read('catalog/node')) as CatalogNode | null | undefined;
+  if (!listed) return undefined;
+  const checks = ((await read('health/node')) ?? []) as readonly {
+    readonly ServiceID: string;
+    readonly Status: string;
+  }[];
+  // A check of the node has an empty id.
+  const failing = new Set(checks.filter(({ Status }) => Status !== 'passing').map(({ ServiceID }) => ServiceID));
+  return Object.values(listed.Services ?? {})
+    .filter(({ ID }) => ID !== serverService)
+    .map(({ ID, Port, Service }) => ({
+      id: ID,
+      service: Service,
+      port: Port,
+      isPassing: !failing.has('') && !failing.has(ID),
+    }));
+}

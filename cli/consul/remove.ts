@@ -1,0 +1,89 @@
+// `sync consul --remove`: takes all that a stopped bridge has written out of both registries. The keys
+// of `--copy-keys` belong to their users, and stay.
+
+import { TxnRequest } from '../../common/api/generated/messages.ts';
+import { type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { endLeases } from '../../registry/access/change-access.ts';
+import { forgetNode } from '../../registry/forget-node.ts';
+import { isAbsent, removeTree } from '../../registry/kv/txn-parts.ts';
+import { exportMeta, isBridgeSource, isExportOf } from '../../registry/model/consul-bridge.ts';
+import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts';
+import { orExit } from '../exit-error.ts';
+import { usageError } from '../service/arguments.ts';
+import { warnOfHolds } from '../service/node-forget.ts';
+import { readRegistry } from '../service/registry-read.ts';
+import { flag } from '../verb.ts';
+import { readBridgeState } from './bridge-state.ts';
+import { type Bridge, defineMode } from './mode.ts';
+import { counted } from './name-list.ts';
+import { refusal } from './refusal.ts';
+import { doubtAboutLists } from './whole-lists.ts';
+
+export const removeBridge = defineMode({
+  flag: 'remove',
+  usage: '--consul-addr URL [flags]',
+  summary: 'removes all that the bridge has written, in Rollcall and in Consul',
+  details:
+    'Stop all copies of the bridge first. The keys that --copy-keys has copied stay, and so does the access of a\n' +
+    'bridge that has joined. If Consul cannot be cleaned, Rollcall still is, and the exit code is 1.',
+  options: { remove: flag('selects this mode') },
+  async run(bridge, values) {
+    if (!values.remove) throw usageError('--remove takes no value');
+    await cleanRollcall(bridge);
+    const problems = await cleanConsul(bridge).catch((error: unknown) => [messageOf(error)]);
+    if (problems.length === 0) return 0;
+    const message = `Rollcall is clean, but Consul may still have nodes with the meta rollcall-sync=${bridge.node}; unless it is gone for good, correct the above and run this again`;
+    throw refusal(bridge.session, message, problems);
+  },
+});
+
+async function cleanRollcall(bridge: Bridge): Promise<void> {
+  const { node, session } = bridge;
+  const { isRunning, status } = await readBridgeState(bridge);
+  const own = (await readRegistry(session)).instances.filter(({ instance }) => instance.node === node);
+  // A sync of Kubernetes cannot always tell its source.
+  const isOther =
+    status?.source === undefined
+      ? own.some(({ instance }) => instance.origin?.startsWith('Kubernetes '))
+      : !isBridgeSource(status.source);
+  if (isOther) throw refusal(session, `${node} is a sync of Kubernetes, not a bridge to Consul; check --cluster-name`);
+  const running = `${node} is running, and would write everything again; stop all its copies first`;
+  if (isRunning) throw refusal(session, running);
+  await orExit(endLeases(session.client, node, () => session.call()));
+  // Deleting the key of a copy that was elected meanwhile would let a second one in.
+  const request = TxnRequest.create({
+    compare: [isAbsent(syncLeaderKey(node))],
+    success: [removeTree(syncPrefix(node))],
+  });
+  if (!(await orExit(session.client.txn(request, session.call()))).succeeded) throw refusal(session, running);
+  await orExit(forgetNode(session.client, node, () => session.call()));
+  session.out.write(`removed ${counted(own.length, 'instance')} of ${node} from Rollcall\n`);
+  await warnOfHolds(session, node);
+}
+
+/** Resolves with what it could not do. Rejects if Consul cannot be reached. */
+async function cleanConsul({ consul, node, session }: Bridge): Promise<readonly string[]> {
+  const doubt = await doubtAboutLists(consul);
+  const { names, isFiltered } = await exportedNodes(consul, node);
+  const problems: string[] = [];
+  for (const name of names) {
+    try {
+      await consul.request({ method: 'PUT', path: 'catalog/deregister', body: { Node: name } });
+    } catch (error) {
+      if (!(error instanceof ConsulError)) throw error;
+      problems.push(`node ${name}: ${error.message}`);
+    }
+  }
+  session.out.write(`removed ${counted(names.length - problems.length, 'node')} from Consul\n`);
+  if (isFiltered) return ['the token may not read all exported nodes; it needs node "write" for them', ...problems];
+  if (doubt !== undefined) session.out.complain(`Warning: nodes that the token may not read would be left: ${doubt}`);
+  return problems;
+}
+
+async function exportedNodes(consul: ConsulApi, node: string): Promise<{ names: string[]; isFiltered: boolean }> {
+  const query = Object.entries(exportMeta(node)).map(([key, value]) => `node-meta=${key}:${value}`);
+  const { value, isFiltered } = await consul.request({ path: `catalog/nodes?consistent&${query.join('&')}` });
+  const nodes = (value ?? []) as readonly { readonly Node: string; readonly Meta: Record<string, string> | null }[];
+  return { names: nodes.filter(({ Meta }) => isExportOf(Meta, node)).map(({ Node }) => Node), isFiltered };
+}
