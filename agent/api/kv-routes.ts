@@ -1,6 +1,5 @@
 // Consul's key-value store: /v1/kv/KEY.
 
-import { posix } from 'node:path';
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Routes } from '../../common/serve/routes.ts';
@@ -11,6 +10,7 @@ import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
 import type { KvOperation, KvVerb } from '../kv/run-operations.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
+import { cleanPathOrRedirect } from './clean-path.ts';
 import { readBody } from './json-body.ts';
 import { answerJson, askedKv, clientSignal, KvWaits, setIndex } from './kv-answers.ts';
 import { consulEntry, formatExactJson, keyText } from './kv-shapes.ts';
@@ -149,16 +149,7 @@ function answerNothing(context: Context): void {
  */
 function keyIn(context: Context): string | undefined {
   const [path = ''] = context.url.split('?', 1);
-  if (/%(?![0-9a-f]{2})/i.test(path)) throw new Refusal(400, 'Invalid path: a "%" without two hexadecimal digits');
-  const decoded = path.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
-  const clean = decoded === root.slice(0, -1) ? root : posix.normalize(decoded);
-  if (clean === decoded) return decoded.slice(root.length);
-  const place = clean.replace(/[^\w./~-]/g, (character) => `%${character.charCodeAt(0).toString(16).padStart(2, '0')}`);
-  context.status = 301;
-  context.set('Location', place + context.search);
-  context.type = 'text/html';
-  context.body = `<a href="${place}">Moved Permanently</a>.\n`;
-  return undefined;
+  return cleanPathOrRedirect(context, path)?.slice(root.length);
 }
 
 function requireKey(key: string): void {
