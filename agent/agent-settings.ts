@@ -1,6 +1,7 @@
 // Turns the agent's options into settings. Whatever can be refused is refused here, before the
 // agent opens its data directory or a port.
 
+import { consulTls } from '../common/consul/consul-options.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { ListenAddress } from '../common/serve/client-port.ts';
 import { openTokenSource, type TokenSource } from '../common/serve/token-source.ts';
@@ -8,6 +9,8 @@ import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { foreignLayoutsOf } from '../registry/catalog/foreign-options.ts';
 import { homeOf } from '../registry/sites/site-options.ts';
 import { dockerSocket } from './docker/docker-options.ts';
+import { ConsulUpstream } from './forward/consul-upstream.ts';
+import { forwardUrl } from './forward/forward-options.ts';
 import { type Identity, resolveIdentity } from './identity.ts';
 import { type NodeDetails, readNodeDetails } from './node-details.ts';
 import type { AgentValues } from './options.ts';
@@ -20,6 +23,8 @@ export interface AgentSettings {
   readonly hooks: WebhookSettings;
   readonly engineSocket: string | undefined;
   readonly httpPlaces: readonly ListenAddress[];
+  /** Undefined without `--consul-forward`. */
+  readonly upstream: ConsulUpstream | undefined;
   /** The caller closes it. */
   readonly tokens: TokenSource;
 }
@@ -37,6 +42,7 @@ export function checkSettings(values: AgentValues): void {
 export function readSettings(values: AgentValues, environment: RoleEnvironment): AgentSettings {
   checkSettings(values);
   const tls = wantsTls(values) ? { tls: readServerTls({ ...values, alpn: ['http/1.1'] }) } : {};
+  const url = forwardUrl(values);
   return {
     identity: resolveIdentity({ node: values.node, address: values.advertise }, '--advertise'),
     datacenter: homeOf(values).datacenter,
@@ -44,6 +50,7 @@ export function readSettings(values: AgentValues, environment: RoleEnvironment):
     hooks: webhookSettings(values),
     engineSocket: dockerSocket(values),
     httpPlaces: values.httpAddr.map((place) => ({ ...place, ...tls })),
+    upstream: url && new ConsulUpstream({ ...environment, url, tls: consulTls(values) }),
     tokens: openTokenSource(
       {
         token: { flag: '--http-token', text: values.httpToken },

@@ -1,4 +1,5 @@
-// What an agent says about its node besides name and address: where it is, and its metadata.
+// What an agent says about its node besides name and address: where it is, its metadata, and
+// whether it forwards to Consul.
 
 import { UsageError } from '../common/runtime/role.ts';
 import { quoted } from '../registry/model/dns-label.ts';
@@ -9,16 +10,23 @@ import { homeOf } from '../registry/sites/site-options.ts';
 import { metaProblem } from './definitions/consul-service.ts';
 import { FieldReader } from './definitions/field-reader.ts';
 import { readMeta } from './definitions/read-service.ts';
+import { forwardUrl } from './forward/forward-options.ts';
 import type { AgentValues } from './options.ts';
 
-export type NodeDetails = Pick<Node, 'datacenter' | 'meta' | 'wanAddress' | 'zone'>;
+export type NodeDetails = Pick<Node, 'consulForward' | 'datacenter' | 'meta' | 'wanAddress' | 'zone'>;
 
 /** Throws a UsageError. */
 export function readNodeDetails(values: AgentValues): NodeDetails {
   const { datacenter } = homeOf(values);
   const wan = values.advertiseWan === '' ? { address: '' } : parseAddress(values.advertiseWan);
   if ('problem' in wan) throw new UsageError(`--advertise-wan: ${wan.problem}`);
-  return { datacenter, meta: nodeMeta(values.nodeMeta), ...locality({ zone: values.zone, wanAddress: wan.address }) };
+  const forward = forwardUrl(values);
+  return {
+    datacenter,
+    meta: nodeMeta(values.nodeMeta),
+    ...(forward && { consulForward: forward.origin }),
+    ...locality({ zone: values.zone, wanAddress: wan.address }),
+  };
 }
 
 /** Consul writes `name:value`, and our other flags `name=value`. */

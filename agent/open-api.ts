@@ -66,6 +66,7 @@ export function openApi(parts: ApiParts): AgentApi {
     log,
     registry,
     control: agent,
+    upstream: parts.upstream,
     isStarting: parts.isStarting,
     // Written one after another, most answers find their client awake, which makes them cheaper.
     scheduleHotAnswer: (send) => clock.atTurnEnd(send),

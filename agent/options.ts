@@ -8,6 +8,7 @@ import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { dropExpired, followOptions } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
 import { dockerOptions } from './docker/docker-options.ts';
+import { forwardOptions } from './forward/forward-options.ts';
 import { webhookOptions } from './webhooks/webhooks.ts';
 
 const section = 'Agent';
@@ -105,6 +106,7 @@ export const options = defineOptions({
   ...followOptions,
   ...dockerOptions,
   ...webhookOptions,
+  ...forwardOptions,
   ...listenerTlsOptions,
   ...browserOptions,
 });

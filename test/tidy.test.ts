@@ -180,6 +180,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['server/storage/spool-file.ts', 'temporary files'],
   ['server/storage/wal/log-worker.ts', "the log's disk"],
   ['server/storage/wal/worker-log-disk.ts', "the log's disk"],
+  ['agent/forward/consul-upstream.ts', 'requests to Consul'],
   ['agent/checks/host-trust.ts', 'the trust store of the host'],
   ['agent/checks/probe-lookup.ts', 'name lookups'],
   ['agent/checks/h2-ping-probe.ts', 'probes'],

@@ -15,6 +15,8 @@ import type { BrowserPolicy } from '../../common/serve/browser-policy.ts';
 import { type Declaration, Routes } from '../../common/serve/routes.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
+import type { ConsulUpstream } from '../forward/consul-upstream.ts';
+import { addForwardRoutes, refuseForwarded } from '../forward/forward-routes.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { RunSource } from '../sources/run-source.ts';
 import type { LocalService } from '../state/local-service.ts';
@@ -89,6 +91,8 @@ export interface AgentRoutesOptions {
   readonly cluster: ClusterStatus;
   readonly external: ExternalRoutesOptions['external'];
   readonly kv: ConsulKv;
+  /** Gets the requests for keys, transactions, sessions and events, in place of `kv`. */
+  readonly upstream?: ConsulUpstream | undefined;
   readonly transactions: TxnRoutesOptions['transactions'];
   readonly sessionChecks: SessionChecks;
   readonly dashboard: { addRoutes(router: Routes): void };
@@ -105,7 +109,7 @@ export interface AgentRequestListener {
 }
 
 export function agentRequestListener(options: AgentRoutesOptions): AgentRequestListener {
-  const { access, browsers, log, scheduleHotAnswer = (send) => send() } = options;
+  const { access, browsers, log, scheduleHotAnswer = (send) => send(), upstream } = options;
   const guards = apiGuards(access, options);
   const router = new Routes(guards);
   addServiceRoutes(router, options);
@@ -118,10 +122,13 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
   addExternalRoutes(router, options);
   addStatusRoutes(router, options.cluster);
   const { polls } = options.control;
-  addKvRoutes(router, { ...options, polls });
   addEmptyLists(router, polls);
-  addTxnRoutes(router, options);
-  addSessionRoutes(router, { ...options, polls, checks: options.sessionChecks });
+  const forwarded = new Routes(apiGuards(access));
+  if (upstream === undefined) {
+    addKvRoutes(router, { ...options, polls });
+    addTxnRoutes(router, options);
+    addSessionRoutes(router, { ...options, polls, checks: options.sessionChecks });
+  } else addForwardRoutes(forwarded, { ...options, polls, upstream });
   options.dashboard.addRoutes(router);
   // Where people who know Consul look for its page.
   router.get('/', 'public', (context) => context.redirect('ui/'));
@@ -134,8 +141,9 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
     }
     takeToken(context);
     try {
+      refuseForwarded(context.req);
       await next();
-      if (context.status === 404 && context.body == null) answerUnknownPath(context);
+      if (context.status === 404 && context.body == null && context.respond !== false) answerUnknownPath(context);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       // RFC 9110 section 15.5.9: the server does not wait for the rest of the request.
@@ -143,6 +151,8 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
       answerText(context, error.status, error.message);
     }
   });
+  // Before all that would change an answer of Consul.
+  if (upstream !== undefined) app.use(forwarded.middleware());
   app.use(compressAnswer);
   app.use(answerNotOffered);
   app.use(answerOtherMethods);
@@ -160,7 +170,7 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
     if (answer !== undefined && isAllowed(request, response)) scheduleHotAnswer(() => answer.send(response));
     else void route(request, response);
   };
-  return Object.assign(listener, { declarations: router.declarations });
+  return Object.assign(listener, { declarations: [...forwarded.declarations, ...router.declarations] });
 }
 
 /** As in Consul, a slash too many (`//v1/agent/self`) leads to the right path. */

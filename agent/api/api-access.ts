@@ -74,7 +74,7 @@ function isFromThisHost({ socket }: ApiClient): boolean {
 }
 
 /** In Consul's order. An empty header counts as none. */
-function tokenIn({ 'x-consul-token': own, authorization = '' }: IncomingMessage['headers']): string | undefined {
+export function tokenIn({ 'x-consul-token': own, authorization = '' }: IncomingMessage['headers']): string | undefined {
   const named = Array.isArray(own) ? own[0] : own;
   return named || /^Bearer\s+(\S+)\s*$/i.exec(authorization)?.[1];
 }

@@ -9,11 +9,12 @@ import { datacenterIn, type KnownDatacenters, refuseOtherDatacenter } from './ot
 import { refuseNamespaces } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 
-/** They reject with a Refusal. */
-export function apiGuards(access: ApiAccess, known: KnownDatacenters): Readonly<Record<AccessScope, Guard>> {
+/** They reject with a Refusal. Without `known`, any datacenter and namespace pass: Consul judges them. */
+export function apiGuards(access: ApiAccess, known?: KnownDatacenters): Readonly<Record<AccessScope, Guard>> {
   const admit = (right: AccessScope, context: Context): Promise<never> | undefined => {
     const refusal = access.refusal(right, context.req);
     if (refusal !== undefined) throw new Refusal(403, refusal);
+    if (known === undefined) return undefined;
     refuseNamespaces(context.query);
     return refuseOtherDatacenter(context.path, datacenterIn(context.query), known);
   };

@@ -27,6 +27,8 @@ export interface Node extends Locality {
   readonly external?: ExternalNode;
   /** What its agent calls the datacenter; absent for the default. */
   readonly datacenter?: string;
+  /** The URL of the Consul to which its agent passes keys, sessions and events. */
+  readonly consulForward?: string;
   /** Its own address, if `address` is that for clients in other datacenters. Never stored. */
   readonly lanAddress?: string;
 }
@@ -58,7 +60,8 @@ const problemCharsMax = 200;
 export function formatNode(node: Node): string {
   const { name, address, meta, checks = [], problems = [], external, datacenter } = node;
   const lists = { ...(checks.length === 0 ? {} : { checks }), ...problemsField(problems) };
-  return JSON.stringify({ name, address, meta, ...lists, external, ...locality(node), ...datacenterField(datacenter) });
+  const place = { ...locality(node), ...datacenterField(datacenter) };
+  return JSON.stringify({ name, address, meta, ...lists, external, ...place, consulForward: node.consulForward });
 }
 
 function datacenterField(value: unknown): Pick<Node, 'datacenter'> {
@@ -98,7 +101,7 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
     return { problem: `value is not valid JSON: ${messageOf(error)}` };
   }
   // The other fields follow the rules for instances; the port only satisfies the parser.
-  const { address, meta, checks, external, problems, zone, wanAddress, datacenter } = fields as Readonly<
+  const { address, meta, checks, external, problems, zone, wanAddress, datacenter, consulForward } = fields as Readonly<
     Record<string, unknown>
   >;
   const like = JSON.stringify({ address, meta, checks, zone, wanAddress, port: 1 });
@@ -115,6 +118,7 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
       ...externalField(external),
       ...locality(instance),
       ...datacenterField(datacenter),
+      ...(typeof consulForward === 'string' ? { consulForward } : {}),
     },
   };
 }

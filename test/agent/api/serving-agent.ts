@@ -12,6 +12,7 @@ import { type ProbeResult, probeResult } from '../../../agent/checks/probe.ts';
 import { ProbeGate } from '../../../agent/checks/probe-gate.ts';
 import { ExternalNodes } from '../../../agent/external/external-nodes.ts';
 import { Transactions } from '../../../agent/external/transactions.ts';
+import { ConsulUpstream } from '../../../agent/forward/consul-upstream.ts';
 import { ConsulKv } from '../../../agent/kv/consul-kv.ts';
 import { RegistryReader } from '../../../agent/registry-reader.ts';
 import { ownChecks, sessionChecks } from '../../../agent/session-checks.ts';
@@ -43,7 +44,8 @@ export async function serving(
     tokens = { current: undefined },
     isOpenPort = false,
     datacenter = 'dc1',
-  }: Partial<ApiAccessOptions> & { readonly datacenter?: string } = {},
+    forwardTo,
+  }: Partial<ApiAccessOptions> & { readonly datacenter?: string; readonly forwardTo?: string } = {},
 ) {
   const clock = new SimulatedClock();
   const cluster = new DistantCluster(clock);
@@ -94,6 +96,8 @@ export async function serving(
         cluster: cluster.service,
         external: new ExternalNodes(catalogParts),
         kv,
+        upstream:
+          forwardTo === undefined ? undefined : new ConsulUpstream({ url: new URL(forwardTo), tls: {}, clock, log }),
         transactions: new Transactions({ ...catalogParts, datacenter, store: kv.store }),
         sessionChecks: sessionChecks('host-a', agent, registry),
         dashboard: { addRoutes: () => {} },
