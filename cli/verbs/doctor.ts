@@ -29,6 +29,7 @@ import {
   memberFindings,
   unlistedFindings,
 } from '../doctor/cluster-findings.ts';
+import { consulFindings } from '../doctor/consul-findings.ts';
 import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
 import { loadFindings } from '../doctor/load-findings.ts';
@@ -54,6 +55,7 @@ import {
 } from '../doctor/upkeep-findings.ts';
 import { exitCodes } from '../exit-error.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
+import { countLocks, readBridges } from '../service/bridge-read.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
 import { readNodes, recordedLeases, recordedNodes } from '../service/node-read.ts';
 import { probePorts } from '../service/port-probes.ts';
@@ -212,13 +214,17 @@ async function registryFindings(
     const serving = all.filter(isServing);
     const nodes = await recordedNodes(session).catch(() => []);
     const leases = await recordedLeases(session).catch(() => []);
+    const syncs = await readSyncs(session, leases);
+    const bridges = await readBridges(session, syncs);
+    const locks = bridges.length === 0 ? 0 : await countLocks(session);
     return [
       ...releaseFindings([...members, ...hostReleases(leases)]),
       ...unreadableFindings(unreadable),
       ...(await lossFindings(session, instances)),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
-      ...syncFindings(await readSyncs(session, leases), all),
+      ...syncFindings(syncs, all),
+      ...consulFindings({ bridges, nodes, instances: all, locks, nowMs: clock.wallMs() }),
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),

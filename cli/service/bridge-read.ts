@@ -1,0 +1,61 @@
+// Reads what the bridges to Consul keep in the cluster besides their instances.
+
+import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
+import { locksPrefix } from '../../registry/model/kv-layout.ts';
+import { syncPrefix } from '../../registry/model/sync-records.ts';
+import type { Session } from '../session.ts';
+import { readRowsIfAllowed } from './registry-read.ts';
+import type { ListedSync } from './sync-read.ts';
+
+export interface KeysCopied {
+  /** Wall time in milliseconds. */
+  readonly at: number;
+  readonly keys: number;
+}
+
+export interface ListedBridge {
+  readonly node: string;
+  /** A copy runs and can read Consul. */
+  readonly isCurrent: boolean;
+  readonly exports: boolean;
+  /** The names of Consul's nodes, without those that the bridge exports. */
+  readonly consulNodes: readonly string[];
+  /** Hosts that are listed twice for a moment. */
+  readonly handedOver: readonly string[];
+  /** The last `--copy-keys` that succeeded. */
+  readonly keysCopied: KeysCopied | undefined;
+}
+
+export async function readBridges(session: Session, syncs: readonly ListedSync[]): Promise<readonly ListedBridge[]> {
+  const bridges: ListedBridge[] = [];
+  for (const { leader, node, status } of syncs) {
+    if (status === undefined || !isBridgeSource(status.source)) continue;
+    const prefix = syncPrefix(node);
+    const rows = new Map((await readRowsIfAllowed(session, prefix)).map(({ key, value }) => [key.toString(), value]));
+    const below = (start: string): string[] =>
+      [...rows.keys()].filter((key) => key.startsWith(start)).map((key) => key.slice(start.length));
+    bridges.push({
+      node,
+      isCurrent: leader !== undefined && status.trouble === undefined,
+      exports: status.exports === true,
+      consulNodes: below(`${prefix}nodes/`),
+      handedOver: below(handOverPrefix(node)),
+      keysCopied: parseKeysCopied(rows.get(`${prefix}keys-copied`)),
+    });
+  }
+  return bridges;
+}
+
+/** The locks that are held in our own store; 0 if this user may not read it. */
+export async function countLocks(session: Session): Promise<number> {
+  return (await readRowsIfAllowed(session, locksPrefix)).length;
+}
+
+function parseKeysCopied(value: Buffer | undefined): KeysCopied | undefined {
+  try {
+    const { at, keys } = JSON.parse(String(value)) as Record<string, unknown>;
+    return typeof at === 'number' && typeof keys === 'number' ? { at, keys } : undefined;
+  } catch {
+    return undefined;
+  }
+}
