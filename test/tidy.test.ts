@@ -151,6 +151,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/tls/tls-acceptor.ts', 'TLS on accepted connections'],
   ['common/gateway/gateway.ts', 'WebSocket upgrades'],
   ['common/serve/http-side.ts', 'HTTP/1.1'],
+  ['common/consul/consul-client.ts', 'requests to Consul'],
   ['common/kubernetes/api-client.ts', 'requests to the API server'],
   ['common/kubernetes/exec-plugin.ts', 'a child process'],
   ['common/join/join-exchange.ts', 'requests to core nodes'],

@@ -2,10 +2,11 @@
 // holders. `sync-findings.ts` says whether the bridge works. Pure.
 
 import { formatDuration } from '../../common/config/units.ts';
+import type { KeysRecord } from '../../registry/model/copied-kv.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
-import type { KeysCopied, ListedBridge } from '../service/bridge-read.ts';
+import type { ListedBridge } from '../service/bridge-read.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 
 const subject = 'consul';
@@ -143,7 +144,7 @@ function nextStep({ nodes }: MoveFacts, remainders: readonly Remainder[]): Findi
   });
 }
 
-function copyText({ at, keys }: KeysCopied, nowMs: number): string {
+function copyText({ at, keys }: KeysRecord, nowMs: number): string {
   return `the keys (${keys}) were copied ${formatDuration(Math.max(1, Math.round((nowMs - at) / 1000)) * 1000)} ago`;
 }
 

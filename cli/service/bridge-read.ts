@@ -1,17 +1,12 @@
 // Reads what the bridges to Consul keep in the cluster besides their instances.
 
 import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
+import { type KeysRecord, keysCopiedKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';
 import { locksPrefix } from '../../registry/model/kv-layout.ts';
-import { syncPrefix } from '../../registry/model/sync-records.ts';
+import { copiedNodes, syncListPrefix, syncPrefix } from '../../registry/model/sync-records.ts';
 import type { Session } from '../session.ts';
 import { readRowsIfAllowed } from './registry-read.ts';
 import type { ListedSync } from './sync-read.ts';
-
-export interface KeysCopied {
-  /** Wall time in milliseconds. */
-  readonly at: number;
-  readonly keys: number;
-}
 
 export interface ListedBridge {
   readonly node: string;
@@ -23,7 +18,7 @@ export interface ListedBridge {
   /** Hosts that are listed twice for a moment. */
   readonly handedOver: readonly string[];
   /** The last `--copy-keys` that succeeded. */
-  readonly keysCopied: KeysCopied | undefined;
+  readonly keysCopied: KeysRecord | undefined;
 }
 
 export async function readBridges(session: Session, syncs: readonly ListedSync[]): Promise<readonly ListedBridge[]> {
@@ -38,9 +33,9 @@ export async function readBridges(session: Session, syncs: readonly ListedSync[]
       node,
       isCurrent: leader !== undefined && status.trouble === undefined,
       exports: status.exports === true,
-      consulNodes: below(`${prefix}nodes/`),
+      consulNodes: below(syncListPrefix(node, copiedNodes)),
       handedOver: below(handOverPrefix(node)),
-      keysCopied: parseKeysCopied(rows.get(`${prefix}keys-copied`)),
+      keysCopied: parseKeysRecord(rows.get(keysCopiedKey(node))),
     });
   }
   return bridges;
@@ -49,13 +44,4 @@ export async function readBridges(session: Session, syncs: readonly ListedSync[]
 /** The locks that are held in our own store; 0 if this user may not read it. */
 export async function countLocks(session: Session): Promise<number> {
   return (await readRowsIfAllowed(session, locksPrefix)).length;
-}
-
-function parseKeysCopied(value: Buffer | undefined): KeysCopied | undefined {
-  try {
-    const { at, keys } = JSON.parse(String(value)) as Record<string, unknown>;
-    return typeof at === 'number' && typeof keys === 'number' ? { at, keys } : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -23,7 +23,7 @@ withEtcd('doctor reads how far the move is from the keys of a bridge', async (t)
     [`${prefix}nodes/host-a`, '127.0.0.1'],
     [`${prefix}nodes/host-b`, '127.0.0.1'],
     [nodeKey('host-a'), '127.0.0.1'],
-    ['/rollcall/services/web/web-1', copy],
+    [`/rollcall/services/web/${node}~web-1~0`, copy],
     [lockKey('a-session', 'job'), 'x'],
   ] as const;
   for (const [key, value] of keys) await run('put', key, value);
