@@ -17,6 +17,7 @@ import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime
 import { urlOf } from '../common/serve/client-port.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { productVersion } from '../common/version.ts';
+import type { HostAcls } from '../registry/acl/host-acls.ts';
 import { registryDefaults } from '../registry/catalog/registry-options.ts';
 import type { JoinedAccess } from '../registry/start-roles.ts';
 import { type PreparedRole, startRoles } from '../registry/start-roles.ts';
@@ -57,6 +58,7 @@ interface Setup extends RoleEnvironment, AgentSettings {
   readonly isStarting: () => boolean;
   readonly joined: JoinedAccess | undefined;
   readonly closers: Closers;
+  readonly acls: HostAcls | undefined;
   readonly onLease: ((leaseId: bigint | undefined) => void) | undefined;
 }
 
@@ -77,9 +79,11 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
   return {
     name: `agent on ${settings.identity.node}`,
     clientOptions: { sockets, ...(data.memory === undefined ? {} : { memory: data.memory }) },
-    start: ({ client, metrics, registry, isStarting, joined }) =>
+    enforcesAcls: true,
+    start: ({ acls, client, metrics, registry, isStarting, joined }) =>
       serve({
         ...known,
+        acls,
         client,
         metrics,
         isStarting,

@@ -4,12 +4,14 @@
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { BodyReader } from '../common/gateway/request-body.ts';
 import { atMost } from '../common/runtime/at-most.ts';
+import type { Timer } from '../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import { BrowserPolicy } from '../common/serve/browser-policy.ts';
 import { isOpenToNetwork } from '../common/serve/exposure.ts';
 import { inTurns } from '../common/serve/pipelined-requests.ts';
 import type { Declaration } from '../common/serve/routes.ts';
 import { UnreadSockets } from '../common/wire/unread-output.ts';
+import type { HostAcls } from '../registry/acl/host-acls.ts';
 import type { Agent } from './agent.ts';
 import { agentDashboard, commandAccess } from './agent-dashboard.ts';
 import type { AgentSettings } from './agent-settings.ts';
@@ -27,10 +29,13 @@ import { ownChecks, sessionChecks } from './session-checks.ts';
 
 /** How long a stopping agent waits for the cluster to renew its sessions. */
 const renewTimeoutMs = 2000;
+/** The streams of a token that has expired end within this time. */
+const reviewEveryMs = 10_000;
 
 export interface ApiParts extends RoleEnvironment, AgentSettings {
   readonly values: AgentValues;
   readonly agent: Agent;
+  readonly acls: HostAcls | undefined;
   readonly client: ClusterClient;
   readonly registry: RegistryReader;
   readonly listeners: readonly HttpListener[];
@@ -50,6 +55,7 @@ export function openApi(parts: ApiParts): AgentApi {
   const { agent, client, clock, datacenter, listeners, log, random, registry, values } = parts;
   const { node } = parts.identity;
   const access = openAccess(parts);
+  const reviews = reviewReaders(access, parts);
   const bodies = new BodyReader(clock, requestBytesMax);
   const unread = new UnreadSockets(clock);
   const kv = new ConsulKv({ service: client, clock, random, log, node, checks: () => ownChecks(agent) });
@@ -58,6 +64,7 @@ export function openApi(parts: ApiParts): AgentApi {
   const ignored = new IgnoredFields(log);
   const routes = agentRequestListener({
     access,
+    acls: parts.acls,
     bodies,
     clock,
     dashboard,
@@ -94,12 +101,12 @@ export function openApi(parts: ApiParts): AgentApi {
       await Promise.all(listeners.map((listener) => listener.close()));
       // The next agent has a whole TTL to start before the sessions of this one end.
       await atMost(clock, renewTimeoutMs, kv.keeper.renew());
-      for (const part of [kv, dashboard, bodies, unread]) part.close();
+      for (const part of [kv, dashboard, bodies, unread, reviews]) part.close();
     },
   };
 }
 
-function openAccess({ listeners, log, tokens }: ApiParts): ApiAccess {
+function openAccess({ acls, listeners, log, tokens }: ApiParts): ApiAccess {
   const isOpenPort = listeners.some(({ address }) => isOpenToNetwork(address));
   if (tokens.current === undefined && isOpenPort) {
     log.warn(
@@ -107,7 +114,24 @@ function openAccess({ listeners, log, tokens }: ApiParts): ApiAccess {
         'rollcall token create FILE, then --http-token-file FILE',
     );
   }
-  const access = new ApiAccess({ tokens, isOpenPort });
+  const access = new ApiAccess({ acls, tokens, isOpenPort });
   tokens.onChange = () => access.tokensChanged();
   return access;
+}
+
+function reviewReaders(access: ApiAccess, { acls, clock }: ApiParts): { close(): void } {
+  let timer: Timer | undefined;
+  const review = (): void => {
+    access.tokensChanged();
+    timer?.cancel();
+    timer = access.hasAcls ? clock.after(reviewEveryMs, review) : undefined;
+  };
+  const forget = acls?.onChange(review);
+  review();
+  return {
+    close() {
+      forget?.();
+      timer?.cancel();
+    },
+  };
 }

@@ -4,6 +4,7 @@ import { browserOptions } from '../common/config/browser-options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { listenerTlsOptions } from '../common/config/listener-tls-options.ts';
 import { defineOptions, type OptionValues } from '../common/config/option.ts';
+import { aclOptions } from '../registry/acl/acl-options.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { dropExpired, followOptions } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
@@ -106,6 +107,7 @@ export const options = defineOptions({
   ...followOptions,
   ...dockerOptions,
   ...webhookOptions,
+  ...aclOptions,
   ...forwardOptions,
   ...listenerTlsOptions,
   ...browserOptions,

@@ -14,6 +14,7 @@ import {
 } from '../common/config/option.ts';
 import { options as dnsOptions } from '../dns/options.ts';
 import { options as proxyOptions } from '../proxy/options.ts';
+import { aclOptions } from '../registry/acl/acl-options.ts';
 import { registryOptions } from '../registry/catalog/registry-options.ts';
 import { roles } from './roles.ts';
 
@@ -26,6 +27,7 @@ const part = (help: string) => ({ kind: 'boolean', default: true, section: 'Part
 const shared = defineOptions({
   ...registryOptions,
   ...clientOptions,
+  ...aclOptions,
   join: { ...joinOptions.join, env: ['ROLLCALL_JOIN'] },
   'join-file': { ...joinOptions['join-file'], env: ['ROLLCALL_JOIN_FILE'], section: 'Cluster' },
   'data-dir': {

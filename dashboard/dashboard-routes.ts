@@ -9,6 +9,8 @@ import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import type { Routes } from '../common/serve/routes.ts';
+import { type Need, toRead, toWrite } from '../registry/acl/rights.ts';
+import { keyLabel, reads, wholeCatalog, writes } from '../registry/acl/route-needs.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { defaultPrefix } from '../registry/model/key-layout.ts';
@@ -30,6 +32,9 @@ export interface DashboardRoutesOptions {
   readonly log: Logger;
   readonly dns?: DnsNeighbor;
 }
+
+/** The page shows the whole registry with its history, so ACLs let a token see all of it or nothing. */
+const overview = reads(() => wholeCatalog);
 
 /** The latest ones; `rollcall service history` prints all. */
 const eventsMax = 500;
@@ -99,7 +104,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       context.body = errorJson(refusal);
     }
   };
-  router.get('/ui/data/stream', 'read', (context) =>
+  router.get('/ui/data/stream', overview, (context) =>
     answer(context, async (caller) => {
       if (!dashboard.hasRoom)
         throw new ApiError(Status.RESOURCE_EXHAUSTED, 'too many dashboards are open on this node');
@@ -107,7 +112,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       context.respond = false;
     }),
   );
-  router.get('/ui/data/service/:label', 'read', (context) =>
+  router.get('/ui/data/service/:label', overview, (context) =>
     answer(context, async (caller) => {
       const { catalog } = dashboard.registry;
       const label = context.params.label ?? '';
@@ -120,7 +125,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       return details;
     }),
   );
-  router.get('/ui/data/events', 'read', (context) =>
+  router.get('/ui/data/events', overview, (context) =>
     answer(context, async () => {
       const { journal } = dashboard;
       const untilMs = context.query.until === undefined ? Number.POSITIVE_INFINITY : Number(context.query.until);
@@ -132,7 +137,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       throw new ApiError(Status.UNAVAILABLE, `the journal cannot be read: ${journal.problem}`);
     }),
   );
-  router.get('/ui/data/past', 'read', (context) =>
+  router.get('/ui/data/past', overview, (context) =>
     answer(context, async () => {
       const atMs = Number(context.query.at);
       const { journal, registry } = dashboard;
@@ -143,20 +148,23 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       return { at: atMs, services: rowsAt(journal.entries(), instancesIn(registry.catalog), atMs) };
     }),
   );
-  router.post('/ui/data/instance/:verb', 'write', (context) =>
-    answer(context, async (caller) => {
-      const verb = instanceVerbs.find((each) => each === context.params.verb);
-      if (verb === undefined) throw new ApiError(Status.NOT_FOUND, `expected one of ${instanceVerbs.join(', ')}`);
-      const { service, slot } = context.query;
-      const subject = { service: String(service), slot: String(slot) };
-      const writer = dashboard.hello.name;
-      const refusal = whyUnchangeable(dashboard.registry.catalog, { verb, ...subject });
-      if (refusal !== undefined) throw new ApiError(Status.FAILED_PRECONDITION, refusal);
-      await changeInstance(caller, { verb, ...subject, by: caller.name, writer, nowMs: clock.wallMs() });
-      return {};
-    }),
+  router.post(
+    '/ui/data/instance/:verb',
+    writes(({ query }) => [toWrite('service', String(query.service))]),
+    (context) =>
+      answer(context, async (caller) => {
+        const verb = instanceVerbs.find((each) => each === context.params.verb);
+        if (verb === undefined) throw new ApiError(Status.NOT_FOUND, `expected one of ${instanceVerbs.join(', ')}`);
+        const { service, slot } = context.query;
+        const subject = { service: String(service), slot: String(slot) };
+        const writer = dashboard.hello.name;
+        const refusal = whyUnchangeable(dashboard.registry.catalog, { verb, ...subject });
+        if (refusal !== undefined) throw new ApiError(Status.FAILED_PRECONDITION, refusal);
+        await changeInstance(caller, { verb, ...subject, by: caller.name, writer, nowMs: clock.wallMs() });
+        return {};
+      }),
   );
-  router.get('/ui/data/drain', 'read', (context) =>
+  router.get('/ui/data/drain', overview, (context) =>
     answer(context, async (caller) => {
       const { service, slot } = context.query;
       return (await drainProgressOf(caller, { service: String(service), slot: String(slot) })) ?? null;
@@ -168,22 +176,35 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
     const message = `an agent shows only keys below ${agentPrefixes.join(' and ')}; the dashboard of a core node shows all`;
     throw new ApiError(Status.PERMISSION_DENIED, message);
   };
-  router.get('/ui/data/keys', 'read', (context) =>
-    answer(context, async (caller) => {
-      const prefix = keyOf(context, 'prefix');
-      refuseOthers(prefix);
-      return readLevel(caller, prefix, keyOf(context, 'after'));
-    }),
+  router.get(
+    '/ui/data/keys',
+    reads((context) => keyNeeds(keyOf(context, 'prefix'), true)),
+    (context) =>
+      answer(context, async (caller) => {
+        const prefix = keyOf(context, 'prefix');
+        refuseOthers(prefix);
+        return readLevel(caller, prefix, keyOf(context, 'after'));
+      }),
   );
-  router.get('/ui/data/key', 'read', (context) =>
-    answer(context, async (caller) => {
-      const key = keyOf(context, 'key');
-      refuseOthers(key);
-      const details = await readKey(caller, key);
-      if (details === undefined) throw new ApiError(Status.NOT_FOUND, 'the key does not exist any more');
-      return details;
-    }),
+  router.get(
+    '/ui/data/key',
+    reads((context) => keyNeeds(keyOf(context, 'key'), false)),
+    (context) =>
+      answer(context, async (caller) => {
+        const key = keyOf(context, 'key');
+        refuseOthers(key);
+        const details = await readKey(caller, key);
+        if (details === undefined) throw new ApiError(Status.NOT_FOUND, 'the key does not exist any more');
+        return details;
+      }),
   );
+}
+
+/** Our own keys include the ACLs. */
+function keyNeeds(key: Buffer, isTree: boolean): readonly Need[] {
+  const name = key.toString('latin1');
+  if (!name.startsWith(dataPrefix)) return [...wholeCatalog, toRead('acl')];
+  return [{ ...toRead('key', keyLabel(name.slice(dataPrefix.length))), isTree }];
 }
 
 function* instancesIn(catalog: Catalog): Generator<Instance> {

@@ -69,7 +69,7 @@ export async function start(values: DnsValues, environment: RoleEnvironment): Pr
 
 export function prepare(values: DnsValues, environment: RoleEnvironment): PreparedRole {
   refuseOwnAddress(readSettings(values), hostNetwork.addresses());
-  return { name: `dns on ${ownNodeName()}`, start: (parts) => serve(parts, values, environment) };
+  return { name: `dns on ${ownNodeName()}`, enforcesAcls: true, start: (parts) => serve(parts, values, environment) };
 }
 
 export async function serve(

@@ -9,6 +9,7 @@ import { formatDuration } from '../common/config/units.ts';
 import { addressOctets } from '../common/host/address-octets.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { wantsTls } from '../common/tls/server-tls.ts';
+import { aclOptions } from '../registry/acl/acl-options.ts';
 import { layoutsOf, registryOptions } from '../registry/catalog/registry-options.ts';
 import { topLabels } from '../registry/model/datacenter-record.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
@@ -97,6 +98,7 @@ export const options = defineOptions({
   },
   ...clientOptions,
   ...registryOptions,
+  ...aclOptions,
   bootstrap: {
     kind: 'list',
     default: '',

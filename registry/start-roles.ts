@@ -11,12 +11,15 @@ import { registerProcessMetrics } from '../common/operations/process-metrics.ts'
 import { Closers } from '../common/runtime/closers.ts';
 import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
+import type { AclValues } from './acl/acl-options.ts';
+import { HostAcls } from './acl/host-acls.ts';
 import { type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { HostRegistry } from './host-registry.ts';
 import { MemberAnnouncements } from './member-announcements.ts';
 import { withFormatGuard } from './model/format-guard.ts';
 import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
 import { registerSiteMetrics } from './resolve/site-metrics.ts';
+import { homeOf } from './sites/site-options.ts';
 
 /** The second client gets the same announcements, and the first one checks them every minute. */
 const upstreamMembersMs = 3_600_000;
@@ -38,6 +41,8 @@ export interface SharedParts {
   /** For our own keys: it refuses those of a newer format. */
   readonly client: ClusterClient;
   readonly registry: HostRegistry;
+  /** Present if a role enforces them. */
+  readonly acls?: HostAcls | undefined;
   readonly metrics: MetricsRegistry;
   /** What the keeper says the member list is. */
   readonly news?: MemberNews;
@@ -53,13 +58,14 @@ export interface PreparedRole {
   readonly clientOptions?: Partial<ClientOptions>;
   /** False for a role that only forwards calls. */
   readonly usesRegistry?: boolean;
+  readonly enforcesAcls?: boolean;
   /** It uses `upstream`. A keepalive on the same connection would wait for what it has queued. */
   readonly forwardsCalls?: boolean;
   start(parts: SharedParts): Promise<RunningRole>;
 }
 
 export interface EdgeProcess extends RoleEnvironment {
-  readonly values: RoleClientValues & RegistryValues;
+  readonly values: RoleClientValues & RegistryValues & Partial<AclValues>;
   /** In the order in which they start and stop. What they add to `closers` is closed last. */
   readonly roles: readonly ((closers: Closers) => PreparedRole | Promise<PreparedRole>)[];
   /** For a host that has joined: keeps its certificate and its rights up to date. */
@@ -71,6 +77,7 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
   const { clock, log, values } = options;
   const closers = new Closers();
   const running: RunningRole[] = [];
+  let acls: HostAcls | undefined;
   const stop = async (signal?: StopSignal): Promise<void> => {
     for (const role of running) await role.stop(signal);
     await closers.close();
@@ -89,15 +96,31 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
           createRoleClient(values, { ...options, log: log.child({ role: 'proxy' }) }, upstreamOptions(clientOptions)),
         )
       : own;
-    const client = withFormatGuard(closers.own(joined)?.over(own) ?? own, { ...options, prefix });
-    const registry = closers.own(new HostRegistry({ ...options, name: prepared[0]!.name, service: client }));
+    const guarded = withFormatGuard(closers.own(joined)?.over(own) ?? own, { ...options, prefix });
+    const { name } = prepared[0]!;
+    if (prepared.some((role) => role.enforcesAcls)) {
+      acls = closers.own(new HostAcls({ ...options, name, service: guarded, datacenter: homeOf(values).datacenter }));
+      await acls.rules.start();
+    }
+    const client = acls?.rules.before(guarded) ?? guarded;
+    const registry = closers.own(new HostRegistry({ ...options, name, service: client }));
     const metrics = new MetricsRegistry();
     const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
     if (usesRegistry) registerRegistryMetrics(metrics, registry.home);
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     closers.add(registerProcessMetrics(metrics, clock));
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
-    const parts = { upstream, isUpstreamSeparate: needsSecond, client, registry, metrics, news, isStarting, joined };
+    const parts = {
+      upstream,
+      isUpstreamSeparate: needsSecond,
+      client,
+      registry,
+      acls,
+      metrics,
+      news,
+      isStarting,
+      joined,
+    };
     for (const role of prepared) running.push(await role.start(parts));
     if (usesRegistry) {
       registry.campaign();
@@ -118,7 +141,10 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
       stopping ??= stop(signal);
       return stopping;
     },
-    reload: async () => void (await Promise.all(running.map((role) => role.reload?.()))),
+    async reload() {
+      await Promise.all(running.map((role) => role.reload?.()));
+      acls?.reload();
+    },
   };
 }
 

@@ -13,6 +13,9 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { BrowserPolicy } from '../../common/serve/browser-policy.ts';
 import { type Declaration, Routes } from '../../common/serve/routes.ts';
+import type { HostAcls } from '../../registry/acl/host-acls.ts';
+import { toRead, toWrite } from '../../registry/acl/rights.ts';
+import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { ConsulUpstream } from '../forward/consul-upstream.ts';
@@ -23,13 +26,14 @@ import type { LocalService } from '../state/local-service.ts';
 import type { LocalCheck } from '../state/running-checks.ts';
 import type { ApiAccess } from './api-access.ts';
 import { apiGuards, takeToken } from './api-guards.ts';
-import { addCatalogRoutes, catalogRight, type RegistrySource } from './catalog-routes.ts';
+import type { Permit } from './caller.ts';
+import { addCatalogRoutes, type RegistrySource } from './catalog-routes.ts';
 import { addCheckRoutes } from './check-routes.ts';
 import { compressAnswer } from './compressed-answers.ts';
 import { agentSelf, type NodeHealth, type SelfDescription } from './consul-shapes.ts';
 import { addEmptyLists } from './empty-lists.ts';
 import { addExternalRoutes, type ExternalRoutesOptions } from './external-routes.ts';
-import { HotAnswers } from './hot-answers.ts';
+import { type HotAnswer, HotAnswers } from './hot-answers.ts';
 import { addKvRoutes } from './kv-routes.ts';
 import type { LongPolls } from './long-polls.ts';
 import { answerNotOffered } from './not-offered.ts';
@@ -45,10 +49,10 @@ import { addTxnRoutes, type TxnRoutesOptions } from './txn-routes.ts';
 /** Changes by clients. Bodies are parsed JSON, not otherwise validated. */
 export interface Registrations {
   /** With `replacesChecks`, earlier checks that the body does not name are removed. */
-  register(body: unknown, options: { readonly replacesChecks: boolean }): Promise<void>;
+  register(body: unknown, options: { readonly replacesChecks: boolean; readonly permit?: Permit }): Promise<void>;
   /** `note`: who wants it and why, for the journal of the registry. */
   deregister(id: string, note: ChangeNote): Promise<void>;
-  registerCheck(body: unknown): Promise<void>;
+  registerCheck(body: unknown, permit?: Permit): Promise<void>;
   deregisterCheck(id: string): Promise<void>;
   /** A process reports to a TTL check. */
   report(id: string, status: CheckStatus, note: string): Promise<void>;
@@ -99,6 +103,7 @@ export interface AgentRoutesOptions {
   readonly bodies: BodyReader;
   readonly browsers: BrowserPolicy;
   readonly access: ApiAccess;
+  readonly acls?: HostAcls | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -160,14 +165,16 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
   // Strangers do not learn which paths exist. A browser's preflight never has credentials.
   app.use(async (context: RouterContext, next) => {
     if (context.method !== 'OPTIONS')
-      await guards[['GET', 'HEAD'].includes(context.method) ? 'read' : 'write'](context, next);
+      await guards[['GET', 'HEAD'].includes(context.method) ? 'read' : 'write'](context, next, 'nothing');
   });
   const route = app.callback();
-  const isAllowed = (request: IncomingMessage, response: ServerResponse): boolean =>
-    browsers.judge(request, response) === undefined && access.refusal(catalogRight, request) === undefined;
+  const isAllowed = (request: IncomingMessage, response: ServerResponse, { services }: HotAnswer): boolean =>
+    browsers.judge(request, response) === undefined &&
+    access.refusal('read', request) === undefined &&
+    (!access.hasAcls || access.callerOf(request, '').seesAll(services));
   const listener = (request: IncomingMessage, response: ServerResponse): void => {
     const answer = hot.find(request);
-    if (answer !== undefined && isAllowed(request, response)) scheduleHotAnswer(() => answer.send(response));
+    if (answer !== undefined && isAllowed(request, response, answer)) scheduleHotAnswer(() => answer.send(response));
     else void route(request, response);
   };
   return Object.assign(listener, { declarations: [...forwarded.declarations, ...router.declarations] });
@@ -186,13 +193,21 @@ function answerUnknownPath(context: Context): void {
 }
 
 function addProcessRoutes(router: Routes, { control, isStarting }: AgentRoutesOptions): void {
-  router.get('/v1/agent/self', 'read', (context) => {
-    context.body = agentSelf(control.self(), control.services());
-  });
-  router.put('/v1/agent/reload', 'write', async (context) => {
-    await control.reload();
-    answerDone(context);
-  });
+  router.get(
+    '/v1/agent/self',
+    reads(() => [toRead('agent', control.self().node)]),
+    (context) => {
+      context.body = agentSelf(control.self(), control.services());
+    },
+  );
+  router.put(
+    '/v1/agent/reload',
+    writes(() => [toWrite('agent', control.self().node)]),
+    async (context) => {
+      await control.reload();
+      answerDone(context);
+    },
+  );
   router.get('/metrics', 'public', async (context) => {
     context.type = 'text/plain; version=0.0.4; charset=utf-8';
     context.body = await control.metricsText();

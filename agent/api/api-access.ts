@@ -1,13 +1,26 @@
 // Decides who may use the agent's HTTP API. Programs on the same host, and clients with a
-// certificate, need a token only if the agent has some; everybody else always does. The answers are
+// certificate, need a token only if the agent has some; everybody else always does. While ACLs
+// are enforced, their tokens count as well, and caller.ts decides what each may do. The answers are
 // Consul's: status 403, and texts that its client libraries look for.
 
 import type { IncomingMessage } from 'node:http';
 import { isLoopback } from '../../common/config/host-port.ts';
 import type { AccessScope } from '../../common/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/serve/token-source.ts';
+import type { HostAcls } from '../../registry/acl/host-acls.ts';
+import { labelledKinds, Rights } from '../../registry/acl/rights.ts';
+import { Caller, unknownToken } from './caller.ts';
+
+/** Under ACLs, a token of the host's file may do what it did before, which does not include managing them. */
+const localRights = Object.fromEntries(
+  (['read', 'write'] as const).map((level) => {
+    const rules = [...labelledKinds, 'operator' as const].map((kind) => ({ kind, level, label: '', isPrefix: true }));
+    return [level, new Rights(rules.map((rule) => ({ ...rule, from: "the host's token file" })))];
+  }),
+);
 
 export interface ApiAccessOptions {
+  readonly acls?: HostAcls | undefined;
   readonly tokens: Pick<TokenSource, 'current'>;
   /**
    * Other hosts can connect to one of the ports without a certificate. A closed port is a loopback
@@ -20,8 +33,8 @@ export type ApiClient = Pick<IncomingMessage, 'headers' | 'socket'>;
 
 export class ApiAccess {
   readonly #options: ApiAccessOptions;
-  /** Requests in progress, and how each one ends when it may no longer read. */
-  readonly #readers = new Map<ApiClient, (refusal: string) => void>();
+  /** For each request in progress: what ends it if it may no longer read. */
+  readonly #reviews = new Set<() => void>();
   readonly #ofClosedPorts = new WeakSet<ApiClient['socket']>();
 
   constructor(options: ApiAccessOptions) {
@@ -33,8 +46,52 @@ export class ApiAccess {
     if (this.#options.isOpenPort) this.#ofClosedPorts.add(socket);
   }
 
-  /** The text that refuses the client; undefined if it has the right. */
-  refusal(right: AccessScope, client: ApiClient): string | undefined {
+  get hasAcls(): boolean {
+    return (this.#options.acls?.rules.mode ?? 'off') !== 'off';
+  }
+
+  get knowsAcls(): boolean {
+    return (this.#options.acls?.rules.knowledge ?? 'known') === 'known';
+  }
+
+  /** Waits for the first answer of the cluster, but not for a cluster that is away. Never rejects. */
+  async learnAcls(): Promise<void> {
+    await this.#options.acls?.rules.firstAttempt;
+  }
+
+  /** `via`: the route, for reports. */
+  callerOf({ headers }: ApiClient, via: string): Caller {
+    const { acls, tokens } = this.#options;
+    const secret = tokenIn(headers);
+    const scope = secret === undefined || !this.hasAcls ? undefined : tokens.current?.scopeOf(secret);
+    return new Caller({ acls, secret, via, localRights: scope && localRights[scope] });
+  }
+
+  /**
+   * The text that refuses the client; undefined if it has the right, or if ACLs decide about its token.
+   * `isTokenOptional`: a secret that nobody knows counts as none.
+   */
+  refusal(right: AccessScope, client: ApiClient, { isTokenOptional = false } = {}): string | undefined {
+    const { acls } = this.#options;
+    const secret = acls?.rules.mode === 'enforce' ? tokenIn(client.headers) : undefined;
+    if (secret !== undefined && acls!.holderOf(secret) !== undefined) return undefined;
+    const refusal = this.#ownRefusal(right, client);
+    const isUnknown = secret !== undefined && !isTokenOptional && this.#options.tokens.current === undefined;
+    return refusal !== undefined && isUnknown ? unknownToken : refusal;
+  }
+
+  /** Calls `review` whenever rights may have changed, until the returned function is called. */
+  whileReading(review: () => void): () => void {
+    this.#reviews.add(review);
+    return () => this.#reviews.delete(review);
+  }
+
+  /** Ends the streams and blocking queries of revoked tokens. */
+  tokensChanged(): void {
+    for (const review of this.#reviews) review();
+  }
+
+  #ownRefusal(right: AccessScope, client: ApiClient): string | undefined {
     const tokens = this.#options.tokens.current;
     if (tokens === undefined) {
       if (!this.#options.isOpenPort || this.#ofClosedPorts.has(client.socket) || isFromThisHost(client))
@@ -51,20 +108,6 @@ export class ApiAccess {
     const scope = tokens.scopeOf(secret);
     if (scope === undefined) return 'ACL not found: this agent does not know the token';
     return right === 'read' || scope === 'write' ? undefined : 'Permission denied: this token may only read';
-  }
-
-  /** Calls `end` if the client loses the right to read, until the returned function is called. */
-  whileReading(client: ApiClient, end: (refusal: string) => void): () => void {
-    this.#readers.set(client, end);
-    return () => this.#readers.delete(client);
-  }
-
-  /** Ends the streams and blocking queries of revoked tokens. */
-  tokensChanged(): void {
-    for (const [client, end] of this.#readers) {
-      const refusal = this.refusal('read', client);
-      if (refusal !== undefined) end(refusal);
-    }
   }
 }
 

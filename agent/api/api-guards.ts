@@ -1,39 +1,65 @@
 // What a request to the agent's HTTP API passes before its route runs. `api-access.ts` decides who
-// has which right; this file refuses the others, also in the middle of a stream or a wait.
+// has which right, and `caller.ts` what ACLs allow; this file refuses the others, also in the middle
+// of a stream or a wait.
 
+import type { RouterContext } from '@koa/router';
 import type { Context } from 'koa';
+import { assert } from '../../common/runtime/assert.ts';
 import type { AccessScope } from '../../common/serve/access-tokens.ts';
 import type { Guard } from '../../common/serve/routes.ts';
+import { toWrite } from '../../registry/acl/rights.ts';
+import type { RouteNeeds } from '../../registry/acl/route-needs.ts';
 import type { ApiAccess } from './api-access.ts';
+import { callerOf } from './caller.ts';
 import { datacenterIn, type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
 import { refuseNamespaces } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 
+const management: RouteNeeds = () => [toWrite('acl')];
+
 /** They reject with a Refusal. Without `known`, any datacenter and namespace pass: Consul judges them. */
 export function apiGuards(access: ApiAccess, known?: KnownDatacenters): Readonly<Record<AccessScope, Guard>> {
-  const admit = (right: AccessScope, context: Context): Promise<never> | undefined => {
-    const refusal = access.refusal(right, context.req);
+  /** Throws a Refusal. */
+  const judge = (right: AccessScope, context: RouterContext, needs: RouteNeeds): void => {
+    const refusal = access.refusal(right, context.req, { isTokenOptional: needs === 'nothing' });
     if (refusal !== undefined) throw new Refusal(403, refusal);
-    if (known === undefined) return undefined;
+    const caller = access.callerOf(context.req, `${context.method} ${String(context.routerPath ?? '')}`);
+    if (needs !== 'nothing' && access.hasAcls) caller.permit(...(typeof needs === 'function' ? needs(context) : []));
+    caller.hasAsked = false;
+    context.state.caller = caller;
+  };
+  const admit = async (right: AccessScope, context: RouterContext, needs: RouteNeeds): Promise<void> => {
+    if (needs !== 'nothing' && !access.knowsAcls) await access.learnAcls();
+    judge(right, context, needs);
+    if (known === undefined) return;
     refuseNamespaces(context.query);
-    return refuseOtherDatacenter(context.path, datacenterIn(context.query), known);
+    await refuseOtherDatacenter(context.path, datacenterIn(context.query), known);
   };
   return {
-    async read(context, proceed) {
-      const refused = admit('read', context);
-      if (refused !== undefined) return refused;
-      const { req, res } = context;
+    async read(context, proceed, declared = management) {
+      const needs = declared as RouteNeeds;
+      await admit('read', context, needs);
+      const { res } = context;
       // A wait ends by itself once its client has the refusal.
       return new Promise((resolve, reject) => {
-        const end = (refusal: string): void =>
-          void (res.headersSent ? res.destroy() : reject(new Refusal(403, refusal)));
-        if (!res.closed) res.once('close', access.whileReading(req, end));
+        const review = (): void => {
+          try {
+            judge('read', context, needs);
+          } catch (refusal) {
+            if (res.headersSent) res.destroy();
+            else reject(refusal);
+          }
+        };
+        if (!res.closed) res.once('close', access.whileReading(review));
         proceed().then(resolve, reject);
       });
     },
     // A change that has begun is completed, so that its client learns the outcome.
-    async write(context, proceed) {
-      return admit('write', context) ?? proceed();
+    async write(context, proceed, declared = management) {
+      await admit('write', context, declared as RouteNeeds);
+      await proceed();
+      const isUndecided = declared === 'per change' && context.status === 200 && !callerOf(context).hasAsked;
+      assert(!isUndecided, `${context.routerPath} has not asked what its caller may change`);
     },
   };
 }

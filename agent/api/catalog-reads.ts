@@ -1,6 +1,7 @@
 // What each of Consul's catalog and health endpoints answers, and which part of the catalog wakes
 // its blocked clients. Pure: the catalog and the query in, JSON values out.
 
+import { type Need, toRead } from '../../registry/acl/rights.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { CatalogPart } from '../../registry/catalog/catalog-parts.ts';
 import type { InstanceEntry, Selection } from '../../registry/catalog/selection.ts';
@@ -26,6 +27,8 @@ export interface CatalogQuery extends ReadQuery {
   readonly datacenter: string;
   /** With `?policy`: the instances that it gives. */
   readonly chosen?: Selection | undefined;
+  /** What ACLs let the client see. It is asked before the client's filter, which could probe hidden rows. */
+  readonly sees?: (need: Need) => boolean;
 }
 
 export interface CatalogRead {
@@ -59,9 +62,11 @@ export const catalogReads: readonly CatalogRead[] = [
     path: 'catalog/nodes',
     wakes: ['nodes'],
     answer: (catalog, _, query) =>
-      nearestFirst(recordedNodes(catalog, query), ({ name }) => name, query).map((node) =>
-        nodeEntry(node, query.datacenter),
-      ),
+      nearestFirst(
+        recordedNodes(catalog, query).filter(({ name }) => isSeen(query, name)),
+        ({ name }) => name,
+        query,
+      ).map((node) => nodeEntry(node, query.datacenter)),
   },
   {
     path: 'catalog/service',
@@ -129,9 +134,10 @@ export const catalogReads: readonly CatalogRead[] = [
     path: 'health/node',
     named: 'node name',
     wakes: 'node',
-    answer: (catalog, name) => {
+    answer: (catalog, name, query) => {
       const { node, entries } = onNode(catalog, name);
-      return node === undefined ? [] : inOrder([...nodeChecks(node, node.checks), ...entries.flatMap(checksOf)]);
+      const checks = node === undefined ? [] : [...nodeChecks(node, node.checks), ...entries.flatMap(checksOf)];
+      return inOrder(checks.filter(({ Node, ServiceName }) => isSeen(query, Node, ServiceName)));
     },
   },
   {
@@ -141,7 +147,8 @@ export const catalogReads: readonly CatalogRead[] = [
     answer: (catalog, state, query) => {
       // Consul ignores the case of names, also here.
       const checks = checksIn(catalog, state === 'any' ? state : state.toLowerCase(), query);
-      return nearestFirst(checks, ({ Node }) => Node, query);
+      const seen = checks.filter(({ Node, ServiceName }) => isSeen(query, Node, ServiceName));
+      return nearestFirst(seen, ({ Node }) => Node, query);
     },
   },
   // There is no service mesh, but clients ask what is in it without needing it.
@@ -166,10 +173,14 @@ export function indexOf(catalog: Catalog, { wakes }: CatalogRead, name: string):
   return Math.max(1, ...wakes.map((part) => catalog.changes.ofPart(part)));
 }
 
-/** A host that follows only some services learns that an absent one has come only when it is asked again. */
-export function isAbsent(catalog: Catalog, { wakes }: CatalogRead, name: string): boolean {
-  if (wakes !== 'service' && wakes !== 'definition') return false;
-  return ![...(catalog.service(labelOf(name))?.whole().members() ?? [])].some(hasName(name));
+/** Those that the answer is about, as their instances spell them; undefined unless it is about one service. */
+export function serviceNamesIn(catalog: Catalog, { wakes }: CatalogRead, name: string): readonly string[] | undefined {
+  if (wakes !== 'service' && wakes !== 'definition') return undefined;
+  const members = [
+    ...(catalog.service(labelOf(name))?.whole().members() ?? []),
+    ...catalog.failed.instances(labelOf(name)),
+  ];
+  return [...new Set(members.filter(hasName(name)).map(({ instance }) => instance.service))];
 }
 
 /**
@@ -228,7 +239,10 @@ function entriesOf(catalog: Catalog, name: string, query: CatalogQuery): readonl
     ...members.filter(hasName(name)).map((member) => entry(catalog, member)),
     ...failed.filter(hasName(name)).map((member) => failedEntry(catalog, member)),
   ];
-  const found = sorted(entries).filter(({ member, node }) => hasTags(member.instance, query) && hasMeta(node, query));
+  const found = sorted(entries).filter(
+    ({ member, node }) =>
+      hasTags(member.instance, query) && hasMeta(node, query) && isSeen(query, node.name, member.instance.service),
+  );
   return nearestFirst(found, ({ node }) => node.name, query);
 }
 
@@ -277,6 +291,11 @@ export function hasTags({ tags }: Instance, query: ReadQuery): boolean {
   return query.tags.every((tag) => own.has(tag));
 }
 
+/** `service` is empty for the node itself. */
+function isSeen({ sees }: CatalogQuery, node: string, service = ''): boolean {
+  return sees === undefined || (sees(toRead('node', node)) && (service === '' || sees(toRead('service', service))));
+}
+
 function hasMeta({ meta }: CatalogNode, { nodeMeta }: CatalogQuery): boolean {
   return nodeMeta.every(([name, value]) => Object.hasOwn(meta, name) && meta[name] === value);
 }
@@ -308,8 +327,8 @@ function serviceTags(catalog: Catalog, query: CatalogQuery): Record<string, read
   ];
   for (const members of groups) {
     for (const member of members) {
-      if (!isWhole && !isChosen(member)) continue;
       const { service: name, tags } = member.instance;
+      if (query.sees?.(toRead('service', name)) === false || (!isWhole && !isChosen(member))) continue;
       const known = tagsOf.get(name) ?? new Set();
       for (const tag of tags) known.add(tag);
       tagsOf.set(name, known);
@@ -334,10 +353,12 @@ function onNode(catalog: Catalog, name: string) {
 }
 
 /** Filters apply to the services. */
-function servicesOnNode(catalog: Catalog, name: string, { filter = () => true }: CatalogQuery) {
+function servicesOnNode(catalog: Catalog, name: string, query: CatalogQuery) {
+  const { filter = () => true } = query;
   const { node, entries } = onNode(catalog, name);
-  if (node === undefined) return { node, services: [] };
-  return { node, services: entries.map(({ member }) => serviceEntry(member, node)).filter(filter) };
+  if (node === undefined || !isSeen(query, node.name)) return { node: undefined, services: [] };
+  const seen = entries.filter(({ member }) => isSeen(query, node.name, member.instance.service));
+  return { node, services: seen.map(({ member }) => serviceEntry(member, node)).filter(filter) };
 }
 
 function checksOf({ member, node }: Entry): readonly CatalogCheck[] {

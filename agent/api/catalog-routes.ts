@@ -5,9 +5,12 @@ import type { Context } from 'koa';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import { toRead } from '../../registry/acl/rights.ts';
+import { reads } from '../../registry/acl/route-needs.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
-import { AnswerCache, compressedOctetsMin } from './answer-cache.ts';
-import { answerTo, catalogReads, isAbsent, unchangedTest } from './catalog-reads.ts';
+import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
+import { callerOf } from './caller.ts';
+import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import type { LongPoll } from './long-polls.ts';
@@ -40,15 +43,13 @@ export interface CatalogRoutesOptions {
   readonly clock: Clock;
 }
 
-/** What the routes need whose answers become hot answers. */
-export const catalogRight = 'read';
-
 export function addCatalogRoutes(
   router: Routes,
   { clock, hot, ownNode, datacenter, registry, polls }: CatalogRoutesOptions,
 ): void {
   const waiting = new WaitingReads(polls);
   const caches = new WeakMap<Catalog, AnswerCache>();
+  const filtered = new WeakSet<CachedAnswer>();
   const cacheOf = (catalog: Catalog): AnswerCache => {
     if (!caches.has(catalog)) caches.set(catalog, new AnswerCache());
     return caches.get(catalog)!;
@@ -84,9 +85,13 @@ export function addCatalogRoutes(
         context.query.filter,
         pretty,
       ]);
-      const keyOf = ({ chosen }: ReadState): string => (chosen === undefined ? asked : `${chosen.key} ${asked}`);
+      let view = callerOf(context).view();
+      const keyOf = ({ chosen }: ReadState): string => `${view.key} ${chosen?.key ?? ''} ${asked}`;
       const isCached = (state: ReadState): boolean => cacheOf(state.catalog).has(state.catalog.version, keyOf(state));
-      if (!isCached(source.state()) && !turns.hasRoom()) await turns.next();
+      if (!isCached(source.state()) && !turns.hasRoom()) {
+        await turns.next();
+        view = callerOf(context).view();
+      }
       if (!context.writable) return;
       const state = source.state();
       const { catalog, chosen, lostForMs } = state;
@@ -103,15 +108,26 @@ export function addCatalogRoutes(
       context.set(headers);
       const answer = cacheOf(catalog).get(catalog.version, keyOf(state), () =>
         JSON.stringify(
-          answerTo(read, catalog, name, { ...query, datacenter: state.datacenter, chosen: chosen?.selection }),
+          answerTo(read, catalog, name, {
+            ...query,
+            datacenter: state.datacenter,
+            chosen: chosen?.selection,
+            sees: view.sees,
+          }),
           null,
           pretty ? 4 : 0,
         ),
       );
+      if (view.hasHidden) filtered.add(answer);
+      if (filtered.has(answer)) callerOf(context).markFiltered(context);
+      const services = serviceNamesIn(catalog, read, name);
+      const isShared = other === undefined && source.hasRevisions && lostForMs === 0 && !filtered.has(answer);
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
-      if (other === undefined && source.hasRevisions && lostForMs === 0 && !isAbsent(catalog, read, name)) {
+      // A host that follows only some services learns that an absent one has come only when it is asked again.
+      if (isShared && services?.length !== 0) {
         hot.add(context.req.url ?? '', catalog, {
           answer,
+          services,
           headers: { ...headers, ...common },
           unchangedTest() {
             const [test, untilMs] = [unchangedTest(catalog, read, name), clock.monotonicMs() + hotMsMax];
@@ -129,25 +145,24 @@ export function addCatalogRoutes(
       }
     };
     if (read.named === undefined) {
-      router.get(`/v1/${read.path}`, catalogRight, (context) => handle(context, ''));
+      router.get(`/v1/${read.path}`, reads('per row'), (context) => handle(context, ''));
       continue;
     }
-    router.get(`/v1/${read.path}`, catalogRight, () => {
+    router.get(`/v1/${read.path}`, reads('per row'), () => {
       throw new Refusal(400, `Missing ${read.named}`);
     });
-    router.get(`/v1/${read.path}/*name`, catalogRight, (context) => handle(context, context.params.name ?? ''));
+    router.get(`/v1/${read.path}/*name`, reads('per row'), (context) => handle(context, context.params.name ?? ''));
   }
-  router.get('/v1/catalog/datacenters', 'read', async (context) => {
+  router.get('/v1/catalog/datacenters', reads('nothing'), async (context) => {
     context.set(cacheHeaders(context, 0));
     context.body = [datacenter, ...(await registry.otherDatacenters())];
   });
-  router.get('/v1/agent/members', 'read', async (context) => {
+  router.get('/v1/agent/members', reads('per row'), async (context) => {
     const catalog = await registry.current('nodes');
     const withAgents = [...catalog.nodes()].filter(({ external }) => external === undefined);
-    context.body = [
-      ...withAgents.map((node) => agentMember(node, datacenter)),
-      ...catalog.failed.nodes().map((node) => agentMember({ ...node, isFailed: true }, datacenter)),
-    ];
+    const all = [...withAgents, ...catalog.failed.nodes().map((node) => ({ ...node, isFailed: true as const }))];
+    const visible = callerOf(context).visible(context, all, ({ name }) => toRead('node', name));
+    context.body = visible.map((node) => agentMember(node, datacenter));
   });
 }
 

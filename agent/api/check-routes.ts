@@ -2,13 +2,17 @@
 
 import type { Context } from 'koa';
 import type { Routes } from '../../common/serve/routes.ts';
+import { toRead } from '../../registry/acl/rights.ts';
+import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { type CheckStatus, checkStatuses } from '../../registry/model/instance.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { FieldReader, formatProblem, shown } from '../definitions/field-reader.ts';
 import type { AgentRoutesOptions } from './agent-routes.ts';
+import { callerOf } from './caller.ts';
 import { requestSource } from './consul-registration.ts';
 import { agentChecks } from './consul-shapes.ts';
 import { readJsonBody } from './json-body.ts';
+import { checkNeeds, localState } from './local-needs.ts';
 import { chosen, first } from './read-query.ts';
 import { Refusal } from './refusal.ts';
 import { answerDone } from './text-answers.ts';
@@ -17,34 +21,39 @@ const reportedStatuses: Readonly<Record<string, CheckStatus>> = { pass: 'passing
 
 export function addCheckRoutes(router: Routes, { control, bodies }: AgentRoutesOptions): void {
   const { registrations } = control;
-  router.get('/v1/agent/checks', 'read', (context) => {
+  const needs = (context: Context) => checkNeeds(localState(control), idIn(context));
+  router.get('/v1/agent/checks', reads('per row'), (context) => {
     const { node } = control.self();
     const checks = [
       ...control.services().flatMap((service) => agentChecks(service, service, node)),
       ...agentChecks(undefined, control.nodeHealth, node),
     ];
+    const visible = callerOf(context).visible(context, checks, ({ ServiceName }) =>
+      ServiceName ? toRead('service', String(ServiceName)) : toRead('node', node),
+    );
     context.body = chosen(
       context.query,
-      checks.map((check) => [String(check.CheckID), check]),
+      visible.map((check) => [String(check.CheckID), check]),
     );
   });
-  router.put('/v1/agent/check/register', 'write', async (context) => {
+  router.put('/v1/agent/check/register', writes('per change'), async (context) => {
     const body = await readJsonBody(bodies, context.req);
     if (body === undefined) throw new Refusal(400, 'request body: is empty; expected a check');
-    await registrations.registerCheck(body);
+    await registrations.registerCheck(body, callerOf(context).permit);
     answerDone(context);
   });
-  router.put('/v1/agent/check/deregister/{*id}', 'write', async (context) => {
+  router.put('/v1/agent/check/deregister/{*id}', writes(needs), async (context) => {
     await registrations.deregisterCheck(idIn(context));
     answerDone(context);
   });
-  router.put('/v1/agent/check/update/{*id}', 'write', async (context) => {
+  router.put('/v1/agent/check/update/{*id}', writes('per change'), async (context) => {
     const { status, output } = readUpdate(await readJsonBody(bodies, context.req));
+    callerOf(context).permit(...needs(context));
     await registrations.report(idIn(context), status, output);
     answerDone(context);
   });
   for (const [verb, status] of Object.entries(reportedStatuses)) {
-    router.put(`/v1/agent/check/${verb}/{*id}`, 'write', async (context) => {
+    router.put(`/v1/agent/check/${verb}/{*id}`, writes(needs), async (context) => {
       await registrations.report(idIn(context), status, first(context.query.note) ?? '');
       answerDone(context);
     });

@@ -3,6 +3,7 @@
 // take status 404 for a fault of the agent. Those of the catalog are in catalog-reads.ts.
 
 import type { Routes } from '../../common/serve/routes.ts';
+import { reads } from '../../registry/acl/route-needs.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { answerJson, setIndex } from './kv-answers.ts';
 import { readQuery } from './read-query.ts';
@@ -20,7 +21,7 @@ export const emptyLists: readonly string[] = [
 
 export function addEmptyLists(router: Routes, polls: CatalogPolls): void {
   for (const path of emptyLists) {
-    router.get(`/v1/${path}`, 'read', async (context) => {
+    router.get(`/v1/${path}`, reads('per row'), async (context) => {
       const { index, waitMs } = readQuery(context.query);
       const client = new AbortController();
       context.res.once('close', () => client.abort());

@@ -4,8 +4,11 @@
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import { toWrite } from '../../registry/acl/rights.ts';
+import { writes } from '../../registry/acl/route-needs.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
+import { callerOf, type Permit } from './caller.ts';
 import { clientText } from './client-text.ts';
 import { readJsonBody } from './json-body.ts';
 import { type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
@@ -19,9 +22,9 @@ export interface ExternalRoutesOptions extends KnownDatacenters {
    * Refusal.
    */
   readonly external: {
-    register(body: unknown, by: string): Promise<void>;
-    deregister(body: unknown, by: string): Promise<void>;
-    forget(node: string): Promise<boolean>;
+    register(body: unknown, by: string, permit: Permit): Promise<void>;
+    deregister(body: unknown, by: string, permit: Permit): Promise<void>;
+    forget(node: string, vet: (name: string) => void): Promise<boolean>;
   };
 }
 
@@ -33,17 +36,18 @@ export function addExternalRoutes(router: Routes, { bodies, external, ...known }
     readQuery(context.query);
     return body;
   };
-  router.put('/v1/catalog/register', 'write', async (context) => {
-    await external.register(await readHere(context), clientText(context));
+  router.put('/v1/catalog/register', writes('per change'), async (context) => {
+    await external.register(await readHere(context), clientText(context), callerOf(context).permit);
     answerTrue(context);
   });
-  router.put('/v1/catalog/deregister', 'write', async (context) => {
-    await external.deregister(await readHere(context), clientText(context));
+  router.put('/v1/catalog/deregister', writes('per change'), async (context) => {
+    await external.deregister(await readHere(context), clientText(context), callerOf(context).permit);
     answerTrue(context);
   });
-  router.put('/v1/agent/force-leave/:node', 'write', async (context) => {
+  router.put('/v1/agent/force-leave/:node', writes('per change'), async (context) => {
     const node = context.params.node ?? '';
-    if (!(await external.forget(node))) throw new Refusal(404, `no node with the name ${quoted(node)} has failed`);
+    const vet = (): void => callerOf(context).permit(toWrite('operator'));
+    if (!(await external.forget(node, vet))) throw new Refusal(404, `no node with the name ${quoted(node)} has failed`);
     context.body = '';
   });
 }

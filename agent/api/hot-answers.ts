@@ -20,10 +20,13 @@ export type AskedFor = Pick<IncomingMessage, 'headers' | 'method' | 'url'>;
 type Headers = Readonly<Record<string, string>>;
 
 export class HotAnswer {
+  /** The names of all services in it; undefined if it may have any. */
+  readonly services: readonly string[] | undefined;
   readonly #headers: Headers;
   readonly #body: Buffer;
 
-  constructor(headers: Headers, body: Buffer) {
+  constructor(headers: Headers, body: Buffer, services?: readonly string[]) {
+    this.services = services;
     this.#headers = { ...headers, 'Content-Length': String(body.length) };
     this.#body = body;
   }
@@ -48,6 +51,7 @@ interface Sent {
   readonly answer: CachedAnswer;
   /** All that depend on the catalog or the URL. */
   readonly headers: Headers;
+  readonly services?: readonly string[] | undefined;
   /** Makes the test for later versions of the catalog. Without one, any change ends the answer. */
   readonly unchangedTest?: () => (() => boolean) | undefined;
 }
@@ -66,7 +70,7 @@ export class HotAnswers {
   }
 
   /** Keeps what is being sent. */
-  add(url: string, catalog: Catalog, { answer, headers, unchangedTest }: Sent): void {
+  add(url: string, catalog: Catalog, { answer, headers, services, unchangedTest }: Sent): void {
     if (isParticular.test(url) || url.length > urlLengthMax) return;
     const known = this.#catalog === catalog ? this.#valid(url) : undefined;
     if (known !== undefined) {
@@ -84,7 +88,7 @@ export class HotAnswers {
     }
     if (isFull()) return;
     this.#octets += answer.plain.length;
-    const plain = new HotAnswer(headers, answer.plain);
+    const plain = new HotAnswer(headers, answer.plain, services);
     const variants: Variants = {
       source: answer,
       plain,
@@ -98,7 +102,7 @@ export class HotAnswers {
       return;
     }
     void answer.whenCompressed.then((octets) => {
-      variants.gzip = new HotAnswer({ ...headers, 'Content-Encoding': 'gzip' }, octets);
+      variants.gzip = new HotAnswer({ ...headers, 'Content-Encoding': 'gzip' }, octets, services);
     });
   }
 

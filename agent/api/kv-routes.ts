@@ -3,12 +3,15 @@
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import { type Need, toRead, toWrite } from '../../registry/acl/rights.ts';
+import { keyLabel, reads, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { KvEntry } from '../../registry/model/kv-entry.ts';
 import { dataKey } from '../../registry/model/kv-layout.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
 import type { KvOperation, KvVerb } from '../kv/run-operations.ts';
+import { callerOf } from './caller.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { cleanPathOrRedirect } from './clean-path.ts';
 import { readBody } from './json-body.ts';
@@ -27,7 +30,7 @@ const root = '/v1/kv/';
 
 export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptions): void {
   const waits = new KvWaits(kv, polls);
-  router.get('/v1/kv{/*key}', 'read', async (context, next) => {
+  router.get('/v1/kv{/*key}', reads(readNeeds), async (context, next) => {
     // Consul refuses it, and a body would be read for nothing.
     if (context.method === 'HEAD') return next();
     const key = keyIn(context);
@@ -42,11 +45,13 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
     const topic = { key: dataKey(key), isTree };
     const modified = ({ entries }: KvEntries): readonly number[] => entries.map(({ modifyIndex }) => modifyIndex);
     const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, topic, read, modified));
+    await callerOf(context).whenKnown();
+    const entries = callerOf(context).visible(context, answer.entries, (entry) => toRead('key', keyLabel(entry.key)));
     setIndex(context, index, ageMs);
-    if (keys !== undefined) answerNames(context, key, answer);
-    else answerEntries(context, answer, !isTree);
+    if (keys !== undefined) answerNames(context, key, { ...answer, entries });
+    else answerEntries(context, { ...answer, entries }, !isTree);
   });
-  router.put('/v1/kv{/*key}', 'write', async (context) => {
+  router.put('/v1/kv{/*key}', writes('per change'), async (context) => {
     const key = keyIn(context);
     if (key === undefined) return;
     requireKey(key);
@@ -56,7 +61,7 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
     const done = await change(context, kv, { verb: verbs[condition] ?? 'set', key, value });
     answerJson(context, done);
   });
-  router.delete('/v1/kv{/*key}', 'write', async (context) => {
+  router.delete('/v1/kv{/*key}', writes('per change'), async (context) => {
     const key = keyIn(context);
     if (key === undefined) return;
     const condition = oneOf(context, ['recurse', 'cas']);
@@ -65,6 +70,12 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
     const done = await change(context, kv, { verb: verbs[condition] ?? 'delete', key, value: Buffer.alloc(0) });
     answerJson(context, done);
   });
+}
+
+/** A tree is filtered instead. */
+function readNeeds(context: Context): readonly Need[] {
+  const key = context.query.keys === undefined && context.query.recurse === undefined ? keyIn(context) : undefined;
+  return key ? [toRead('key', keyLabel(key))] : [];
 }
 
 /** Resolves with whether the condition held. */
@@ -79,6 +90,8 @@ async function change(
   const session = one(context, 'acquire') ?? one(context, 'release') ?? '';
   const operations = [{ verb, key, value, flags, index, session }];
   const signal = clientSignal(context);
+  await callerOf(context).whenKnown();
+  callerOf(context).permit({ ...toWrite('key', keyLabel(key)), isTree: verb === 'delete-tree' });
   const [failure] = (await askedKv(kv.node, () => kv.store.run(operations, { signal }))).failures;
   if (failure?.isInvalidSession) throw new Refusal(500, `the lock was not changed: ${failure.problem}`);
   return failure === undefined;

@@ -2,7 +2,9 @@
 // sources/run-source.ts decides what a report does.
 
 import type { Routes } from '../../common/serve/routes.ts';
+import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { AgentRoutesOptions } from './agent-routes.ts';
+import { callerOf } from './caller.ts';
 import { readJsonBody } from './json-body.ts';
 import { type AgentFacts, type RunAnswer, runPath } from './run-messages.ts';
 import { answerDone } from './text-answers.ts';
@@ -12,15 +14,19 @@ export function addRunRoutes(router: Routes, { bodies, control }: AgentRoutesOpt
     const { node, address, usesCredentials = false } = control.self();
     return { node, address, usesCredentials };
   };
-  router.get(runPath, 'read', (context) => {
+  router.get(runPath, reads('nothing'), (context) => {
     context.body = facts();
   });
-  router.put(`${runPath}/:wrapper`, 'write', async (context) => {
-    const standing = await control.runs.report(context.params.wrapper!, await readJsonBody(bodies, context.req));
+  router.put(`${runPath}/:wrapper`, writes('per change'), async (context) => {
+    const standing = await control.runs.report(
+      context.params.wrapper!,
+      await readJsonBody(bodies, context.req),
+      callerOf(context).permit,
+    );
     context.body = { ...facts(), standing } satisfies RunAnswer;
   });
-  router.delete(`${runPath}/:wrapper`, 'write', async (context) => {
-    await control.runs.end(context.params.wrapper!);
+  router.delete(`${runPath}/:wrapper`, writes('per change'), async (context) => {
+    await control.runs.end(context.params.wrapper!, callerOf(context).permit);
     answerDone(context);
   });
 }

@@ -2,10 +2,13 @@
 
 import type { Context } from 'koa';
 import type { Routes } from '../../common/serve/routes.ts';
+import { type Need, toRead } from '../../registry/acl/rights.ts';
+import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { nodeSubject } from '../state/maintenance.ts';
 import type { AgentControl, AgentRoutesOptions } from './agent-routes.ts';
+import { callerOf } from './caller.ts';
 import { clientText } from './client-text.ts';
 import {
   type AggregatedStatus,
@@ -16,6 +19,7 @@ import {
   serviceHealth,
 } from './consul-shapes.ts';
 import { readJsonBody } from './json-body.ts';
+import { localState, subjectNeeds } from './local-needs.ts';
 import type { LongPoll } from './long-polls.ts';
 import { chosen, first, readQuery, readSwitch } from './read-query.ts';
 import { Refusal, unknownService } from './refusal.ts';
@@ -23,35 +27,41 @@ import { answerDone } from './text-answers.ts';
 
 export function addServiceRoutes(router: Routes, { control, bodies }: AgentRoutesOptions): void {
   const { registrations } = control;
-  router.put('/v1/agent/service/register', 'write', async (context) => {
+  const changes = writes((context) => subjectNeeds(localState(control), idIn(context)));
+  const shows = reads(({ params }) => [control.service(params.id ?? '') ?? []].flat().map(toSee));
+  router.put('/v1/agent/service/register', writes('per change'), async (context) => {
     const body = await readJsonBody(bodies, context.req);
     if (body === undefined) throw new Refusal(400, 'request body: is empty; expected a service');
     const replaces = context.query['replace-existing-checks'];
-    await registrations.register(body, { replacesChecks: replaces === '' || replaces === 'true' });
+    await registrations.register(body, {
+      replacesChecks: replaces === '' || replaces === 'true',
+      permit: callerOf(context).permit,
+    });
     answerDone(context);
   });
-  router.put('/v1/agent/service/deregister/{*id}', 'write', async (context) => {
+  router.put('/v1/agent/service/deregister/{*id}', changes, async (context) => {
     const by = clientText(context);
     await registrations.deregister(idIn(context), { by, why: "deregistered over the agent's HTTP API" });
     answerDone(context);
   });
-  router.put('/v1/agent/service/maintenance/{*id}', 'write', async (context) => {
+  router.put('/v1/agent/service/maintenance/{*id}', changes, async (context) => {
     const id = idIn(context);
     const reason = wantedReason(context);
     if (id === nodeSubject) throw new Refusal(400, 'Missing service ID');
     await registrations.setMaintenance(id, reason);
     answerDone(context);
   });
-  router.put('/v1/agent/maintenance', 'write', async (context) => {
+  router.put('/v1/agent/maintenance', changes, async (context) => {
     await registrations.setMaintenance(nodeSubject, wantedReason(context));
     answerDone(context);
   });
-  router.get('/v1/agent/services', 'read', (context) => {
+  router.get('/v1/agent/services', reads('per row'), (context) => {
     const { datacenter } = control.self();
-    const entries = control.services().map((it) => [it.definition.id, agentService(it, datacenter)] as const);
+    const visible = callerOf(context).visible(context, control.services(), toSee);
+    const entries = visible.map((it) => [it.definition.id, agentService(it, datacenter)] as const);
     context.body = chosen(context.query, entries);
   });
-  router.get('/v1/agent/service/*id', 'read', async (context, next) => {
+  router.get('/v1/agent/service/*id', shows, async (context, next) => {
     const id = idIn(context);
     if (isOtherEndpoint.test(id)) return next();
     const hash = first(context.query.hash) ?? '';
@@ -59,10 +69,12 @@ export function addServiceRoutes(router: Routes, { control, bodies }: AgentRoute
     if (hash !== '') await serviceChange({ control, context, id, hash, waitMs });
     const service = control.service(id);
     if (service === undefined) throw unknownService(id);
+    // Another service may have taken the id during the wait.
+    if (hash !== '') callerOf(context).permit(toSee(service));
     context.set('X-Consul-ContentHash', contentHash(service));
     context.body = { ...agentService(service, control.self().datacenter), ContentHash: contentHash(service) };
   });
-  router.get('/v1/agent/health/service/id/*id', 'read', (context) => {
+  router.get('/v1/agent/health/service/id/*id', shows, (context) => {
     const id = idIn(context);
     const service = control.service(id);
     if (service === undefined) {
@@ -71,17 +83,25 @@ export function addServiceRoutes(router: Routes, { control, bodies }: AgentRoute
     }
     answerHealth(context, aggregatedStatus(service, control.nodeHealth), healthOf(control, service));
   });
-  router.get('/v1/agent/health/service/name/*id', 'read', (context) => {
-    const name = idIn(context);
-    const found = control.services().filter((it) => it.definition.service === name);
-    if (found.length === 0) {
-      return answerUnknown(context, `ServiceName ${name} Not Found`, []);
-    }
-    const health = found.map((service) => healthOf(control, service));
-    const isInMaintenance = found.some((each) => aggregatedStatus(each, control.nodeHealth) === 'maintenance');
-    const worst = worstStatus(found.map((service) => service.status));
-    answerHealth(context, isInMaintenance ? 'maintenance' : worst, health);
-  });
+  router.get(
+    '/v1/agent/health/service/name/*id',
+    reads((context) => [toRead('service', idIn(context))]),
+    (context) => {
+      const name = idIn(context);
+      const found = control.services().filter((it) => it.definition.service === name);
+      if (found.length === 0) {
+        return answerUnknown(context, `ServiceName ${name} Not Found`, []);
+      }
+      const health = found.map((service) => healthOf(control, service));
+      const isInMaintenance = found.some((each) => aggregatedStatus(each, control.nodeHealth) === 'maintenance');
+      const worst = worstStatus(found.map((service) => service.status));
+      answerHealth(context, isInMaintenance ? 'maintenance' : worst, health);
+    },
+  );
+}
+
+function toSee({ definition }: LocalService): Need {
+  return toRead('service', definition.service);
 }
 
 /** These paths are not ids of services, whatever the method. */

@@ -3,6 +3,8 @@
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import { toRead, toWrite } from '../../registry/acl/rights.ts';
+import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix, sessionKey, sessionsPrefix } from '../../registry/model/kv-layout.ts';
@@ -17,6 +19,7 @@ import {
   type SessionSettings,
 } from '../kv/session.ts';
 import type { Sessions } from '../kv/session-store.ts';
+import { callerOf } from './caller.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { readJsonBody } from './json-body.ts';
 import { answerJson, askedKv, KvWaits, setIndex } from './kv-answers.ts';
@@ -46,24 +49,34 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     const modified = (found: Sessions): readonly number[] => found.sessions.map(({ createIndex }) => createIndex);
     const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, topic, read, modified));
     setIndex(context, index, ageMs);
-    answerJson(context, answer.sessions.map(consulSession));
+    await callerOf(context).whenKnown();
+    const visible = callerOf(context).visible(context, answer.sessions, ({ node }) => toRead('session', node));
+    answerJson(context, visible.map(consulSession));
   };
-  router.get('/v1/session/list', 'read', (context) =>
+  const toChange = async (context: Context, id: string): Promise<Session | undefined> => {
+    const [session] = (await askedKv(kv.node, () => sessions.get(id))).sessions;
+    await callerOf(context).whenKnown();
+    callerOf(context).permit(...(session === undefined ? [] : [toWrite('session', session.node)]));
+    return session;
+  };
+  router.get('/v1/session/list', reads('per row'), (context) =>
     list(context, { key: sessionsPrefix, isTree: true }, (reading) => sessions.all(reading)),
   );
-  router.get('/v1/session/node{/*name}', 'read', async (context) => {
+  router.get('/v1/session/node{/*name}', reads('per row'), async (context) => {
     const node = await checks.nodeNamed(nameIn(context, 'node name'));
     return list(context, { key: nodeSessionsPrefix(node), isTree: true }, (reading) => sessions.ofNode(node, reading));
   });
-  router.get('/v1/session/info{/*name}', 'read', (context) => {
+  router.get('/v1/session/info{/*name}', reads('per row'), (context) => {
     const id = nameIn(context, 'session');
     return list(context, { key: sessionKey(id), isTree: false }, (reading) => sessions.get(id, reading));
   });
-  router.put('/v1/session/create', 'write', async (context) => {
+  router.put('/v1/session/create', writes('per change'), async (context) => {
     readQuery(context.query);
     const read = readSettings(await readJsonBody(bodies, context.req), checks.node);
     if ('problem' in read) throw new Refusal(400, `request body: ${read.problem}`);
     const node = await checks.nodeNamed(read.settings.node);
+    await callerOf(context).whenKnown();
+    callerOf(context).permit(toWrite('session', node));
     const found = await checks.of(node);
     const problem = checkProblem(found, { ...read.settings, node });
     if (problem !== undefined) throw new Refusal(400, problem);
@@ -71,9 +84,9 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     const settings: SessionSettings = { ...read.settings, node, ...(hasAgent ? {} : { isAgentless: true }) };
     answerJson(context, { ID: await askedKv(kv.node, () => sessions.create(settings)) });
   });
-  router.put('/v1/session/renew{/*name}', 'write', async (context) => {
+  router.put('/v1/session/renew{/*name}', writes('per change'), async (context) => {
     const id = nameIn(context, 'session');
-    const [session] = (await askedKv(kv.node, () => sessions.get(id))).sessions;
+    const session = await toChange(context, id);
     if (session === undefined || !(await isRenewed(session))) throw new Refusal(404, `Session id '${id}' not found`);
     answerJson(context, [consulSession(session)]);
   });
@@ -86,9 +99,9 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
     await askedKv(kv.node, () => sessions.end(session));
     return false;
   };
-  router.put('/v1/session/destroy{/*name}', 'write', async (context) => {
+  router.put('/v1/session/destroy{/*name}', writes('per change'), async (context) => {
     const id = nameIn(context, 'session');
-    const [session] = (await askedKv(kv.node, () => sessions.get(id))).sessions;
+    const session = await toChange(context, id);
     if (session !== undefined) await askedKv(kv.node, () => sessions.end(session));
     answerJson(context, true);
   });

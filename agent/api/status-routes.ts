@@ -9,6 +9,7 @@ import { rollcallHeader } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Routes } from '../../common/serve/routes.ts';
 import { productVersion } from '../../common/version.ts';
+import { reads } from '../../registry/acl/route-needs.ts';
 import { Refusal } from './refusal.ts';
 
 const timeoutMs = 5000;
@@ -16,13 +17,13 @@ const timeoutMs = 5000;
 export type ClusterStatus = Pick<Service, 'memberList' | 'status'>;
 
 export function addStatusRoutes(router: Routes, cluster: ClusterStatus): void {
-  router.get('/v1/status/leader', 'read', async (context) => {
+  router.get('/v1/status/leader', reads('nothing'), async (context) => {
     context.set(rollcallHeader, productVersion);
     // A string in JSON, empty without a leader.
     context.type = 'application/json';
     context.body = JSON.stringify(await asked(() => leaderOf(cluster)));
   });
-  router.get('/v1/status/peers', 'read', async (context) => {
+  router.get('/v1/status/peers', reads('nothing'), async (context) => {
     context.body = [...(await asked(() => membersOf(cluster))).values()].sort();
   });
 }

@@ -4,12 +4,15 @@ import type { Context } from 'koa';
 import { parseExactJson } from '../../common/api/json-scanner.ts';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import { type Need, toRead, toWrite } from '../../registry/acl/rights.ts';
+import { keyLabel, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { type CatalogOperation, catalogKinds } from '../external/catalog-draft.ts';
-import type { Transactions, TxnOutcome } from '../external/transactions.ts';
+import type { Transactions, TxnOutcome, TxnResult } from '../external/transactions.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import { isReadOperation, type KvOperation, kvVerbs } from '../kv/run-operations.ts';
+import { callerOf } from './caller.ts';
 import { clientText } from './client-text.ts';
 import { readJsonBody } from './json-body.ts';
 import { acceptedAge, answerJson, askedKv, clientSignal, setContact } from './kv-answers.ts';
@@ -32,7 +35,7 @@ export interface TxnRoutesOptions {
 }
 
 export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRoutesOptions): void {
-  router.put('/v1/txn', 'write', async (context) => {
+  router.put('/v1/txn', writes('per change'), async (context) => {
     readQuery(context.query);
     const given = await readJsonBody(bodies, context.req, parseExactJson);
     const body = given === null ? [] : given;
@@ -43,13 +46,21 @@ export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRo
     const errors: TxnError[] = [];
     // As in Consul, an empty operation does nothing.
     const operations = body.flatMap((each, index) => readOperation(each, index, errors) ?? []);
+    const caller = callerOf(context);
+    await caller.whenKnown();
+    caller.permit();
+    for (const [OpIndex, operation] of operations.entries()) {
+      const What = caller.denial(...keyNeeds(operation));
+      if (What !== undefined) errors.push({ OpIndex, What });
+    }
     const onlyReads = operations.every(isRead);
     if (onlyReads) setContact(context);
     if (errors.length > 0) {
       answerErrors(context, errors);
       return;
     }
-    const run = (reading: Reading): Promise<TxnOutcome> => transactions.run(operations, clientText(context), reading);
+    const run = (reading: Reading): Promise<TxnOutcome> =>
+      transactions.run(operations, { by: clientText(context), caller }, reading);
     const { failures, results } = await askedKv(kv.node, async () => {
       if (!onlyReads) return run({ signal: clientSignal(context) });
       const { ageMs, answer } = await kv.staleReads.read(run, acceptedAge(context));
@@ -63,11 +74,28 @@ export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRo
       );
       return;
     }
-    const entries = results.map((result) =>
-      'kind' in result ? { [result.kind]: result.entry } : { KV: consulEntry(result.entry, result.hasValue) },
-    );
+    const entries = caller
+      .visible(context, results, toSee)
+      .map((result) =>
+        'kind' in result ? { [result.kind]: result.entry } : { KV: consulEntry(result.entry, result.hasValue) },
+      );
     answerJson(context, { Results: entries, Errors: null });
   });
+}
+
+/** What a `get` finds is filtered instead. Changes of the catalog are judged where its state is known. */
+function keyNeeds(operation: KvOperation | CatalogOperation): readonly Need[] {
+  if (!('verb' in operation) || operation.verb.startsWith('get')) return [];
+  const { key, verb } = operation;
+  if (verb === 'check-index' || verb === 'check-session') return [toRead('key', keyLabel(key))];
+  return [{ ...toWrite('key', keyLabel(key)), isTree: verb === 'delete-tree' }];
+}
+
+function toSee(result: TxnResult): Need {
+  if (!('kind' in result)) return toRead('key', keyLabel(result.entry.key));
+  const { entry, kind } = result;
+  const service = { Node: '', Service: entry.Service, Check: entry.ServiceName }[kind];
+  return service ? toRead('service', String(service)) : toRead('node', String(entry.Node));
 }
 
 function isRead(operation: KvOperation | CatalogOperation): boolean {

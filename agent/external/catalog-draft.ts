@@ -2,14 +2,17 @@
 // writes the changes, together with those of keys. Each operation sees the changes of those before
 // it.
 
+import { toWrite } from '../../registry/acl/rights.ts';
 import type { Revisions } from '../../registry/catalog/selection.ts';
 import type { TxnParts } from '../../registry/kv/txn-parts.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
+import type { Caller } from '../api/caller.ts';
 import { nodeChecks, nodeEntry, serviceChecks, serviceEntry } from '../api/catalog-shapes.ts';
 import { requestSource } from '../api/consul-registration.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { FieldReader, type Problem } from '../definitions/field-reader.ts';
 import { warnOf, warnOfOthers } from '../definitions/idle-fields.ts';
+import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
 import { type ExternalNode, type ExternalRemoval, withoutRemoved, withRegistration } from './external-node.ts';
 import { readBody, setByAgent } from './external-nodes.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';
@@ -73,7 +76,7 @@ export class CatalogDraft {
    * Returns why the operation fails, or its result, which depends on the revision at which the
    * changes are written. Throws a Refusal for fields that are wrong in themselves.
    */
-  run(operation: CatalogOperation): string | ((revision: number) => Entry | undefined) {
+  run(operation: CatalogOperation, caller: Pick<Caller, 'denial'>): string | ((revision: number) => Entry | undefined) {
     const { kind, fields } = operation;
     const datacenter = this.#datacenter;
     const target = new ConsulFields(fields.get(kind));
@@ -100,9 +103,16 @@ export class CatalogDraft {
         const why = outcome.isOfAgent ? `an agent registers what is on node ${JSON.stringify(name)}` : outcome.problem;
         return `failed to set ${what}: ${why}`;
       }
+      const denial = caller.denial(
+        ...(kind === 'Node' ? [toWrite('node', node.after.node?.name ?? name)] : namedNeeds(node.after, registration)),
+        ...changeNeeds(name, { before: node.after, after: outcome.after }),
+      );
+      if (denial !== undefined) return denial;
       this.ignored.push(...outcome.ignored.map(setByAgent));
       node.after = outcome.after;
     } else if (removal !== undefined) {
+      const denial = caller.denial(...removalNeeds(node.after, removal));
+      if (denial !== undefined) return denial;
       node.after = withoutRemoved(node.after, removal, this.#wallMs);
       return () => undefined;
     } else {

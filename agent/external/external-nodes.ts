@@ -9,14 +9,17 @@ import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { toWrite } from '../../registry/acl/rights.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import type { TxnParts } from '../../registry/kv/txn-parts.ts';
 import { type ChangeNote, noteOperation } from '../../registry/model/change-note.ts';
+import type { Permit } from '../api/caller.ts';
 import { requestSource } from '../api/consul-registration.ts';
 import type { IgnoredFields } from '../api/ignored-fields.ts';
 import { Refusal } from '../api/refusal.ts';
 import { FieldReader, formatProblem, noEffect, type Problem } from '../definitions/field-reader.ts';
+import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
 import { type ExternalNode, withoutRemoved, withRegistration } from './external-node.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';
 import { removalProblem } from './running-holder.ts';
@@ -57,34 +60,41 @@ export class ExternalNodes {
    * Both methods resolve when the catalog shows the change. They reject with a Refusal. `by`: for
    * the journal.
    */
-  async register(body: unknown, by: string): Promise<void> {
+  async register(body: unknown, by: string, permit: Permit): Promise<void> {
     const ignored: Problem[] = [];
     const registration = readBody(body, readExternalRegistration, ignored);
     await this.#change(registration.name, noteBy(by, this.#options.node, false), (before) => {
+      permit(...namedNeeds(before, registration));
       const outcome = withRegistration(before, registration, this.#options.clock.wallMs());
       if ('problem' in outcome) throw new Refusal(outcome.isOfAgent ? 409 : 400, outcome.problem);
+      permit(...changeNeeds(registration.name, { before, after: outcome.after }));
       this.#options.ignored.log({ node: registration.name }, [...ignored, ...outcome.ignored.map(setByAgent)]);
       return outcome.after;
     });
   }
 
-  async deregister(body: unknown, by: string): Promise<void> {
+  async deregister(body: unknown, by: string, permit: Permit): Promise<void> {
     const ignored: Problem[] = [];
     const removal = readBody(body, readExternalRemoval, ignored);
     this.#options.ignored.log({ node: removal.name }, ignored);
-    if (removal.serviceId === undefined && removal.checkId === undefined) await this.forget(removal.name);
+    if (removal.serviceId === undefined && removal.checkId === undefined) {
+      await this.forget(removal.name, (name) => permit(toWrite('node', name)));
+    }
     await this.#change(removal.name, noteBy(by, this.#options.node, true), async (before) => {
+      const orElse = toWrite('node', before.node?.name ?? removal.name);
+      permit(...removalNeeds(before, removal).map((need) => ({ ...need, orElse })));
       const problem = await removalProblem(this.#options, before, removal).catch(refuse);
       if (problem !== undefined) throw new Refusal(409, problem);
       return withoutRemoved(before, removal, this.#options.clock.wallMs());
     });
   }
 
-  /** Removes a host from the lists if it has failed. Resolves with whether it had. */
-  async forget(name: string): Promise<boolean> {
+  /** Removes a host from the lists if it has failed. Resolves with whether it had. `vet` gets its own name. */
+  async forget(name: string, vet: (name: string) => void): Promise<boolean> {
     const { registry, service } = this.#options;
     const catalog = await registry.current();
     const node = catalog.failed.node(name);
+    vet(node?.name ?? catalog.node(name)?.name ?? name);
     if (node === undefined) return false;
     const { revision } = catalog;
     await forgetNode(service, node.name, () => outgoingCall({ timeoutMs: callTimeoutMs })).catch((error) =>

@@ -8,6 +8,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import { noteOperation } from '../../registry/model/change-note.ts';
+import type { Caller } from '../api/caller.ts';
 import type { IgnoredFields } from '../api/ignored-fields.ts';
 import { Refusal } from '../api/refusal.ts';
 import type { KvStore } from '../kv/kv-store.ts';
@@ -49,6 +50,12 @@ export interface TxnOutcome {
   readonly failures: readonly TxnFailure[];
 }
 
+export interface TxnClient {
+  /** For the journal, if the catalog changes. */
+  readonly by: string;
+  readonly caller: Pick<Caller, 'denial'>;
+}
+
 export interface TransactionsOptions {
   readonly datacenter: string;
   /** The name of this agent's own node. */
@@ -71,18 +78,15 @@ export class Transactions {
     this.#options = options;
   }
 
-  /**
-   * Rejects with a Refusal, or with an error of the store or the cluster. `by`: for the journal, if
-   * the catalog changes.
-   */
-  async run(operations: readonly TxnOperation[], by: string, reading: Reading = {}): Promise<TxnOutcome> {
+  /** Rejects with a Refusal, or with an error of the store or the cluster. */
+  async run(operations: readonly TxnOperation[], client: TxnClient, reading: Reading = {}): Promise<TxnOutcome> {
     const positions = [...operations.keys()].filter((position) => !('kind' in operations[position]!));
     const keys = positions.map((position) => operations[position] as KvOperation);
     if (keys.length === operations.length) return this.#options.store.run(keys, reading);
     const { registry } = this.#options;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const catalog = await registry.current();
-      const outcome = await this.#attempt(catalog, operations, keys, by, reading.isStale === true);
+      const outcome = await this.#attempt(catalog, operations, keys, client, reading.isStale === true);
       if (outcome !== undefined) return inPlace(outcome, positions);
       await registry.reached(catalog.revision + 1, retryAfterMs);
       reading.signal?.throwIfAborted();
@@ -95,14 +99,14 @@ export class Transactions {
     catalog: Catalog,
     operations: readonly TxnOperation[],
     keys: readonly KvOperation[],
-    by: string,
+    { by, caller }: TxnClient,
     isStale: boolean,
   ) {
     const { clock, datacenter, ignored, node, registry, store } = this.#options;
     const stored = await this.#nodesOf(catalog, operations);
     const draft = new CatalogDraft(stored, clock.wallMs(), datacenter);
     const entries = [...operations.entries()].flatMap(([operation, each]) =>
-      'kind' in each ? [{ operation, kind: each.kind, outcome: draft.run(each) }] : [],
+      'kind' in each ? [{ operation, kind: each.kind, outcome: draft.run(each, caller) }] : [],
     );
     const failures = entries.flatMap(({ operation, outcome }) =>
       typeof outcome === 'string' ? [{ operation, problem: outcome }] : [],

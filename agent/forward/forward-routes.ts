@@ -8,6 +8,8 @@ import { parseDuration } from '../../common/config/units.ts';
 import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Routes } from '../../common/serve/routes.ts';
+import type { HostAcls } from '../../registry/acl/host-acls.ts';
+import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { tokenIn } from '../api/api-access.ts';
 import { cleanPathOrRedirect } from '../api/clean-path.ts';
 import { readBody } from '../api/json-body.ts';
@@ -33,6 +35,7 @@ const waitSlack = { factor: 17 / 16, ms: 5_000 } as const;
 
 export interface ForwardRoutesOptions {
   readonly upstream: ConsulUpstream;
+  readonly acls?: HostAcls | undefined;
   readonly bodies: BodyReader;
   readonly polls: Pick<LongPolls, 'wait'>;
   readonly log: Logger;
@@ -47,8 +50,9 @@ export function addForwardRoutes(router: Routes, options: ForwardRoutesOptions):
   const onSession = sessionWarning(options);
   for (const root of roots) {
     const handler = (context: Context): Promise<void> => forward(context, { ...options, root, onSession });
-    router.get(`${root}{/*rest}`, 'read', handler);
-    for (const method of ['put', 'post', 'delete'] as const) router[method](`${root}{/*rest}`, 'write', handler);
+    router.get(`${root}{/*rest}`, reads('nothing'), handler);
+    for (const method of ['put', 'post', 'delete'] as const)
+      router[method](`${root}{/*rest}`, writes('nothing'), handler);
   }
 }
 
@@ -76,7 +80,7 @@ async function forward(context: Context, options: Forwarding): Promise<void> {
   if (path === undefined) return;
   // The router ignores case, and Consul does not.
   if (!`${path}/`.startsWith(`${options.root}/`)) throw new Refusal(404, `no such path: ${context.path}`);
-  const token = tokenIn(req.headers);
+  const token = tokenIn(req.headers) ?? options.acls?.secretFor('default');
   if (/[^ -~]/.test(token ?? '')) throw new Refusal(400, 'the token has characters that are not printable ASCII');
   if (res.closed) return;
   const client = new AbortController();

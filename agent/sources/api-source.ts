@@ -8,8 +8,10 @@ import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import type { JoinedAccess } from '../../registry/start-roles.ts';
 import type { Registrations } from '../api/agent-routes.ts';
+import type { Permit } from '../api/caller.ts';
 import { type ConsulRegistration, readConsulRegistration } from '../api/consul-registration.ts';
 import { IgnoredFields } from '../api/ignored-fields.ts';
+import { checkNeeds, type LocalState, registrationNeeds, stateOf, subjectNeeds } from '../api/local-needs.ts';
 import { Refusal, unknownCheck } from '../api/refusal.ts';
 import { readRegisteredCheck } from '../api/registered-check.ts';
 import { formatProblem, isMapping, type Problem } from '../definitions/field-reader.ts';
@@ -35,20 +37,27 @@ export class ApiSource implements Registrations {
   readonly #options: ApiSourceOptions;
   readonly #table: ServiceTable;
   readonly #ignored: IgnoredFields;
+  readonly #state: LocalState;
 
   constructor(options: ApiSourceOptions) {
     this.#options = options;
     this.#table = options.table;
+    this.#state = stateOf(options.table, options.defaults.node);
     this.#ignored = new IgnoredFields(options.log);
   }
 
-  async register(body: unknown, { replacesChecks }: { readonly replacesChecks: boolean }): Promise<void> {
+  async register(body: unknown, { permit, replacesChecks }: Parameters<Registrations['register']>[1]): Promise<void> {
     const earlierOf = (id: string) =>
       replacesChecks ? undefined : withoutRecoveredCheck(this.#table.row(id).api?.fields ?? {});
     const registration = readConsulRegistration(body, this.#options.defaults, earlierOf);
+    const { definition } = registration;
+    // Before the cluster is asked for a right, and again for the state after that wait.
+    const vet = (): void => definition && permit?.(...registrationNeeds(this.#state, definition));
+    vet();
     const asked = registration.definition && this.#options.joined?.refusalOf(registration.definition.service);
     const refusal = asked instanceof Promise ? await asked : asked;
     if (refusal !== undefined) throw new Refusal(403, refusal);
+    if (asked instanceof Promise) vet();
     const saving = this.#register(registration);
     // As in Consul, the tags of a new registration replace those from the catalog.
     const ofTags = this.#table.submit(registration.definition!.id, { kind: 'tags', tags: undefined });
@@ -60,19 +69,23 @@ export class ApiSource implements Registrations {
   }
 
   /** Adds a check to a service, or to the node. */
-  async registerCheck(body: unknown): Promise<void> {
+  async registerCheck(body: unknown, permit?: Permit): Promise<void> {
     const check = readRegisteredCheck(body);
     if (check.problems.length > 0) throw refused(check.problems);
+    permit?.(...subjectNeeds(this.#state, check.serviceId));
     if (check.serviceId === '') {
       const definition = check.definitionForNode();
       if (definition === undefined) throw refused(check.problems);
+      permit?.(...checkNeeds(this.#state, definition.id));
       this.#ignored.log({ check: definition.id }, check.ignored);
       const registered = { fields: check.fields, definition };
       return saved(this.#table.submit(nodeSubject, { kind: 'check', id: definition.id, check: registered }));
     }
     const before = editable(this.#table.row(check.serviceId)).fields;
     const fields = { ...before, checks: [...checksWithout(before, check.fields.id), check.fields] };
-    await this.#register({ ...check.inService(fields, this.#options.defaults), fields });
+    const registration = { ...check.inService(fields, this.#options.defaults), fields };
+    if (registration.definition) permit?.(...registrationNeeds(this.#state, registration.definition));
+    await this.#register(registration);
   }
 
   async deregisterCheck(id: string): Promise<void> {

@@ -5,7 +5,9 @@
 import { formatDuration } from '../../common/config/units.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { checkStatuses } from '../../registry/model/instance.ts';
+import type { Permit } from '../api/caller.ts';
 import { requestSource } from '../api/consul-registration.ts';
+import { registrationNeeds, stateOf, subjectNeeds } from '../api/local-needs.ts';
 import { Refusal } from '../api/refusal.ts';
 import type { RunReport } from '../api/run-messages.ts';
 import { FieldReader, formatProblem, isMapping } from '../definitions/field-reader.ts';
@@ -36,12 +38,13 @@ export class RunSource {
   }
 
   /** Rejects with a Refusal. It does not wait for the disk: the next report repeats everything. */
-  async report(wrapper: string, body: unknown): Promise<Standing> {
+  async report(wrapper: string, body: unknown, permit?: Permit): Promise<Standing> {
     const { node, publisher, registrations, table } = this.#options;
     const aliveId = aliveCheckId(wrapper);
     const report = readReport(body);
     const api = registrationOf(report, { aliveId, node });
     const { id } = api.definition;
+    permit?.(...registrationNeeds(stateOf(table, node), api.definition));
     const own = this.#serviceOf(aliveId);
     if (own !== undefined && own !== id) throw new Refusal(409, `this wrapper has registered the id "${own}"`);
     if (own === undefined && !report.isFirst && this.#isTaken(id)) {
@@ -67,9 +70,10 @@ export class RunSource {
   }
 
   /** Does nothing if another process has taken the id. */
-  async end(wrapper: string): Promise<void> {
-    const { node, registrations } = this.#options;
+  async end(wrapper: string, permit?: Permit): Promise<void> {
+    const { node, registrations, table } = this.#options;
     const id = this.#serviceOf(aliveCheckId(wrapper));
+    permit?.(...(id === undefined ? [] : subjectNeeds(stateOf(table, node), id)));
     if (id === undefined) return;
     await registrations.deregister(id, { by: holderText({ node, holder: 'run' }), why: 'its process has ended' });
   }

@@ -65,11 +65,15 @@ export function consulTls({ consulCacert, consulCert, consulKey }: ConsulTlsValu
 
 /** Throws a UsageError. */
 export function consulAccess(values: ConsulValues): ConsulAccess {
-  const path = values.consulTokenFile;
-  const token = (): string | undefined => (path === '' ? undefined : fromFile('--consul-token-file', path, readToken));
+  const token = (): string | undefined => readTokenFile('--consul-token-file', values.consulTokenFile);
   const url = consulUrl(values.consulAddr, '--consul-addr');
   token();
   return { url, tls: consulTls(values), token };
+}
+
+/** Undefined if the path is empty. Throws a UsageError. */
+export function readTokenFile(flag: string, path: string): string | undefined {
+  return path === '' ? undefined : fromFile(flag, path, readToken);
 }
 
 function readToken(path: string): string {

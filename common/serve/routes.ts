@@ -15,18 +15,23 @@ import { assert } from '../runtime/assert.ts';
  */
 export type Right = 'public' | 'read' | 'write' | 'cluster' | 'member' | 'machine';
 
+/** A right, with what the guard of the port needs to decide in more detail. */
+export interface Access {
+  readonly right: Right;
+  readonly needs?: unknown;
+}
+
 /** Calls `proceed` if the client has the right; otherwise it throws, or sets the refusal. */
-export type Guard = (context: RouterContext, proceed: () => Promise<unknown>) => Promise<unknown>;
+export type Guard = (context: RouterContext, proceed: () => Promise<unknown>, needs?: unknown) => Promise<unknown>;
 export type Guards = Readonly<Partial<Record<Right, Guard>>>;
 /** `next` leaves the request to the next route that matches, which has a guard of its own. */
 export type Handler = (context: RouterContext, next: Next) => unknown;
 
-export interface Declaration {
+export interface Declaration extends Access {
   /** `ALL` for a handler that tells the methods apart itself. */
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE' | 'ALL';
   /** A pattern of @koa/router. */
   readonly path: string;
-  readonly right: Right;
 }
 
 const open: Guard = (_, proceed) => proceed();
@@ -46,24 +51,24 @@ export class Routes {
   }
 
   /** Answers HEAD too. */
-  get(path: string, right: Right, handler: Handler): void {
-    this.#router.get(path, this.#guarded({ method: 'GET', path, right }, handler));
+  get(path: string, access: Right | Access, handler: Handler): void {
+    this.#router.get(path, this.#guarded({ method: 'GET', path, ...accessOf(access) }, handler));
   }
 
-  put(path: string, right: Right, handler: Handler): void {
-    this.#router.put(path, this.#guarded({ method: 'PUT', path, right }, handler));
+  put(path: string, access: Right | Access, handler: Handler): void {
+    this.#router.put(path, this.#guarded({ method: 'PUT', path, ...accessOf(access) }, handler));
   }
 
-  post(path: string, right: Right, handler: Handler): void {
-    this.#router.post(path, this.#guarded({ method: 'POST', path, right }, handler));
+  post(path: string, access: Right | Access, handler: Handler): void {
+    this.#router.post(path, this.#guarded({ method: 'POST', path, ...accessOf(access) }, handler));
   }
 
-  delete(path: string, right: Right, handler: Handler): void {
-    this.#router.delete(path, this.#guarded({ method: 'DELETE', path, right }, handler));
+  delete(path: string, access: Right | Access, handler: Handler): void {
+    this.#router.delete(path, this.#guarded({ method: 'DELETE', path, ...accessOf(access) }, handler));
   }
 
-  all(path: string, right: Right, handler: Handler): void {
-    this.#router.all(path, this.#guarded({ method: 'ALL', path, right }, handler));
+  all(path: string, access: Right | Access, handler: Handler): void {
+    this.#router.all(path, this.#guarded({ method: 'ALL', path, ...accessOf(access) }, handler));
   }
 
   /** For a Koa application. */
@@ -72,10 +77,14 @@ export class Routes {
   }
 
   #guarded(declaration: Declaration, handler: Handler): RouterMiddleware {
-    const { method, path, right } = declaration;
+    const { method, needs, path, right } = declaration;
     const guard = Object.hasOwn(this.#guards, right) ? this.#guards[right] : undefined;
     assert(guard !== undefined, `${method} ${path} does not declare a right that its port can check`);
     this.#declarations.push(declaration);
-    return (context, next) => guard(context, async () => handler(context, next));
+    return (context, next) => guard(context, async () => handler(context, next), needs);
   }
+}
+
+function accessOf(access: Right | Access): Access {
+  return typeof access === 'string' ? { right: access } : access;
 }

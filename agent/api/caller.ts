@@ -1,0 +1,157 @@
+// The client of one request under Consul's ACLs. Each question is decided by the rules of that moment, so
+// a request that has waited gets no more than a new one would.
+
+import type { Context } from 'koa';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { anonymousToken } from '../../registry/acl/acl-records.ts';
+import type { Holder, HostAcls } from '../../registry/acl/host-acls.ts';
+import { type Need, needText, type Rights, toRead } from '../../registry/acl/rights.ts';
+import { Refusal } from './refusal.ts';
+
+/** Clients look for this text. */
+export const unknownToken = 'ACL not found';
+export const filteredHeader = 'X-Consul-Results-Filtered-By-ACLs';
+
+/** Throws a Refusal unless all needs are met. */
+export type Permit = (...needs: readonly Need[]) => void;
+
+export interface CallerOptions {
+  /** Undefined for a port without ACLs. */
+  readonly acls: HostAcls | undefined;
+  readonly secret: string | undefined;
+  /** Those of a token in the host's token file. */
+  readonly localRights: Rights | undefined;
+  /** The route, for reports. */
+  readonly via: string;
+}
+
+/** What one answer may show. */
+export interface View {
+  sees(need: Need): boolean;
+  /** Equal for callers that get the same answers from the catalog. */
+  readonly key: string;
+  /** Something was left out, or would have been. */
+  readonly hasHidden: boolean;
+}
+
+const wholeView: View = { sees: () => true, key: '', hasHidden: false };
+const rightsIds = new WeakMap<Rights, number>();
+let lastRightsId = 0;
+
+export class Caller {
+  /** A route that decides by itself has done so. */
+  hasAsked = false;
+  readonly #options: CallerOptions;
+
+  constructor(options: CallerOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined for an unknown secret, and for a token of the host's file. */
+  get holder(): Holder | undefined {
+    const { acls, secret } = this.#options;
+    return acls?.holderOf(secret);
+  }
+
+  /** For what asks the cluster anyway. Rejects with a Refusal. */
+  async whenKnown(): Promise<void> {
+    await this.#options.acls?.rules.whenKnown().catch((error: unknown) => {
+      throw new Refusal(500, `the cluster did not carry out the request: ${messageOf(error)}`);
+    });
+  }
+
+  /** Throws a Refusal if the secret is unknown, or a need is not met. */
+  readonly permit: Permit = (...needs) => {
+    const denial = this.denial(...needs);
+    if (denial !== undefined) throw new Refusal(403, denial);
+  };
+
+  denial(...needs: readonly Need[]): string | undefined {
+    const { acls, via } = this.#options;
+    this.hasAsked = true;
+    if (acls === undefined || acls.rules.mode === 'off') return undefined;
+    const { holder, rights } = this.#identify(acls);
+    const lacking = rights && needs.find((need) => !rights.decide(need).isAllowed);
+    if (rights !== undefined && lacking === undefined) return undefined;
+    // Otherwise, everybody could change the rules while they are only logged.
+    const counts = acls.deny(holder, lacking, via) || needs.some(({ kind }) => kind === 'acl');
+    if (!counts) return undefined;
+    return lacking === undefined
+      ? unknownToken
+      : `Permission denied: ${nameOf(holder)} lacks permission ${needText(lacking)}`;
+  }
+
+  /** Whether the rules allow it, in any mode, and without a report. */
+  may(need: Need): boolean {
+    const { acls } = this.#options;
+    return acls !== undefined && this.#identify(acls).rights?.decide(need).isAllowed === true;
+  }
+
+  /** Whether nothing would be left out of an answer about these services, or about all. */
+  seesAll(services: readonly string[] | undefined): boolean {
+    const { acls } = this.#options;
+    if (acls === undefined || acls.rules.mode === 'off') return true;
+    if (acls.rules.knowledge === 'missing') return false;
+    const { rights } = this.#identify(acls);
+    if (rights === undefined || !rights.readsAllNodes) return false;
+    return rights.readsAllServices || services?.every((it) => rights.decide(toRead('service', it)).isAllowed) === true;
+  }
+
+  /** Throws a Refusal if the secret is unknown. */
+  view(): View {
+    const { acls, via } = this.#options;
+    this.hasAsked = true;
+    if (acls === undefined || acls.rules.mode === 'off') return wholeView;
+    const { holder, rights } = this.#identify(acls);
+    if (rights === undefined) {
+      this.permit();
+      return wholeView;
+    }
+    if (!rightsIds.has(rights)) rightsIds.set(rights, ++lastRightsId);
+    const isEnforced = acls.rules.mode === 'enforce';
+    const view = {
+      key: rights.readsAllNodes && rights.readsAllServices ? '' : `${acls.rules.mode} ${rightsIds.get(rights)}`,
+      hasHidden: false,
+      sees(need: Need): boolean {
+        if (rights.decide(need).isAllowed) return true;
+        // Leaving rows out is normal, so it is reported only before it begins.
+        if (!view.hasHidden && !isEnforced) acls.deny(holder, need, via);
+        view.hasHidden = true;
+        return !isEnforced;
+      },
+    };
+    return view;
+  }
+
+  /** The rows that the caller may see; the same array if those are all. Marks the answer as Consul does. */
+  visible<Row>(context: Context, rows: readonly Row[], needOf: (row: Row) => Need): readonly Row[] {
+    const view = this.view();
+    const kept = view === wholeView ? rows : rows.filter((row) => view.sees(needOf(row)));
+    if (kept.length === rows.length) return rows;
+    this.markFiltered(context);
+    return kept;
+  }
+
+  /** Strangers do not learn that there is something. */
+  markFiltered(context: Context): void {
+    const isEnforced = this.#options.acls?.rules.mode === 'enforce';
+    if (isEnforced && this.holder?.token.id !== anonymousToken.id) context.set(filteredHeader, 'true');
+  }
+
+  #identify(acls: HostAcls): { readonly holder: Holder | undefined; readonly rights: Rights | undefined } {
+    if (acls.rules.knowledge === 'missing')
+      throw new Refusal(500, 'this host has not read the ACLs from its cluster yet');
+    const holder = acls.holderOf(this.#options.secret);
+    return { holder, rights: holder?.rights ?? this.#options.localRights };
+  }
+}
+
+function nameOf(holder: Holder | undefined): string {
+  if (holder === undefined) return "the token of this host's file";
+  return holder.token.id === anonymousToken.id ? 'anonymous token' : `token with AccessorID '${holder.token.id}'`;
+}
+
+/** The guard of the route has set it. */
+export function callerOf(context: Context): Caller {
+  return (context.state as { readonly caller: Caller }).caller;
+}

@@ -1,0 +1,49 @@
+// What ACLs demand for a change of the catalog. Pure. It goes by what really changes, so no field of a
+// request can claim another service's name.
+
+import { type Need, toWrite } from '../../registry/acl/rights.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { formatNode } from '../../registry/model/node.ts';
+import type { ExternalNode, ExternalRegistration, ExternalRemoval } from './external-node.ts';
+
+/** As in Consul, also a registration that changes nothing needs the right to what it names. */
+export function namedNeeds(before: ExternalNode, { checks, name, service }: ExternalRegistration): readonly Need[] {
+  const node = toWrite('node', before.node?.name ?? name);
+  const ofChecks = checks.map(({ serviceId }) => {
+    const owner = serviceId === service?.id ? service : before.instances.get(serviceId);
+    return owner === undefined ? node : toWrite('service', owner.service);
+  });
+  const replaced = service && before.instances.get(service.id);
+  return [
+    ...[service, replaced].flatMap((it) => (it === undefined ? [] : toWrite('service', it.service))),
+    ...ofChecks,
+  ];
+}
+
+export function changeNeeds(
+  name: string,
+  { after, before }: Record<'before' | 'after', ExternalNode>,
+): readonly Need[] {
+  const [old, next] = [before, after].map(({ node }) => node && formatNode(node));
+  const ownChecks = (instance: Instance | undefined): string =>
+    JSON.stringify(instance?.checks.filter(({ ofNode }) => !ofNode) ?? null);
+  const changed = [...before.instances.values()].filter(
+    (it) => ownChecks(it) !== ownChecks(after.instances.get(it.id)),
+  );
+  return [
+    ...(old === next ? [] : [toWrite('node', before.node?.name ?? name)]),
+    ...changed.map(({ service }) => toWrite('service', service)),
+  ];
+}
+
+/** That of the service whose instance or check is removed, or else that of the node. */
+export function removalNeeds(before: ExternalNode, { checkId, name, serviceId }: ExternalRemoval): readonly Need[] {
+  const isOwner = ({ checks, id }: Instance): boolean =>
+    id === serviceId || checks.some((check) => check.id === checkId && !check.ofNode);
+  const owners = [...before.instances.values(), ...before.held].filter(isOwner);
+  const isOfNode = owners.length === 0 || before.node?.checks?.some(({ id }) => id === checkId);
+  return [
+    ...(isOfNode ? [toWrite('node', before.node?.name ?? name)] : []),
+    ...owners.map(({ service }) => toWrite('service', service)),
+  ];
+}

@@ -1,0 +1,154 @@
+// The keys and values of Consul's ACLs in the cluster. They are outside the range of the catalog, and of
+// what a keeper may write. Secrets are stored only as digests.
+//
+//     /rollcall/acl/mode              off, log-only or enforce
+//     /rollcall/acl/version           empty; every change puts it, and compares it
+//     /rollcall/acl/policies/ID       its text, and its rules, so that readers need no parser
+//     /rollcall/acl/roles/ID
+//     /rollcall/acl/tokens/ACCESSOR
+
+import { hash } from 'node:crypto';
+import { anonymousAccessor } from '../../common/consul/consul-api.ts';
+import { defaultPrefix } from '../model/key-layout.ts';
+import { labelledKinds, levels, type Rule, singleKinds } from './rights.ts';
+
+export const aclPrefix = `${defaultPrefix}acl/`;
+export const aclModeKey = `${aclPrefix}mode`;
+export const aclVersionKey = `${aclPrefix}version`;
+
+export const aclModes = ['off', 'log-only', 'enforce'] as const;
+export type AclMode = (typeof aclModes)[number];
+
+interface Described {
+  /** A UUID; the accessor of a token. */
+  readonly id: string;
+  readonly description: string;
+  /** `acl import` has written it, and removes it when Consul no longer has it. */
+  readonly isImported?: true;
+}
+
+export interface Policy extends Described {
+  readonly name: string;
+  readonly text: string;
+  readonly rules: readonly Rule[];
+  /** Empty for all. */
+  readonly datacenters: readonly string[];
+}
+
+export interface Links {
+  /** Ids. One that no longer exists grants nothing. */
+  readonly policies: readonly string[];
+  readonly serviceIdentities: readonly { readonly name: string; readonly datacenters: readonly string[] }[];
+  readonly nodeIdentities: readonly { readonly name: string; readonly datacenter: string }[];
+}
+
+export interface Role extends Described, Links {
+  readonly name: string;
+}
+
+export interface Token extends Described, Links {
+  /** `digestOf` its secret. */
+  readonly digest: string;
+  readonly roles: readonly string[];
+  readonly isLocal: boolean;
+  /** Wall-clock ms. */
+  readonly createdMs: number;
+  readonly expiresMs?: number;
+}
+
+export interface AclRecords {
+  readonly policies: Policy;
+  readonly roles: Role;
+  readonly tokens: Token;
+}
+export type AclList = keyof AclRecords;
+export const aclLists: readonly AclList[] = ['policies', 'roles', 'tokens'];
+
+export const aclKey = (list: AclList, id: string): string => `${aclPrefix}${list}/${id}`;
+
+/** Secrets are random and long, so a digest needs no salt. */
+export const digestOf = (secret: string): string => hash('sha256', secret);
+
+export const noLinks: Links = { policies: [], serviceIdentities: [], nodeIdentities: [] };
+
+const managementRules: readonly Rule[] = [
+  ...singleKinds.map((kind) => ({ kind, label: '', isPrefix: false, level: 'write' }) as const),
+  ...labelledKinds.map((kind) => ({ kind, label: '', isPrefix: true, level: 'write' }) as const),
+];
+
+/** Every cluster has it. Only its name and description can be stored. */
+export const managementPolicy: Policy = {
+  id: '00000000-0000-0000-0000-000000000001',
+  name: 'global-management',
+  description: 'Builtin Policy that grants unlimited access',
+  text: managementRules.map(ruleText).join('\n'),
+  rules: managementRules,
+  datacenters: [],
+};
+
+/** For requests without a token, until one with its id is stored. */
+export const anonymousToken: Token = {
+  ...noLinks,
+  id: anonymousAccessor,
+  description: 'Anonymous Token',
+  digest: digestOf('anonymous'),
+  roles: [],
+  isLocal: false,
+  createdMs: 0,
+};
+
+/** In the syntax of a policy. */
+export function ruleText({ isPrefix, kind, label, level }: Rule): string {
+  if (singleKinds.some((each) => each === kind)) return `${kind} = "${level}"`;
+  return `${kind}${isPrefix ? '_prefix' : ''} ${JSON.stringify(label)} { policy = "${level}" }`;
+}
+
+type Test = (value: unknown) => boolean;
+const isText: Test = (value) => typeof value === 'string';
+const isBoolean: Test = (value) => typeof value === 'boolean';
+const listOf =
+  (test: Test): Test =>
+  (value) =>
+    Array.isArray(value) && value.every(test);
+const having =
+  (fields: Readonly<Record<string, Test>>): Test =>
+  (value) =>
+    typeof value === 'object' &&
+    value !== null &&
+    Object.entries(fields).every(([name, test]) => test((value as Record<string, unknown>)[name]));
+
+const described = { id: isText, description: isText };
+const links = {
+  policies: listOf(isText),
+  serviceIdentities: listOf(having({ name: isText, datacenters: listOf(isText) })),
+  nodeIdentities: listOf(having({ name: isText, datacenter: isText })),
+};
+const isRule = having({
+  kind: isText,
+  label: isText,
+  isPrefix: isBoolean,
+  level: (it) => levels.includes(it as never),
+});
+const shapes: Readonly<Record<AclList, Test>> = {
+  policies: having({ ...described, name: isText, text: isText, rules: listOf(isRule), datacenters: listOf(isText) }),
+  roles: having({ ...described, ...links, name: isText }),
+  tokens: having({
+    ...described,
+    ...links,
+    digest: isText,
+    roles: listOf(isText),
+    isLocal: isBoolean,
+    createdMs: Number.isFinite,
+    expiresMs: (it) => it === undefined || Number.isFinite(it),
+  }),
+};
+
+/** Undefined unless the value is the record with this id. Unknown fields are kept. */
+export function parseAclRecord<L extends AclList>(list: L, id: string, value: string): AclRecords[L] | undefined {
+  try {
+    const record = JSON.parse(value) as AclRecords[L];
+    return shapes[list](record) && record.id === id ? record : undefined;
+  } catch {
+    return undefined;
+  }
+}

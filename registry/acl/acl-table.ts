@@ -1,0 +1,171 @@
+// The ACLs in memory: records by their ids, tokens by their digests, and the rights of each token. Pure.
+
+import {
+  type AclList,
+  type AclMode,
+  type AclRecords,
+  aclModeKey,
+  aclModes,
+  aclPrefix,
+  aclVersionKey,
+  anonymousToken,
+  type Links,
+  managementPolicy,
+  parseAclRecord,
+  type Token,
+} from './acl-records.ts';
+import { type Grant, type Kind, type Level, Rights } from './rights.ts';
+
+export interface AclRow {
+  readonly key: string;
+  readonly value: string;
+  readonly createRevision: number;
+  readonly modRevision: number;
+}
+
+/** The revisions are 0 for one that is built in. */
+export type Stored<T> = T & Pick<AclRow, 'createRevision' | 'modRevision'>;
+
+/** Undefined for a value that cannot be read. */
+type Lists = { readonly [L in AclList]: Map<string, Stored<AclRecords[L]> | undefined> };
+
+const builtIn = { createRevision: 0, modRevision: 0 } as const;
+const cachedRightsMax = 20_000;
+
+export class AclTable {
+  /** Undefined if none is stored. One that cannot be read counts as `enforce`. */
+  mode: AclMode | undefined;
+  /** The revision of the last change, which the next one must compare. */
+  revision = 0;
+  readonly #lists: Lists = { policies: new Map(), roles: new Map(), tokens: new Map() };
+  readonly #byDigest = new Map<string, Stored<Token>>();
+  /** Tokens with the same links share their rights. */
+  readonly #rights = new Map<string, Rights>();
+
+  constructor(rows: Iterable<AclRow> = []) {
+    this.#set('policies', managementPolicy.id, undefined);
+    this.#set('tokens', anonymousToken.id, undefined);
+    for (const row of rows) this.apply(row.key, row);
+  }
+
+  /** `row` is undefined for a deletion. */
+  apply(key: string, row: AclRow | undefined): void {
+    const [list = '', id = ''] = key.slice(aclPrefix.length).split('/');
+    if (key === aclModeKey) this.mode = row && (aclModes.find((mode) => mode === row.value) ?? 'enforce');
+    else if (key === aclVersionKey) this.revision = row?.modRevision ?? 0;
+    else if (Object.hasOwn(this.#lists, list)) this.#set(list as AclList, id, row);
+  }
+
+  get<L extends AclList>(list: L, id: string): Stored<AclRecords[L]> | undefined {
+    return this.#lists[list].get(id);
+  }
+
+  all<L extends AclList>(list: L): readonly Stored<AclRecords[L]>[] {
+    return [...this.#lists[list].values()].filter((record) => record !== undefined);
+  }
+
+  /** The ids of the values that cannot be read. */
+  unreadable(list: AclList): readonly string[] {
+    return [...this.#lists[list]].flatMap(([id, record]) => (record === undefined ? id : []));
+  }
+
+  /** Also one that has expired. */
+  tokenWith(digest: string): Stored<Token> | undefined {
+    return this.#byDigest.get(digest);
+  }
+
+  rightsOf(token: Token, datacenter: string): Rights {
+    const key = JSON.stringify([
+      datacenter,
+      token.policies,
+      token.roles,
+      token.serviceIdentities,
+      token.nodeIdentities,
+    ]);
+    let rights = this.#rights.get(key);
+    if (rights === undefined) {
+      if (this.#rights.size >= cachedRightsMax) this.#rights.clear();
+      rights = new Rights(this.#grantsOf(token, datacenter));
+      this.#rights.set(key, rights);
+    }
+    return rights;
+  }
+
+  /** The rows that give this table, for its saved copy. */
+  rows(): readonly AclRow[] {
+    const rows: AclRow[] = this.mode === undefined ? [] : [{ key: aclModeKey, value: this.mode, ...builtIn }];
+    for (const [list, records] of Object.entries(this.#lists)) {
+      for (const [id, stored] of records) {
+        const { createRevision, modRevision, ...record } = stored ?? builtIn;
+        rows.push({ key: `${aclPrefix}${list}/${id}`, value: JSON.stringify(record), createRevision, modRevision });
+      }
+    }
+    return rows;
+  }
+
+  #set(list: AclList, id: string, row: AclRow | undefined): void {
+    const records: Map<string, Stored<AclRecords[AclList]> | undefined> = this.#lists[list];
+    const original = id === managementPolicy.id && list === 'policies' ? managementPolicy : undefined;
+    const fallback = id === anonymousToken.id && list === 'tokens' ? anonymousToken : original;
+    const record = row === undefined ? fallback : parseAclRecord(list, id, row.value);
+    const { createRevision, modRevision } = row ?? builtIn;
+    const fixed = original && { text: original.text, rules: original.rules, datacenters: [] };
+    const stored = record && { ...record, ...fixed, createRevision, modRevision };
+    const before = records.get(id);
+    if (before !== undefined && 'digest' in before && this.#byDigest.get(before.digest) === before) {
+      this.#byDigest.delete(before.digest);
+    }
+    if (row === undefined && stored === undefined) records.delete(id);
+    else records.set(id, stored);
+    if (list !== 'tokens') this.#rights.clear();
+    else if (stored !== undefined && 'digest' in stored) this.#byDigest.set(stored.digest, stored);
+  }
+
+  /** None if a link leads to a value that cannot be read, because that may have a `deny`. */
+  #grantsOf(token: Token, datacenter: string): readonly Grant[] {
+    const roles = token.roles.flatMap((id) => this.get('roles', id) ?? []);
+    const isLost = (list: AclList, id: string): boolean => this.#lists[list].has(id) && !this.get(list, id);
+    const policies = [token, ...roles].flatMap((holder) => holder.policies);
+    if (token.roles.some((id) => isLost('roles', id)) || policies.some((id) => isLost('policies', id))) return [];
+    const ofRole = (name: string) => (grant: Grant) => ({
+      ...grant,
+      from: `${grant.from} of role ${JSON.stringify(name)}`,
+    });
+    return [
+      ...this.#linkedGrants(token, datacenter),
+      ...roles.flatMap((role) => this.#linkedGrants(role, datacenter).map(ofRole(role.name))),
+    ];
+  }
+
+  #linkedGrants({ nodeIdentities, policies, serviceIdentities }: Links, datacenter: string): readonly Grant[] {
+    const isHere = ({ datacenters }: { readonly datacenters: readonly string[] }): boolean =>
+      datacenters.length === 0 || datacenters.some((name) => name.toLowerCase() === datacenter.toLowerCase());
+    return [
+      ...policies
+        .flatMap((id) => this.get('policies', id) ?? [])
+        .filter(isHere)
+        .flatMap(({ name, rules }) => rules.map((rule) => ({ ...rule, from: `policy ${JSON.stringify(name)}` }))),
+      ...serviceIdentities.filter(isHere).flatMap(({ name }) => identityGrants('service', name)),
+      ...nodeIdentities
+        .filter((identity) => isHere({ datacenters: [identity.datacenter] }))
+        .flatMap(({ name }) => identityGrants('node', name)),
+    ];
+  }
+}
+
+function identityGrants(of: 'service' | 'node', name: string): readonly Grant[] {
+  const from = `${of} identity ${JSON.stringify(name)}`;
+  const grant = (kind: Kind, label: string, level: Level): Grant => ({ kind, label, level, from, isPrefix: !label });
+  const common = [grant(of, name, 'write'), grant('service', '', 'read')];
+  if (of === 'node') return common;
+  return [...common, grant('service', `${name}-sidecar-proxy`, 'write'), grant('node', '', 'read')];
+}
+
+export function isExpired({ expiresMs }: Token, wallMs: number): boolean {
+  return expiresMs !== undefined && expiresMs <= wallMs;
+}
+
+export function aclRowOf(kv: { readonly key: Buffer; readonly value: Buffer } & Omit<AclRow, 'key' | 'value'>): AclRow {
+  const { createRevision, key, modRevision, value } = kv;
+  return { key: key.toString(), value: value.toString(), createRevision, modRevision };
+}

@@ -1,0 +1,42 @@
+// Changes the ACLs in the cluster. A change is decided on a table, and is written only if nobody has
+// changed any ACL since. So names stay unique without an index.
+
+import { type RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { isUnchanged, put, remove } from '../kv/txn-parts.ts';
+import { type AclList, type AclMode, type AclRecords, aclKey, aclModeKey, aclVersionKey } from './acl-records.ts';
+import { lastUseKey } from './acl-use.ts';
+
+const timeoutMs = 10_000;
+
+export type AclChange =
+  | { [L in AclList]: { readonly list: L; readonly put: AclRecords[L] } }[AclList]
+  | { readonly list: AclList; readonly remove: string }
+  | { readonly mode: AclMode };
+
+/**
+ * At most 60 changes, which happen together. `after`: the `revision` of the table. Resolves with the next
+ * one, or with undefined if that table was outdated. Rejects with the error of the cluster.
+ */
+export async function writeAcls(
+  service: Service,
+  { after, changes }: { readonly after: number; readonly changes: readonly AclChange[] },
+): Promise<number | undefined> {
+  const request = TxnRequest.create({
+    compare: [isUnchanged(aclVersionKey, after)],
+    success: [put(aclVersionKey, Buffer.alloc(0)), ...changes.flatMap(operationsOf)],
+  });
+  const { header, succeeded } = await service.txn(request, outgoingCall({ timeoutMs }));
+  return succeeded ? header!.revision : undefined;
+}
+
+function operationsOf(change: AclChange): readonly RequestOp[] {
+  if ('mode' in change) return [put(aclModeKey, Buffer.from(change.mode))];
+  if ('put' in change) {
+    const value = JSON.stringify({ ...change.put, createRevision: undefined, modRevision: undefined });
+    return [put(aclKey(change.list, change.put.id), Buffer.from(value))];
+  }
+  const use = change.list === 'tokens' ? [remove(lastUseKey(change.remove))] : [];
+  return [remove(aclKey(change.list, change.remove)), ...use];
+}

@@ -1,0 +1,179 @@
+// The ACLs as one process has them. They only become weaker when the cluster says so: not when it is
+// away, and not when it has lost them. A process that has never known them reads nothing else from the
+// cluster before it does.
+
+import { isApiError } from '../../common/api/errors.ts';
+import { EventEventType } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { createMirror, type Mirror } from '../../common/client/mirror.ts';
+import { withCalls } from '../../common/client/with-calls.ts';
+import { silentLogger } from '../../common/log.ts';
+import { atMost } from '../../common/runtime/at-most.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { type AclMode, aclModeKey, aclPrefix } from './acl-records.ts';
+import { AclTable, aclRowOf } from './acl-table.ts';
+import type { SavedAcls } from './saved-acls.ts';
+
+/** The other calls on the connection show whether the member is alive, so an idle host need not ask often. */
+const silenceMs = 300_000;
+const firstAttemptMs = 2_000;
+
+export interface FollowedAclsOptions extends RoleEnvironment {
+  readonly service: Service;
+  /** Undefined without a data directory. */
+  readonly saved: SavedAcls | undefined;
+  /** The settings show that ACLs are in use. */
+  readonly isExpected: boolean;
+}
+
+interface Attempt {
+  readonly done: Promise<void>;
+  end(error?: Error): void;
+}
+
+export class FollowedAcls {
+  table = new AclTable();
+  /** Increases with every change. */
+  version = 0;
+  /** `unknown`: nothing says whether ACLs are on. `missing`: something does, and they have not been read. */
+  knowledge: 'unknown' | 'missing' | 'known';
+  /** Resolves when the cluster has been asked for the first time, whatever came of it. */
+  firstAttempt: Promise<unknown> = Promise.resolve();
+  readonly #options: FollowedAclsOptions;
+  readonly #listeners = new Set<() => void>();
+  /** What the cluster has. It is `table`, unless it has lost its mode. */
+  #stored = new AclTable();
+  #mirror: Mirror | undefined;
+  #attempt: Attempt | undefined;
+  #wasOn = false;
+  #logged: string | undefined;
+
+  constructor(options: FollowedAclsOptions) {
+    this.#options = options;
+    this.knowledge = options.isExpected ? 'missing' : 'unknown';
+  }
+
+  get mode(): AclMode {
+    return this.knowledge === 'missing' ? 'enforce' : (this.table.mode ?? 'off');
+  }
+
+  /** Resolves when the saved ACLs are in force. */
+  async start(): Promise<void> {
+    const saved = await this.#options.saved?.read();
+    this.#wasOn = saved !== undefined;
+    if (saved === 'unreadable') this.knowledge = 'missing';
+    else if (saved !== undefined) [this.table, this.knowledge] = [saved, 'known'];
+    this.firstAttempt = atMost(
+      this.#options.clock,
+      firstAttemptMs,
+      this.#follow().catch(() => {}),
+    );
+  }
+
+  /** Asks the cluster at once, unless they are known. Rejects with its error. */
+  whenKnown(): Promise<void> {
+    return this.knowledge === 'known' ? Promise.resolve() : (this.#attempt?.done ?? this.#follow());
+  }
+
+  /** The same client, whose reads succeed only when the ACLs are known. */
+  before<Client extends Service>(client: Client): Client {
+    return withCalls(client, {
+      range: (request, call) => {
+        if (this.knowledge !== 'unknown') return client.range(request, call);
+        const [known, read] = [this.whenKnown(), (async () => client.range(request, call))()];
+        known.catch(() => {});
+        return read.then((response) => known.then(() => response));
+      },
+    });
+  }
+
+  /** Returns a function that ends it. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  async close(): Promise<void> {
+    this.#mirror?.close();
+    this.#attempt?.end(new Error('the process is stopping'));
+    await this.#options.saved?.close();
+  }
+
+  #follow(): Promise<void> {
+    const { clock, random, service } = this.#options;
+    let end: Attempt['end'] = () => {};
+    const done = new Promise<void>((resolve, reject) => {
+      end = (error) => {
+        this.#attempt = undefined;
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+    });
+    this.#attempt = { done, end };
+    this.#mirror?.close();
+    this.#mirror = createMirror(service, {
+      clock,
+      random,
+      silenceMs,
+      log: silentLogger,
+      prefix: aclPrefix,
+      onSnapshot: (kvs) => {
+        this.#stored = new AclTable(kvs.map(aclRowOf));
+        this.#take();
+      },
+      onChange: (events) => {
+        const isLost = events.some(({ kv, type }) => type === EventEventType.DELETE && String(kv!.key) === aclModeKey);
+        if (isLost) this.table = new AclTable(this.table.rows());
+        for (const { kv, type } of events) {
+          this.#stored.apply(kv!.key.toString(), type === EventEventType.PUT ? aclRowOf(kv!) : undefined);
+        }
+        this.#take();
+      },
+      onConnection: (state, error) =>
+        state === 'lost' && this.#failed(error ?? new Error('the cluster is not in reach')),
+    });
+    return done;
+  }
+
+  #take(): void {
+    const { saved } = this.#options;
+    if (this.#stored.mode === undefined && this.#wasOn) {
+      const advice = 'restore them, or run "rollcall acl enable" or "rollcall acl disable"';
+      this.#log('error', `the cluster has lost its ACLs, so the last ones stay in force; ${advice}`);
+    } else {
+      [this.table, this.knowledge] = [this.#stored, 'known'];
+      this.#wasOn = this.mode !== 'off';
+      if (this.#wasOn || this.#logged !== undefined) this.#log('info', modeTexts[this.mode]);
+      saved?.save(this.table);
+    }
+    this.#changed();
+  }
+
+  #failed(error: Error): void {
+    if (!isApiError(error, 'permissionDenied')) {
+      this.#attempt?.end(error);
+      return;
+    }
+    // A user from before ACLs may have been limited to some services.
+    const outcome = this.mode === 'off' ? 'so this process enforces none' : 'so this process gets no changes of them';
+    this.#log('warn', `its user may not read the ACLs in ${aclPrefix}, ${outcome}`);
+    this.#attempt?.end(this.knowledge === 'missing' ? error : undefined);
+  }
+
+  #changed(): void {
+    this.version++;
+    this.#attempt?.end();
+    for (const listener of this.#listeners) listener();
+  }
+
+  #log(level: 'info' | 'warn' | 'error', text: string): void {
+    if (text !== this.#logged) this.#options.log[level](text);
+    this.#logged = text;
+  }
+}
+
+const modeTexts: Readonly<Record<AclMode, string>> = {
+  off: 'ACLs are off',
+  'log-only': 'ACLs are logged, and not enforced',
+  enforce: 'ACLs are enforced',
+};

@@ -1,0 +1,99 @@
+// The ACLs in the data directory, so that a process that starts without its cluster enforces the last ones
+// that it knew. The file exists only while ACLs are on, so one that cannot be read denies everything.
+
+import { join } from 'node:path';
+import type { Timer } from '../../common/runtime/clock.ts';
+import type { Disk } from '../../common/runtime/disk.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { type AclRow, AclTable } from './acl-table.ts';
+
+const format = 1;
+/** The pause after a save grows with the file. */
+const savedBytesPerMs = 2_000;
+const retryMs = 5_000;
+
+export interface SavedAclsOptions extends RoleEnvironment {
+  readonly dataDir: string;
+  readonly disk: Pick<Disk, 'read' | 'replace' | 'remove' | 'makeDirectory'>;
+}
+
+export class SavedAcls {
+  readonly #options: SavedAclsOptions;
+  readonly #path: string;
+  #hasFile = false;
+  #unsaved: AclTable | undefined;
+  #saving: Promise<void> | undefined;
+  #pause: Timer | undefined;
+  #isFailing = false;
+
+  constructor(options: SavedAclsOptions) {
+    this.#options = options;
+    this.#path = join(options.dataDir, 'acls.json');
+  }
+
+  /** Undefined if ACLs were off. */
+  async read(): Promise<AclTable | 'unreadable' | undefined> {
+    try {
+      const saved = JSON.parse(String(await this.#options.disk.read(this.#path))) as { format: number; rows: AclRow[] };
+      const table = new AclTable(saved.rows);
+      if (saved.format !== format || table.mode === undefined) throw new Error('its format is unknown');
+      this.#hasFile = true;
+      return table;
+    } catch (error) {
+      if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+      this.#hasFile = true;
+      const fields = { path: this.#path, error: messageOf(error) };
+      this.#options.log.error('cannot read the saved ACLs; requests are refused until the cluster answers', fields);
+      return 'unreadable';
+    }
+  }
+
+  /** The table may change until it is saved. */
+  save(table: AclTable): void {
+    this.#unsaved = table;
+    if (this.#pause === undefined) this.#saving ??= this.#write();
+  }
+
+  async close(): Promise<void> {
+    await this.#saving;
+    this.#pause?.cancel();
+    await this.#write();
+    this.#pause?.cancel();
+  }
+
+  async #write(): Promise<void> {
+    const table = this.#unsaved;
+    this.#unsaved = undefined;
+    if (table === undefined) return;
+    const pauseMs = await this.#replace(table).catch((error: unknown) => {
+      const fields = { path: this.#path, error: messageOf(error) };
+      if (!this.#isFailing) this.#options.log.error('cannot save the ACLs; a restart would use older ones', fields);
+      this.#isFailing = true;
+      this.#unsaved ??= table;
+      return retryMs;
+    });
+    this.#saving = undefined;
+    this.#pause = this.#options.clock.after(pauseMs, () => {
+      this.#pause = undefined;
+      if (this.#unsaved !== undefined) this.#saving = this.#write();
+    });
+  }
+
+  /** Resolves with the pause. */
+  async #replace(table: AclTable): Promise<number> {
+    const { dataDir, disk } = this.#options;
+    const isOn = (table.mode ?? 'off') !== 'off';
+    const text = isOn ? JSON.stringify({ format, rows: table.rows() }) : '';
+    if (isOn) {
+      this.#hasFile = true;
+      await disk.makeDirectory(dataDir);
+      await disk.replace(this.#path, text);
+    } else if (this.#hasFile) {
+      await disk.remove(this.#path);
+      this.#hasFile = false;
+    }
+    this.#isFailing = false;
+    return text.length / savedBytesPerMs;
+  }
+}
