@@ -50,6 +50,6 @@ function ownAddresses({ bootstrap, registry }: Sources, labels: readonly string[
   const address = isMember ? bootstrap.address(kind, first) : undefined;
   const nodeName = labels.slice(0, -1).join('.');
   const nodes = kind === 'node' ? registry.list({ node: nodeName, isTyped: true }) : undefined;
-  const node = nodes?.nodeNamed(nodeName)?.address;
+  const node = registry.seenNode(nodes?.nodeNamed(nodeName))?.address;
   return [address, node].filter((each) => each !== undefined);
 }

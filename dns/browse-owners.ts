@@ -29,7 +29,9 @@ function serviceTypeRecords({ zone, registry, remote }: Sources, name: Name): An
   const catalog = registry.list('everything');
   for (const entry of catalog?.services() ?? []) {
     const { serving } = asAnswered(entry, catalog!.routing.policyOf(entry.label));
-    const transports = new Set(serving.map(({ instance }) => transportOf(instance)));
+    const transports = new Set(
+      serving.filter(({ instance }) => registry.sees(instance)).map(({ instance }) => transportOf(instance)),
+    );
     for (const transport of transports) {
       const target = transportName(zone, entry.label, transport, remote);
       records.push({ record: pointerRecord(name, zone.ttlSeconds, target), glue: [] });

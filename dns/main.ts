@@ -24,6 +24,7 @@ import { outdatedMsMax } from './answer-cache.ts';
 import { BootstrapNames } from './bootstrap.ts';
 import { loadDatagramBatches } from './datagram-batches.ts';
 import { registerDnsMetrics } from './dns-metrics.ts';
+import { DnsRights } from './dns-rights.ts';
 import { forwardingText } from './forwarding.ts';
 import { openListeners } from './listeners.ts';
 import { LocalClients } from './local-clients.ts';
@@ -74,6 +75,7 @@ export function prepare(values: DnsValues, environment: RoleEnvironment): Prepar
 
 export async function serve(
   {
+    acls,
     client: service,
     metrics,
     registry,
@@ -108,7 +110,9 @@ export async function serve(
   const unfollow = registry.onChange(follow);
   follow();
   const members = memberFeed({ service, bootstrap, clock, log, news });
+  const rights = acls && new DnsRights(acls, clock, () => resolver.outdate());
   const view = {
+    rights,
     zone,
     bootstrap,
     hosts,
@@ -212,6 +216,7 @@ export async function serve(
 
   function closeFeeds(): void {
     unfollow();
+    rights?.close();
     members.close();
     forwarder?.close();
     hosts.close();

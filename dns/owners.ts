@@ -120,7 +120,7 @@ function nodeOwner(sources: Sources, name: Name, labels: readonly string[]): Own
   if (labels.length === 0) return emptyOwner(catalog);
   const nodeName = labels.join('.');
   const nodes = sources.registry.list({ node: nodeName, isTyped: true });
-  const node = nodes?.nodeNamed(nodeName);
+  const node = sources.registry.seenNode(nodes?.nodeNamed(nodeName));
   if (node === undefined) return nodes?.hasNodeBelow(nodeName) ? emptyOwner(catalog) : undefined;
   const ttl = zone.ttlSeconds;
   return owner(new Versions(catalog, bootstrap, hosts), (type) => {

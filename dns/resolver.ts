@@ -7,6 +7,7 @@ import type { Freshness, Obstacle } from '../registry/catalog/source.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import { type Answer, type AnswerRecords, isEmpty, type Question, type Refusal } from './answer.ts';
 import { datacenterIn } from './consul-names.ts';
+import type { DnsRights } from './dns-rights.ts';
 import { localhostOwner } from './localhost-owner.ts';
 import { labelsAbove, type Name, nameOf } from './name.ts';
 import type { Owner, Sources } from './owner.ts';
@@ -18,6 +19,7 @@ import { negativeSoa, zoneOf } from './zone.ts';
 
 export interface ZoneView extends Pick<Sources, 'bootstrap' | 'hosts' | 'zone'> {
   readonly resolver: Resolver;
+  readonly rights?: Pick<DnsRights, 'current'> | undefined;
   /** That of our own datacenter. */
   readonly freshness: Freshness;
 }
@@ -55,6 +57,7 @@ export function resolve(view: ZoneView, question: Question, mayWait = true): Ans
     resolver,
     named === zone?.datacenter ? resolver.home.datacenter : remote,
     mayWait,
+    view.rights?.current(),
   );
   const { catalog } = resolver.status;
   const sources = { zone: zone ?? view.zone, bootstrap, hosts, registry, remote, catalog };

@@ -5,6 +5,7 @@
 // A host that follows only some services asks the cluster about a private address. Programs look up
 // public addresses all the time, so for those it uses what it has.
 
+import type { Occupant } from '../registry/catalog/address-index.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { dnsNamesOf } from '../registry/catalog/node-index.ts';
 import { instanceLabel, labelOfService } from '../registry/model/dns-label.ts';
@@ -27,8 +28,7 @@ export function reverseOwner(sources: Sources, name: Name): Owner | undefined {
   if (address === undefined || isEverywhere(address)) return undefined;
   const { zone, registry } = sources;
   const catalog = registry.list(ownNetworks.some((network) => isInNetwork(address, network)) ? { address } : 'routing');
-  const [occupant] = catalog?.at(address) ?? [];
-  if (catalog === undefined || occupant === undefined) return undefined;
+  if (catalog === undefined || occupantsOf(sources, catalog, address).length === 0) return undefined;
   // The result of a lookup never changes, so answers from it must not be cached.
   return owner(catalog === sources.catalog ? catalog : undefined, (type) => {
     if (type === RecordType.SOA) return bare([soaRecord(zone, name, catalog.revision, zone.ttlSeconds)], type);
@@ -61,10 +61,11 @@ export function isLoopback(address: Buffer): boolean {
 }
 
 /** Always the same name while the registry is unchanged, because logs and access rules use it. */
-function nameAt({ catalog: followed, registry, zone }: Sources, catalog: Catalog, address: Buffer): Name | undefined {
+function nameAt(sources: Sources, catalog: Catalog, address: Buffer): Name | undefined {
+  const { catalog: followed, registry, zone } = sources;
   const nodes: Name[] = [];
   const instances: Name[] = [];
-  for (const occupant of catalog.at(address)) {
+  for (const occupant of occupantsOf(sources, catalog, address)) {
     if (occupant.kind === 'node') {
       // A name may lead to another node, or be too long for this domain.
       const own = dnsNamesOf(occupant.node)
@@ -81,6 +82,12 @@ function nameAt({ catalog: followed, registry, zone }: Sources, catalog: Catalog
     }
   }
   return least(nodes) ?? least(instances);
+}
+
+function occupantsOf({ registry }: Sources, catalog: Catalog, address: Buffer): readonly Occupant[] {
+  return [...catalog.at(address)].filter((occupant) =>
+    occupant.kind === 'node' ? registry.seenNode(occupant.node) : registry.sees(occupant.member.instance),
+  );
 }
 
 function least(names: readonly Name[]): Name | undefined {

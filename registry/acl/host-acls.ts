@@ -75,12 +75,15 @@ export class HostAcls {
 
   /** Undefined if the secret is that of no token, or of one that has expired. Counts as a use. */
   holderOf(given: string | undefined, use: DefaultUse = 'default'): Holder | undefined {
-    const secret = given ?? this.secretFor(use) ?? '';
-    const holder = this.#holders.get(secret) ?? this.#lookUp(secret);
     const wallMs = this.#options.clock.wallMs();
-    if (holder === undefined || isExpired(holder.token, wallMs)) return undefined;
-    this.#reports.used(holder.token.id, wallMs);
+    const holder = this.#valid(given ?? this.secretFor(use), wallMs);
+    if (holder !== undefined) this.#reports.used(holder.token.id, wallMs);
     return holder;
+  }
+
+  /** The holder of a default token, without a use. */
+  peek(use: DefaultUse): Holder | undefined {
+    return this.#valid(this.secretFor(use), this.#options.clock.wallMs());
   }
 
   /** Reports that a need is not met; without one, that the secret is unknown. Returns whether that has an effect. */
@@ -104,6 +107,11 @@ export class HostAcls {
   async close(): Promise<void> {
     this.#reports.close();
     await this.rules.close();
+  }
+
+  #valid(secret: string | undefined, wallMs: number): Holder | undefined {
+    const holder = this.#holders.get(secret ?? '') ?? this.#lookUp(secret ?? '');
+    return holder === undefined || isExpired(holder.token, wallMs) ? undefined : holder;
   }
 
   #lookUp(secret: string): Holder | undefined {

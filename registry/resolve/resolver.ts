@@ -162,16 +162,18 @@ export class Resolver implements Versioned {
 
   /** For a process that runs for long. */
   start(): void {
-    const { clock, onChange } = this.#options;
-    const outdate = (): void => {
-      this.version++;
-      onChange();
-    };
+    const { clock } = this.#options;
     this.#timers = [
       clock.every(sweepMs, () => this.#placements.sweep(false)),
-      clock.every(cachedMsMax, outdate),
+      clock.every(cachedMsMax, () => this.outdate()),
       clock.every(idleMs, () => this.#placements.sweep(true)),
     ];
+  }
+
+  /** No cached answer may be used any more. */
+  outdate(): void {
+    this.version++;
+    this.#options.onChange();
   }
 
   /** Call this after each change of a datacenter. */

@@ -90,6 +90,7 @@ export const goals: Readonly<Record<string, Goals>> = {
     'change of health, a host to Consul, p99': { kind: 'within', figure: 250 },
     'instances written while idle': { kind: 'within', figure: 0 },
   },
+  acls: { 'with ACLs, as a multiple': { kind: 'within', figure: 1.1 } },
   memory: {
     '100000 keys: resident': atMost(1.2),
     '1000000 keys: resident': atMost(1.2),

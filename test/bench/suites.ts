@@ -1,6 +1,7 @@
 // All suites, in the order in which they run.
 
 import type { Suite } from './suite.ts';
+import { acls } from './suites/acls.ts';
 import { agent } from './suites/agent.ts';
 import { bridge } from './suites/bridge.ts';
 import { checkPerf } from './suites/check-perf.ts';
@@ -45,6 +46,7 @@ export const suites: readonly Suite[] = [
   sites,
   kubernetes,
   bridge,
+  acls,
   health,
   agent,
   memory,

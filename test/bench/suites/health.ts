@@ -19,6 +19,9 @@ const instancesEach = 3;
 const nodes = 37;
 const connections = 50;
 const queries = ['?passing', '?passing=1&stale=', '', '?passing=true&tag=v1', '?dc=dc1&passing=1'];
+
+export { queries as healthQueries, services as healthServices };
+
 /** The average size of the agent's answers, half of which are compressed. */
 const answerBytes = 2_400;
 
@@ -56,7 +59,7 @@ async function startAgent(run: Run): Promise<{ api: string; agentPid: number }> 
 }
 
 /** Registers the instances of other hosts, and then one after another again with another port. */
-async function registerAll({ cleanup }: Run, api: string): Promise<() => void> {
+export async function registerAll({ cleanup }: Run, api: string, token?: string): Promise<() => void> {
   const client = new PutClient(api, 1);
   cleanup.teardown(() => client.close());
   const instances = services * instancesEach;
@@ -66,7 +69,7 @@ async function registerAll({ cleanup }: Run, api: string): Promise<() => void> {
     const Service = { ID: `i${index}`, Service: `web${index % services}`, Port: 8_000 + count, Tags: ['v1'] };
     const Check = { CheckID: `service:i${index}`, Name: 'HTTP', ServiceID: Service.ID, Status: 'passing' };
     const entry = { Node: `host-${node}`, Address: `10.0.0.${1 + node}`, Service, Check, SkipNodeUpdate: true };
-    return client.put('/v1/catalog/register', JSON.stringify(entry));
+    return client.put(`/v1/catalog/register${token === undefined ? '' : `?token=${token}`}`, JSON.stringify(entry));
   };
   await each(0, instances, 1, register);
   await eventually('the last service is complete', async () => {

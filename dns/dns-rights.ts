@@ -1,0 +1,65 @@
+// What ACLs let DNS answer. A query has no token, so the host's token for DNS counts for all clients.
+// Answers are cached, so this also says when its rights have changed.
+
+import type { Clock, Timer } from '../common/runtime/clock.ts';
+import type { Holder, HostAcls } from '../registry/acl/host-acls.ts';
+import type { Need, Rights } from '../registry/acl/rights.ts';
+import { idOf, seesEverything } from '../registry/acl/sight.ts';
+
+/** Timers have 31 bits. */
+const waitMsMax = 86_400_000;
+
+/** The rights for one query. */
+export interface Limits {
+  readonly rights: Rights;
+  readonly isEnforced: boolean;
+  report(need: Need): void;
+}
+
+export class DnsRights {
+  readonly #acls: HostAcls;
+  readonly #clock: Clock;
+  readonly #onChange: () => void;
+  readonly #forget: () => void;
+  #state = '';
+  #expiry: Timer | undefined;
+
+  /** `onChange`: cached answers may be wrong now. */
+  constructor(acls: HostAcls, clock: Clock, onChange: () => void) {
+    this.#acls = acls;
+    this.#clock = clock;
+    this.#onChange = onChange;
+    this.#forget = acls.onChange(() => this.#review());
+    this.#review();
+  }
+
+  /** Undefined if nothing is hidden. `unknown`: the rules or the token are missing, so no answer is certain. */
+  current(): Limits | 'unknown' | undefined {
+    const acls = this.#acls;
+    const { knowledge, mode } = acls.rules;
+    if (mode === 'off') return undefined;
+    if (knowledge === 'missing') return 'unknown';
+    const holder = acls.holderOf(undefined, 'dns');
+    if (holder === undefined) return acls.deny(undefined, undefined, 'DNS') ? 'unknown' : undefined;
+    if (seesEverything(holder.rights)) return undefined;
+    return { rights: holder.rights, isEnforced: mode === 'enforce', report: (need) => acls.deny(holder, need, 'DNS') };
+  }
+
+  close(): void {
+    this.#forget();
+    this.#expiry?.cancel();
+  }
+
+  #review(): void {
+    const { knowledge, mode } = this.#acls.rules;
+    const holder: Holder | undefined = mode === 'off' ? undefined : this.#acls.peek('dns');
+    const sight = holder && (seesEverything(holder.rights) ? 'all' : idOf(holder.rights));
+    const state = mode === 'off' ? '' : `${mode} ${knowledge} ${sight}`;
+    const leftMs = holder?.token.expiresMs && holder.token.expiresMs - this.#clock.wallMs();
+    this.#expiry?.cancel();
+    this.#expiry = leftMs ? this.#clock.after(Math.min(leftMs + 1, waitMsMax), () => this.#review()) : undefined;
+    if (state === this.#state) return;
+    this.#state = state;
+    this.#onChange();
+  }
+}

@@ -1,0 +1,40 @@
+// What a token lets its holder see of instances, as a part of a question to the resolver. So failover and
+// zones count only the instances that the client may get. Pure.
+
+import { partOf } from '../catalog/selection.ts';
+import type { Instance } from '../model/instance.ts';
+import { shownNodeOf } from '../model/node.ts';
+import type { Selector } from '../resolve/selector.ts';
+import { type Need, type Rights, toRead } from './rights.ts';
+
+const ids = new WeakMap<Rights, number>();
+let lastId = 0;
+
+/** Equal only for the same rights. */
+export function idOf(rights: Rights): number {
+  if (!ids.has(rights)) ids.set(rights, ++lastId);
+  return ids.get(rights)!;
+}
+
+export function seesEverything(rights: Rights): boolean {
+  return rights.readsAllServices && rights.readsAllNodes;
+}
+
+/** What the rights lack to see the instance. */
+export function lackFor(rights: Rights, instance: Instance): Need | undefined {
+  const needs = [toRead('service', instance.service), toRead('node', shownNodeOf(instance))];
+  return needs.find((need) => !rights.decide(need).isAllowed);
+}
+
+export function seenWith(selector: Selector, rights: Rights): Selector {
+  if (seesEverything(rights)) return selector;
+  return {
+    ...selector,
+    key: `rights ${idOf(rights)} ${selector.key}`,
+    select(entry) {
+      const all = selector.select(entry);
+      const seen = [...all.members()].filter(({ instance }) => lackFor(rights, instance) === undefined);
+      return seen.length === all.size ? all : partOf(all, seen);
+    },
+  };
+}
