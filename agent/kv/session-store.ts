@@ -7,6 +7,7 @@ import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { newUuid } from '../../common/runtime/uuid.ts';
 import { countTree, type Reading, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
 import { put } from '../../registry/kv/txn-parts.ts';
 import { nodeSessionsPrefix, sessionKey, sessionLocksPrefix, sessionsPrefix } from '../../registry/model/kv-layout.ts';
@@ -49,7 +50,7 @@ export class SessionStore {
     if ((await countTree(service, ofNode)) >= nodeSessionsMax) {
       throw new TooManySessionsError(`the node ${settings.node} has ${nodeSessionsMax} sessions, the maximum`);
     }
-    const id = uuid(random);
+    const id = newUuid(random);
     const lease = await grantLease(service, leaseTtlMs(settings));
     const value = storedSession(settings);
     const success = [put(sessionKey(id), value, lease), put(ofNode + id, value, lease)];
@@ -103,12 +104,4 @@ function toSessions({ rows, revision }: Awaited<ReturnType<typeof readKeys>>): S
 
 function bytesOf(id: string): string {
   return Buffer.from(id).toString('latin1');
-}
-
-/** RFC 9562, version 4. */
-function uuid(random: Random): string {
-  const hex = [random.bits64(), random.bits64()].map((bits) => bits.toString(16).padStart(16, '0')).join('');
-  const variant = '89ab'[Number.parseInt(hex.slice(16, 17), 16) % 4];
-  const parts = [hex.slice(0, 8), hex.slice(8, 12), `4${hex.slice(13, 16)}`, `${variant}${hex.slice(17, 20)}`];
-  return [...parts, hex.slice(20, 32)].join('-');
 }
