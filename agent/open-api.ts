@@ -12,6 +12,7 @@ import { inTurns } from '../common/serve/pipelined-requests.ts';
 import type { Declaration } from '../common/serve/routes.ts';
 import { UnreadSockets } from '../common/wire/unread-output.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
+import { addAclRoutes } from './acl/acl-routes.ts';
 import type { Agent } from './agent.ts';
 import { agentDashboard, commandAccess } from './agent-dashboard.ts';
 import type { AgentSettings } from './agent-settings.ts';
@@ -52,7 +53,7 @@ export interface AgentApi {
 }
 
 export function openApi(parts: ApiParts): AgentApi {
-  const { agent, client, clock, datacenter, listeners, log, random, registry, values } = parts;
+  const { acls, agent, client, clock, datacenter, listeners, log, random, registry, values } = parts;
   const { node } = parts.identity;
   const access = openAccess(parts);
   const reviews = reviewReaders(access, parts);
@@ -64,7 +65,10 @@ export function openApi(parts: ApiParts): AgentApi {
   const ignored = new IgnoredFields(log);
   const routes = agentRequestListener({
     access,
-    acls: parts.acls,
+    acls,
+    addManagement(router) {
+      if (acls) addAclRoutes(router, { ...parts, acls, bodies, node, polls: agent.polls, service: client });
+    },
     bodies,
     clock,
     dashboard,

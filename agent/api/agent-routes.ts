@@ -38,7 +38,7 @@ import { addKvRoutes } from './kv-routes.ts';
 import type { LongPolls } from './long-polls.ts';
 import { answerNotOffered } from './not-offered.ts';
 import { answerOtherMethods } from './other-methods.ts';
-import { Refusal } from './refusal.ts';
+import { asRefusal, Refusal } from './refusal.ts';
 import { addRunRoutes } from './run-routes.ts';
 import { addServiceRoutes } from './service-routes.ts';
 import { addSessionRoutes, type SessionChecks } from './session-routes.ts';
@@ -104,6 +104,8 @@ export interface AgentRoutesOptions {
   readonly browsers: BrowserPolicy;
   readonly access: ApiAccess;
   readonly acls?: HostAcls | undefined;
+  /** Adds the routes that manage what the cluster stores for all hosts. */
+  readonly addManagement?: (router: Routes) => void;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -128,6 +130,7 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
   addStatusRoutes(router, options.cluster);
   const { polls } = options.control;
   addEmptyLists(router, polls);
+  options.addManagement?.(router);
   const forwarded = new Routes(apiGuards(access));
   if (upstream === undefined) {
     addKvRoutes(router, { ...options, polls });
@@ -149,7 +152,8 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
       refuseForwarded(context.req);
       await next();
       if (context.status === 404 && context.body == null && context.respond !== false) answerUnknownPath(context);
-    } catch (error) {
+    } catch (thrown) {
+      const error = asRefusal(thrown);
       if (!(error instanceof Refusal)) throw error;
       // RFC 9110 section 15.5.9: the server does not wait for the rest of the request.
       if (error.status === 408) context.set('Connection', 'close');
@@ -159,7 +163,7 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
   // Before all that would change an answer of Consul.
   if (upstream !== undefined) app.use(forwarded.middleware());
   app.use(compressAnswer);
-  app.use(answerNotOffered);
+  app.use((context, next) => answerNotOffered(context, next, access.hasAcls));
   app.use(answerOtherMethods);
   app.use(router.middleware());
   // Strangers do not learn which paths exist. A browser's preflight never has credentials.

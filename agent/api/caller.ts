@@ -6,6 +6,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { anonymousToken } from '../../registry/acl/acl-records.ts';
 import type { Holder, HostAcls } from '../../registry/acl/host-acls.ts';
 import { type Need, needText, type Rights, toRead } from '../../registry/acl/rights.ts';
+import { idOf, seesEverything } from '../../registry/acl/sight.ts';
 import { Refusal } from './refusal.ts';
 
 /** Clients look for this text. */
@@ -35,8 +36,6 @@ export interface View {
 }
 
 const wholeView: View = { sees: () => true, key: '', hasHidden: false };
-const rightsIds = new WeakMap<Rights, number>();
-let lastRightsId = 0;
 
 export class Caller {
   /** A route that decides by itself has done so. */
@@ -107,10 +106,9 @@ export class Caller {
       this.permit();
       return wholeView;
     }
-    if (!rightsIds.has(rights)) rightsIds.set(rights, ++lastRightsId);
     const isEnforced = acls.rules.mode === 'enforce';
     const view = {
-      key: rights.readsAllNodes && rights.readsAllServices ? '' : `${acls.rules.mode} ${rightsIds.get(rights)}`,
+      key: seesEverything(rights) ? '' : `${acls.rules.mode} ${idOf(rights)}`,
       hasHidden: false,
       sees(need: Need): boolean {
         if (rights.decide(need).isAllowed) return true;

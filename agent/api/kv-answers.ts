@@ -14,7 +14,7 @@ import type { AcceptedAge, Aged, StaleReads } from '../kv/stale-reads.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { formatExactJson } from './kv-shapes.ts';
 import { first, readQuery } from './read-query.ts';
-import { Refusal } from './refusal.ts';
+import { asRefusal, Refusal } from './refusal.ts';
 
 /** How long a client waits at most if it may have missed a change. */
 const unsureWaitMs = 1000;
@@ -129,7 +129,7 @@ export async function asked<T>(ask: () => Promise<T>): Promise<T> {
   try {
     return await ask();
   } catch (error) {
-    throw refusalFor(error);
+    throw refusalFor(asRefusal(error));
   }
 }
 

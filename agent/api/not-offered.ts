@@ -6,10 +6,15 @@ import type { Context, Next } from 'koa';
 import { answerText } from './text-answers.ts';
 
 const noMesh = 'Rollcall has no service mesh';
+const noLogin = 'Rollcall has no auth methods; create a token instead';
 const noGossip = 'agents do not join each other, they only need the cluster';
 
 /** What a path below `/v1/` begins with, and why there is nothing. */
 const reasons: ReadonlyMap<string, string> = new Map([
+  ['acl/auth-method', noLogin],
+  ['acl/binding-rule', noLogin],
+  ['acl/login', noLogin],
+  ['acl/logout', noLogin],
   ['agent/connect', noMesh],
   ['agent/join', noGossip],
   ['agent/leave', 'to stop an agent, send it SIGTERM, or SIGINT to remove its services as well'],
@@ -27,15 +32,15 @@ const reasons: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Clients look for exactly this text, and then do without ACLs. */
-const noAcls = 'ACL support disabled';
+export const noAcls = 'ACL support disabled';
 
 /** Runs around the routes, and replaces their answer to a path or method that they do not have. */
-export async function answerNotOffered(context: Context, next: Next): Promise<void> {
+export async function answerNotOffered(context: Context, next: Next, hasAcls: boolean): Promise<void> {
   await next();
   const { body, method, path, status } = context;
   if (method === 'OPTIONS' || !(status === 405 || (status === 404 && body == null))) return;
   const [, group = '', part = ''] = /^\/v1\/([^/]+)(?:\/([^/]+))?/.exec(path) ?? [];
-  if (group === 'acl' || (group === 'agent' && part === 'token')) {
+  if (!hasAcls && (group === 'acl' || (group === 'agent' && part === 'token'))) {
     answerText(context, 401, noAcls);
     return;
   }

@@ -1,5 +1,7 @@
 // An error response for the client: an HTTP status and one line of text, as in Consul.
 
+import { FieldProblem } from '../../common/consul/json-fields.ts';
+
 export class Refusal extends Error {
   override readonly name = 'Refusal';
   readonly status: number;
@@ -8,6 +10,11 @@ export class Refusal extends Error {
     super(message);
     this.status = status;
   }
+}
+
+/** Other errors stay as they are. */
+export function asRefusal(error: unknown): unknown {
+  return error instanceof FieldProblem ? new Refusal(400, `request body: ${error.message}`) : error;
 }
 
 /** Consul's words come first, because its clients look for them. */

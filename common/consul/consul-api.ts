@@ -4,6 +4,8 @@
 /** Our hosts send it with `status/leader`, so that nothing takes one of them for Consul. */
 export const rollcallHeader = 'X-Rollcall-Version';
 export const anonymousAccessor = '00000000-0000-0000-0000-000000000002';
+/** Stands for a secret that the reader does not get. */
+export const hiddenSecret = '<hidden>';
 const messageCharsMax = 300;
 
 export interface ConsulRequest {

@@ -1,7 +1,7 @@
 // The syntax of policies. compat/consul-acls.test.ts gives the same texts to Consul.
 
 import test from 'ava';
-import fc from 'fast-check';
+
 import { FileProblem } from '../../../common/files/file-problem.ts';
 import { managementPolicy, ruleText } from '../../../registry/acl/acl-records.ts';
 import { parseRules } from '../../../registry/acl/rule-text.ts';

@@ -1,0 +1,69 @@
+// Policies, roles and tokens as Consul's API shows them. Links to what no longer exists are left out.
+
+import { hash } from 'node:crypto';
+import { hiddenSecret } from '../../common/consul/consul-api.ts';
+import type { Links, Policy, Role, Token } from '../../registry/acl/acl-records.ts';
+import type { AclTable, Stored } from '../../registry/acl/acl-table.ts';
+
+export type Shape = Readonly<Record<string, unknown>>;
+
+export function policyShape(policy: Stored<Policy>): Shape {
+  const { datacenters, description, id, name, text } = policy;
+  const limit = orNothing(datacenters);
+  return { ID: id, Name: name, Description: description, Rules: text, Datacenters: limit, ...versionOf(policy) };
+}
+
+export function roleShape(role: Stored<Role>, table: AclTable): Shape {
+  return { ID: role.id, Name: role.name, Description: role.description, ...linksOf(role, table), ...versionOf(role) };
+}
+
+export function tokenShape(token: Stored<Token>, table: AclTable): Shape {
+  return {
+    AccessorID: token.id,
+    SecretID: hiddenSecret,
+    Description: token.description,
+    ...linksOf(token, table),
+    Roles: namesOf(token.roles.flatMap((id) => table.get('roles', id) ?? [])),
+    Local: token.isLocal,
+    ExpirationTime: token.expiresMs === undefined ? undefined : new Date(token.expiresMs).toISOString(),
+    CreateTime: new Date(token.createdMs).toISOString(),
+    ...versionOf(token),
+  };
+}
+
+/** What `?expanded` adds to a token. */
+export function expansionOf(token: Token, table: AclTable): Shape {
+  const roles = token.roles.flatMap((id) => table.get('roles', id) ?? []);
+  const policies = new Set([token, ...roles].flatMap((holder) => holder.policies));
+  return {
+    ExpandedPolicies: [...policies].flatMap((id) => table.get('policies', id) ?? []).map(policyShape),
+    ExpandedRoles: roles.map((role) => roleShape(role, table)),
+    AgentACLDefaultPolicy: 'deny',
+    AgentACLDownPolicy: 'extend-cache',
+  };
+}
+
+function linksOf({ nodeIdentities, policies, serviceIdentities }: Links, table: AclTable): Shape {
+  return {
+    Policies: namesOf(policies.flatMap((id) => table.get('policies', id) ?? [])),
+    ServiceIdentities: orNothing(
+      serviceIdentities.map(({ datacenters, name }) => ({ ServiceName: name, Datacenters: orNothing(datacenters) })),
+    ),
+    NodeIdentities: orNothing(
+      nodeIdentities.map(({ datacenter, name }) => ({ NodeName: name, Datacenter: datacenter })),
+    ),
+  };
+}
+
+function namesOf(records: readonly (Policy | Role)[]): readonly Shape[] | undefined {
+  return orNothing(records.map(({ id, name }) => ({ ID: id, Name: name })));
+}
+
+function orNothing<T>(list: readonly T[]): readonly T[] | undefined {
+  return list.length === 0 ? undefined : list;
+}
+
+function versionOf({ createRevision, id, modRevision }: Stored<{ readonly id: string }>): Shape {
+  const Hash = hash('sha256', `${id} ${modRevision}`, 'base64');
+  return { Hash, CreateIndex: createRevision, ModifyIndex: modRevision };
+}

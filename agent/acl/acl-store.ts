@@ -1,0 +1,84 @@
+// The ACLs for those who manage them through this host. It reads the host's own table, once that has
+// caught up with the cluster, so a change is in force here when its client gets the answer.
+
+import { isApiError } from '../../common/api/errors.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { withDeadline } from '../../common/runtime/at-most.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { aclModeKey, aclVersionKey } from '../../registry/acl/acl-records.ts';
+import type { AclTable } from '../../registry/acl/acl-table.ts';
+import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
+import type { FollowedAcls } from '../../registry/acl/followed-acls.ts';
+import { readKeys } from '../../registry/kv/kv-reads.ts';
+import { asked } from '../api/kv-answers.ts';
+import { Refusal } from '../api/refusal.ts';
+
+const catchUpMs = 5000;
+/** Each attempt that fails means that another host's change has succeeded. */
+const attemptsMax = 100;
+const waitingMax = 1000;
+
+export interface AclStoreOptions {
+  readonly rules: FollowedAcls;
+  readonly service: Service;
+  readonly clock: Clock;
+}
+
+/** Its methods reject with a Refusal. */
+export class AclStore {
+  readonly #options: AclStoreOptions;
+  /** Changes of one host take turns, or all but one would have to be repeated. */
+  #last: Promise<unknown> = Promise.resolve();
+  #waiting = 0;
+
+  constructor(options: AclStoreOptions) {
+    this.#options = options;
+  }
+
+  /** With every change that has been acknowledged. */
+  current(): Promise<AclTable> {
+    return asked(async () => {
+      const { rows } = await readKeys(this.#options.service, [aclModeKey, aclVersionKey]);
+      if (rows[0]?.key !== aclModeKey) throw new Error('it has lost its ACLs; see "rollcall acl status"');
+      return this.#reached(rows[1]?.modRevision ?? 0);
+    });
+  }
+
+  /** `decide` may run several times, and may throw a Refusal. Resolves with a table that has the changes. */
+  change(decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {
+    if (this.#waiting >= waitingMax) throw new Refusal(429, `${waitingMax} changes of ACLs are already waiting`);
+    this.#waiting++;
+    const changed = this.#last.then(() => asked(() => this.#change(decide)));
+    this.#last = changed.catch(() => {}).then(() => this.#waiting--);
+    return changed;
+  }
+
+  async #change(decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const table = await this.current();
+      const changes = decide(table);
+      if (changes.length === 0) return table;
+      const revision = await writeAcls(this.#options.service, { after: table.revision, changes }).catch(refuse);
+      if (revision !== undefined) return this.#reached(revision);
+    }
+    throw new Refusal(429, 'the ACLs are being changed by others; try again');
+  }
+
+  async #reached(revision: number): Promise<AclTable> {
+    const { clock, rules } = this.#options;
+    let forget = (): void => {};
+    const reached = new Promise<void>((resolve) => {
+      const look = (): void => void (rules.table.revision >= revision && resolve());
+      forget = rules.onChange(look);
+      look();
+    });
+    await withDeadline(clock, catchUpMs, reached).finally(forget);
+    return rules.table;
+  }
+}
+
+function refuse(error: unknown): never {
+  if (!isApiError(error, 'permissionDenied')) throw error;
+  const advice = 'ask a host that has got the right with --acl';
+  throw new Refusal(403, `Permission denied: this host's user may not change ACLs; ${advice}`);
+}
