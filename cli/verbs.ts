@@ -1,5 +1,11 @@
 // The table of client verbs: dispatch and help are loops over it.
 
+import { aclBootstrap } from './acl/bootstrap.ts';
+import { aclExplain } from './acl/explain.ts';
+import { aclImport } from './acl/import.ts';
+import { aclDisable, aclEnable } from './acl/mode.ts';
+import { aclStatus } from './acl/status.ts';
+import { aclTokens } from './acl/tokens.ts';
 import { corednsAdd, corednsRemove } from './coredns/coredns.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
@@ -73,6 +79,13 @@ export const registryVerbs: readonly Verb[] = [
   datacenterAdd,
   datacenterList,
   datacenterRemove,
+  aclImport,
+  aclBootstrap,
+  aclEnable,
+  aclDisable,
+  aclStatus,
+  aclTokens,
+  aclExplain,
   explain,
   doctor,
 ];
@@ -155,6 +168,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   service: 'registers, lists and resolves services',
   node: 'lists the nodes, and drains them',
   datacenter: 'the other datacenters that this cluster knows',
+  acl: "Consul's ACLs: imports, enables and explains them",
   lease: 'grants, renews and revokes leases',
   endpoint: 'health, status and hashes of endpoints',
   member: 'members of the cluster',

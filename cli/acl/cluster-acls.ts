@@ -1,0 +1,46 @@
+// How the `acl` verbs read and change the ACLs of the cluster, and print what they have done.
+
+import { readAcls } from '../../registry/acl/acl-reads.ts';
+import type { AclTable } from '../../registry/acl/acl-table.ts';
+import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
+import { ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { unsupported } from '../printers/printer.ts';
+import { usageError } from '../service/arguments.ts';
+import type { Session } from '../session.ts';
+
+const attemptsMax = 5;
+
+export interface Plan {
+  /** Each is one transaction. */
+  readonly batches: readonly (readonly AclChange[])[];
+}
+
+export function readTable(session: Session): Promise<AclTable> {
+  return orExit(readAcls(session.client));
+}
+
+/** Plans again when another client changes the ACLs meanwhile. Resolves with the last plan. */
+export async function changeAcls<P extends Plan>(session: Session, planFor: (table: AclTable) => P): Promise<P> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const table = await readTable(session);
+    const plan = planFor(table);
+    let after: number | undefined = table.revision;
+    for (const changes of plan.batches) {
+      after = await orExit(writeAcls(session.client, { after, changes }));
+      if (after === undefined) break;
+    }
+    if (after !== undefined) return plan;
+  }
+  throw new ExitError(exitCodes.error, 'other clients keep changing the ACLs; run this again');
+}
+
+/** Comes before any change, so that a new secret is not lost to a format that cannot be printed. */
+export function checkUsage(session: Session, args: readonly string[]): void {
+  // An argument is not quoted, because it may be a secret.
+  if (args.length > 0) throw usageError('this command takes only flags');
+  if (session.printer.format === 'fields') unsupported('fields')();
+}
+
+export function printOutcome({ out, printer }: Session, text: string, json: unknown): void {
+  out.write(`${printer.format === 'json' ? JSON.stringify(json) : text}\n`);
+}

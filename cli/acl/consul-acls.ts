@@ -1,0 +1,117 @@
+// Reads all ACLs of a Consul, or rejects: an import removes what this read lacks. The policies and roles
+// are those of one moment, and each token is one that existed together with them.
+
+import { anonymousAccessor, type ConsulApi, ConsulError, verifyConsul } from '../../common/consul/consul-api.ts';
+import { managementPolicy } from '../../registry/acl/acl-records.ts';
+
+const attemptsMax = 3;
+const readsAtOnce = 16;
+const needsWrite = 'the token may not read the secrets of tokens; it needs acl = "write"';
+
+type List<T> = readonly T[] | null;
+
+export interface ConsulPolicy {
+  readonly ID: string;
+  readonly Name: string;
+  readonly Description?: string;
+  /** Not in a list. */
+  readonly Rules?: string;
+  readonly Datacenters?: List<string>;
+}
+
+export interface ConsulLinks {
+  readonly Policies?: List<{ readonly ID: string }>;
+  readonly ServiceIdentities?: List<{ readonly ServiceName: string; readonly Datacenters?: List<string> }>;
+  readonly NodeIdentities?: List<{ readonly NodeName: string; readonly Datacenter: string }>;
+  /** From Consul 1.17 on. */
+  readonly TemplatedPolicies?: List<unknown>;
+}
+
+export interface ConsulRole extends ConsulLinks {
+  readonly ID: string;
+  readonly Name: string;
+  readonly Description?: string;
+}
+
+export interface ConsulToken extends ConsulLinks {
+  /** Empty for a legacy token that Consul has not upgraded yet. */
+  readonly AccessorID: string;
+  /** Not in the lists of older Consuls. */
+  readonly SecretID?: string;
+  readonly Description?: string;
+  readonly Roles?: List<{ readonly ID: string }>;
+  readonly Local?: boolean;
+  readonly CreateTime?: string;
+  readonly ExpirationTime?: string | null;
+  /** A token from before 1.4 has its own rules. A list has only `Legacy`. */
+  readonly Rules?: string;
+  readonly Legacy?: boolean;
+}
+
+export interface ConsulAcls {
+  readonly policies: readonly ConsulPolicy[];
+  readonly roles: readonly ConsulRole[];
+  readonly tokens: readonly ConsulToken[];
+  readonly authMethods: readonly { readonly Name: string }[];
+  readonly bindingRules: readonly { readonly ID: string; readonly AuthMethod: string }[];
+}
+
+export async function readConsulAcls(consul: ConsulApi): Promise<ConsulAcls> {
+  if (!(await verifyConsul(consul)).hasAcls) throw new Error('its ACLs are off');
+  const readShared = () => Promise.all([list<ConsulPolicy>(consul, 'policies'), list<ConsulRole>(consul, 'roles')]);
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const before = await readShared();
+    const [listed, roles] = before;
+    const tokens = await readTokens(consul);
+    const policies = await readEach(listed, ({ ID }) => one<ConsulPolicy>(consul, 'policy', ID));
+    // The lists have the index of each record. This read also fails if our own token has gone meanwhile,
+    // which Consul reports like a record that has gone.
+    if (JSON.stringify(await readShared()) !== JSON.stringify(before) || policies.length < listed.length) continue;
+    if (!policies.some(({ ID }) => ID === managementPolicy.id)) throw new Error('it lists no management policy');
+    if (!tokens.some(({ AccessorID }) => AccessorID === anonymousAccessor))
+      throw new Error('it lists no anonymous token');
+    const authMethods: ConsulAcls['authMethods'] = await list(consul, 'auth-methods');
+    return { policies, roles, tokens, authMethods, bindingRules: await list(consul, 'binding-rules') };
+  }
+  throw new Error('its policies or roles keep changing');
+}
+
+async function readTokens(consul: ConsulApi): Promise<readonly ConsulToken[]> {
+  return readEach(await list<ConsulToken>(consul, 'tokens'), async (listed) => {
+    const isComplete = listed.SecretID !== undefined || listed.AccessorID === '';
+    const token = isComplete ? listed : await one<ConsulToken>(consul, 'token', listed.AccessorID);
+    if (token?.SecretID === '<hidden>') throw new Error(needsWrite);
+    return token;
+  });
+}
+
+async function list<T>(consul: ConsulApi, name: string): Promise<readonly T[]> {
+  const { isFiltered, value } = await consul.request({ path: `acl/${name}?consistent` }).catch((error: unknown) => {
+    if (error instanceof ConsulError && error.status === 403) throw new Error(`${needsWrite}: ${error.message}`);
+    throw error;
+  });
+  if (isFiltered) throw new Error(needsWrite);
+  if (!Array.isArray(value)) throw new Error(`the answer is not a list of ${name}`);
+  return value as readonly T[];
+}
+
+/** Undefined if it was deleted, or has expired, since it was listed. */
+async function one<T>(consul: ConsulApi, kind: string, id: string): Promise<T | undefined> {
+  try {
+    const { value } = await consul.request({ path: `acl/${kind}/${encodeURIComponent(id)}` });
+    if (typeof value !== 'object' || value === null) throw new Error(`the answer is not a ${kind}`);
+    return value as T;
+  } catch (error) {
+    if (error instanceof ConsulError && error.status < 500 && error.message.includes('ACL not found')) return undefined;
+    throw error;
+  }
+}
+
+async function readEach<T>(listed: readonly T[], read: (item: T) => Promise<T | undefined>): Promise<readonly T[]> {
+  const all: T[] = [];
+  for (let start = 0; start < listed.length; start += readsAtOnce) {
+    const part = await Promise.all(listed.slice(start, start + readsAtOnce).map(read));
+    all.push(...part.filter((item) => item !== undefined));
+  }
+  return all;
+}

@@ -1,0 +1,65 @@
+// `acl explain`: names the rule that decides whether a token may do something. The decision is that of the
+// hosts (registry/acl/rights.ts), on the ACLs that the cluster has now.
+
+import { readTokenFile } from '../../common/consul/consul-options.ts';
+import { printableLine } from '../../common/printable-text.ts';
+import { anonymousToken, digestOf, ruleText, type Token } from '../../registry/acl/acl-records.ts';
+import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
+import { type Decision, needText } from '../../registry/acl/rights.ts';
+import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
+import { exitCodes } from '../exit-error.ts';
+import { usageError } from '../service/arguments.ts';
+import { ownDatacenter } from '../sites/routing-read.ts';
+import { defineVerb, textFlag } from '../verb.ts';
+import { checkUsage, printOutcome, readTable } from './cluster-acls.ts';
+import { modeTexts } from './mode.ts';
+import { questionOf } from './question.ts';
+import { linkedIds, tokenText } from './token-links.ts';
+
+const noDecision: Decision = { isAllowed: false, rule: undefined };
+
+export const aclExplain = defineVerb({
+  name: 'acl explain',
+  usage: '[--accessor ID | --token-file FILE] KIND read|write [NAME] | METHOD PATH',
+  summary: 'names the rule that allows or denies something',
+  details:
+    'Ask for a need, such as "key write shop/x", or for a request, such as "PUT /v1/kv/shop/x". Without a token,\n' +
+    "it answers for the anonymous one, not for a host's default token. It exits with 1 if the rules deny it.",
+  options: {
+    accessor: textFlag('', 'ID', 'accessor of the token'),
+    'token-file': textFlag('', 'FILE', 'file whose first line is the secret of the token'),
+  },
+  async run({ args, session, values: { accessor, tokenFile } }) {
+    checkUsage(session, []);
+    if (accessor !== '' && tokenFile !== '') throw usageError('--accessor and --token-file cannot be used together');
+    const { need, note } = questionOf(args);
+    const secret = readTokenFile('--token-file', tokenFile);
+    const [table, datacenter = defaultDatacenter] = await Promise.all([readTable(session), ownDatacenter(session)]);
+    const token =
+      secret === undefined ? table.get('tokens', accessor || anonymousToken.id) : table.tokenWith(digestOf(secret));
+    const flaw = token === undefined ? 'the cluster has no such token' : flawOf(table, token, session.clock.wallMs());
+    const { isAllowed, rule } = token && !flaw ? table.rightsOf(token, datacenter).decide(need) : noDecision;
+    const reason =
+      rule === undefined
+        ? (flaw ?? `no rule applies in datacenter ${datacenter}`)
+        : `${rule.from}${rule.line === undefined ? '' : `, line ${rule.line}`}: ${ruleText(rule)}`;
+    const mode = table.mode ?? 'off';
+    const lines = [
+      `${isAllowed ? 'allowed' : 'denied'}: ${needText(need)}${token === undefined ? '' : ` for ${tokenText(token)}`}`,
+      reason,
+      ...(note === undefined ? [] : [note]),
+      ...(mode === 'enforce' || isAllowed ? [] : [`${modeTexts[mode]}, so hosts still allow it`]),
+    ];
+    const json = { isAllowed, accessor: token?.id ?? null, need, rule: rule ?? null, reason, note, datacenter, mode };
+    printOutcome(session, lines.map(printableLine).join('\n  '), json);
+    return isAllowed ? 0 : exitCodes.error;
+  },
+});
+
+/** Why the token has no rights, whatever its rules say. */
+function flawOf(table: AclTable, token: Token, wallMs: number): string | undefined {
+  if (isExpired(token, wallMs)) return 'the token has expired';
+  const unreadable = [...table.unreadable('policies'), ...table.unreadable('roles')];
+  const lost = linkedIds(token, (id) => table.get('roles', id)).find((id) => unreadable.includes(id));
+  return lost && `the token has no rights, because its policy or role ${lost} cannot be read`;
+}

@@ -1,0 +1,109 @@
+// Orders the writes of an import, so that after each batch an imported token has its old rights, its new
+// ones, or none. A mix could allow more than both: think of a `deny` that moves to another policy. Pure.
+//
+// 1. Tokens go. 2. New policies and roles come. 3. Policies and roles change. 4. Tokens come or change.
+// 5. Policies and roles go.
+//
+// A token that depends on several changes is part of step 3, if that fits into one batch. Otherwise, it has
+// no links from before step 3 until step 4.
+
+import { isDeepStrictEqual } from 'node:util';
+import { type AclList, aclLists, type Token } from '../../registry/acl/acl-records.ts';
+import type { AclTable } from '../../registry/acl/acl-table.ts';
+import type { AclChange } from '../../registry/acl/acl-writes.ts';
+import type { Plan } from './cluster-acls.ts';
+import { importBytesMax, type Wanted } from './import-records.ts';
+import { linkedIds, withoutLinks } from './token-links.ts';
+
+/** That of `writeAcls`. */
+const changesMax = 60;
+
+type Put = Extract<AclChange, { readonly put: unknown }>;
+type Counts = Readonly<Record<'added' | 'changed' | 'removed' | 'unchanged', number>>;
+
+export interface ImportPlan extends Plan {
+  readonly counts: Readonly<Record<AclList, Counts>>;
+}
+
+interface Difference {
+  readonly added: readonly Put[];
+  readonly changed: readonly Put[];
+  readonly removed: readonly AclChange[];
+  readonly counts: Counts;
+}
+
+export function planImport(wanted: Wanted, table: AclTable): ImportPlan {
+  const [policies, roles, tokens] = aclLists.map((list) => differenceIn(list, wanted, table)) as [
+    Difference,
+    Difference,
+    Difference,
+  ];
+  const shared = [...policies.changed, ...roles.changed];
+  const changedIds = new Set([...shared, ...tokens.changed].map(({ put }) => put.id));
+  const entangled = [...wanted.tokens.values()].filter((token) => {
+    const old = table.get('tokens', token.id);
+    if (old === undefined) return false;
+    const before = linkedIds(old, (id) => table.get('roles', id));
+    const after = linkedIds(token, (id) => wanted.roles.get(id));
+    return new Set([token.id, ...before, ...after].filter((id) => changedIds.has(id))).size > 1;
+  });
+  const entangledIds = new Set(entangled.map(({ id }) => id));
+  const together = batchesOf([...shared, ...tokens.changed.filter(({ put }) => entangledIds.has(put.id))]);
+  const switched =
+    together.length <= 1
+      ? together
+      : [entangled.map(withoutLinks).map(putOf), shared, entangled.map(putOf)].flatMap(batchesOf);
+  const others = [...tokens.changed.filter(({ put }) => !entangledIds.has(put.id)), ...tokens.added];
+  return {
+    batches: [
+      ...batchesOf([...tokens.removed, ...policies.added, ...roles.added]),
+      ...switched,
+      ...batchesOf([...others, ...roles.removed, ...policies.removed]),
+    ],
+    counts: { policies: policies.counts, roles: roles.counts, tokens: tokens.counts },
+  };
+}
+
+function putOf(token: Token): Put {
+  return { list: 'tokens', put: token };
+}
+
+function differenceIn(list: AclList, wanted: Wanted, table: AclTable): Difference {
+  const unreadable = new Set(table.unreadable(list));
+  const added: Put[] = [];
+  const changed: Put[] = [];
+  for (const record of wanted[list].values()) {
+    const stored = table.get(list, record.id);
+    if (stored !== undefined && isDeepStrictEqual(contentOf(stored), contentOf(record))) continue;
+    (stored !== undefined || unreadable.has(record.id) ? changed : added).push({ list, put: record } as Put);
+  }
+  const removed = table
+    .all(list)
+    .flatMap(({ id, isImported }) => (isImported && !wanted[list].has(id) ? { list, remove: id } : []));
+  const unchanged = wanted[list].size - added.length - changed.length;
+  return {
+    added,
+    changed,
+    removed,
+    counts: { added: added.length, changed: changed.length, removed: removed.length, unchanged },
+  };
+}
+
+/** As it is stored. */
+function contentOf(record: object): unknown {
+  return JSON.parse(JSON.stringify({ ...record, createRevision: undefined, modRevision: undefined }));
+}
+
+function batchesOf(changes: readonly AclChange[]): readonly (readonly AclChange[])[] {
+  const batches: AclChange[][] = [];
+  let bytes = 0;
+  for (const change of changes) {
+    const size = Buffer.byteLength(JSON.stringify(change));
+    const last = batches.at(-1);
+    const fits = last !== undefined && last.length < changesMax && bytes + size <= importBytesMax;
+    if (fits) last.push(change);
+    else batches.push([change]);
+    bytes = fits ? bytes + size : size;
+  }
+  return batches;
+}

@@ -1,0 +1,56 @@
+// `acl enable` and `acl disable`: whether hosts enforce the ACLs.
+
+import type { AclMode } from '../../registry/acl/acl-records.ts';
+import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, flag, noOptions } from '../verb.ts';
+import { changeAcls, checkUsage, printOutcome } from './cluster-acls.ts';
+import { hasLinks } from './token-links.ts';
+
+export const modeTexts: Readonly<Record<AclMode, string>> = {
+  off: 'ACLs are off',
+  'log-only': 'ACLs are logged, and not enforced',
+  enforce: 'ACLs are enforced',
+};
+
+export const aclEnable = defineVerb({
+  name: 'acl enable',
+  usage: '[--log-only] [--force]',
+  summary: 'makes all hosts deny what no rule allows',
+  options: {
+    'log-only': flag('hosts deny nothing, and report what they would deny; see "rollcall acl status"'),
+    force: flag('enforces the ACLs even if no token has any rights'),
+  },
+  async run({ args, session, values: { force, logOnly } }) {
+    checkUsage(session, args);
+    await setMode(session, logOnly ? 'log-only' : 'enforce', (table) => {
+      const wallMs = session.clock.wallMs();
+      if (logOnly || force || table.all('tokens').some((token) => hasLinks(token) && !isExpired(token, wallMs))) return;
+      const advice = 'run "rollcall acl import" or "rollcall acl bootstrap" first, or add --force';
+      throw new ExitError(exitCodes.error, `no token has any rights, so every request would be denied; ${advice}`);
+    });
+    return 0;
+  },
+});
+
+export const aclDisable = defineVerb({
+  name: 'acl disable',
+  usage: '',
+  summary: 'turns ACLs off, and keeps the policies and tokens',
+  options: noOptions,
+  async run({ args, session }) {
+    checkUsage(session, args);
+    await setMode(session, 'off');
+    return 0;
+  },
+});
+
+/** Also `off` is stored: without a mode, hosts assume that the cluster has lost its ACLs. */
+async function setMode(session: Session, mode: AclMode, check?: (table: AclTable) => void): Promise<void> {
+  await changeAcls(session, (table) => {
+    check?.(table);
+    return { batches: [[{ mode }]] };
+  });
+  printOutcome(session, modeTexts[mode], { mode });
+}

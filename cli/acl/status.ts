@@ -1,0 +1,75 @@
+// `acl status`: the mode, how many records there are, and what the hosts have denied lately.
+
+import { printableLine } from '../../common/printable-text.ts';
+import { aclKey, aclLists } from '../../registry/acl/acl-records.ts';
+import type { AclTable } from '../../registry/acl/acl-table.ts';
+import { type Denial, denialsPrefix, parseDenials } from '../../registry/acl/acl-use.ts';
+import { timeText } from '../format/wall-time.ts';
+import { columns } from '../service/columns.ts';
+import { readRows } from '../service/registry-read.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, noOptions } from '../verb.ts';
+import { checkUsage, printOutcome, readTable } from './cluster-acls.ts';
+import { modeTexts } from './mode.ts';
+
+const shownDenialsMax = 50;
+
+interface HostDenial extends Denial {
+  readonly node: string;
+}
+
+export const aclStatus = defineVerb({
+  name: 'acl status',
+  usage: '',
+  summary: 'shows whether ACLs are enforced, and the latest denials of all hosts',
+  details: 'A host reports a new kind of denial within seconds, and its count once a minute.',
+  options: noOptions,
+  async run({ args, session }) {
+    checkUsage(session, args);
+    const [table, denials] = await Promise.all([readTable(session), readDenials(session)]);
+    const mode = table.mode ?? 'off';
+    const counts = Object.fromEntries(aclLists.map((list) => [list, table.all(list).length]));
+    const unreadable = aclLists.flatMap((list) => table.unreadable(list).map((id) => aclKey(list, id)));
+    const lines = [
+      modeTexts[mode],
+      aclLists.map((list) => `${list}: ${counts[list]}`).join(', '),
+      ...unreadable.map((key) => `unreadable, so the tokens that depend on it have no rights: ${printableLine(key)}`),
+      denialsText(table, denials),
+    ];
+    printOutcome(session, lines.join('\n'), { mode, ...counts, unreadable, denials });
+    return 0;
+  },
+});
+
+/** The latest first. */
+async function readDenials(session: Session): Promise<readonly HostDenial[]> {
+  const { rows } = await readRows(session, denialsPrefix);
+  return rows
+    .flatMap(({ key, value }) => {
+      const node = key
+        .toString()
+        .slice(denialsPrefix.length)
+        .replace(/~[^~]*$/, '');
+      return parseDenials(value).map((denial) => ({ node, ...denial }));
+    })
+    .sort((a, b) => b.lastMs - a.lastMs);
+}
+
+function denialsText(table: AclTable, denials: readonly HostDenial[]): string {
+  if (denials.length === 0) return 'no host has reported a denial';
+  const rows = denials
+    .slice(0, shownDenialsMax)
+    .map(({ count, lastMs, need, node, token, via, wasEnforced }) => [
+      timeText(lastMs),
+      node,
+      wasEnforced ? 'denied' : 'logged',
+      String(count),
+      token || 'unknown',
+      table.get('tokens', token)?.description || '-',
+      need,
+      via,
+    ]);
+  const text = columns(['LAST', 'NODE', 'OUTCOME', 'COUNT', 'TOKEN', 'DESCRIPTION', 'LACKS', 'VIA'], rows).trimEnd();
+  const more = denials.length - rows.length;
+  return `\n${text}${more === 0 ? '' : `\nand ${more} older ones, which -w json lists`}`;
+}

@@ -1,0 +1,32 @@
+// What a token or a role links to: whether to anything, and in words. Pure.
+
+import type { Role, Token } from '../../registry/acl/acl-records.ts';
+import type { AclTable } from '../../registry/acl/acl-table.ts';
+
+export function hasLinks({ nodeIdentities, policies, roles, serviceIdentities }: Token): boolean {
+  return [policies, roles, serviceIdentities, nodeIdentities].some(({ length }) => length > 0);
+}
+
+export function withoutLinks(token: Token): Token {
+  return { ...token, policies: [], roles: [], serviceIdentities: [], nodeIdentities: [] };
+}
+
+/** The ids of its roles and policies, and of the policies of these roles. */
+export function linkedIds(holder: Token | Role, roleWith: (id: string) => Role | undefined): readonly string[] {
+  const roles = 'roles' in holder ? holder.roles : [];
+  return [...holder.policies, ...roles, ...roles.flatMap((id) => roleWith(id)?.policies ?? [])];
+}
+
+export function linkNames(table: AclTable, token: Token) {
+  return {
+    policies: token.policies.flatMap((id) => table.get('policies', id)?.name ?? []),
+    roles: token.roles.flatMap((id) => table.get('roles', id)?.name ?? []),
+    serviceIdentities: token.serviceIdentities.map(({ name }) => name),
+    nodeIdentities: token.nodeIdentities.map(({ name }) => name),
+  };
+}
+
+/** `token 5f42… ("shop")` */
+export function tokenText({ description, id }: Pick<Token, 'id' | 'description'>): string {
+  return `token ${id || 'without an accessor'}${description === '' ? '' : ` (${JSON.stringify(description)})`}`;
+}
