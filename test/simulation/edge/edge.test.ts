@@ -7,6 +7,7 @@ import { edgeMutations } from './mutations.ts';
 import { simulateEdge } from './simulation.ts';
 
 const seedsMax = 60;
+const failoverSeeds = { min: 2, max: 10 } as const;
 
 test.serial('agents and readers keep their promises under faults', async (t) => {
   const outcomes = [];
@@ -17,8 +18,11 @@ test.serial('agents and readers keep their promises under faults', async (t) => 
 
 test.serial('a host fails over between two sites, and back, under faults', async (t) => {
   let failovers = 0;
-  for (const seed of [1, 2]) failovers += (await simulateEdge(seed, undefined, 2)).failovers;
-  t.true(failovers > 0);
+  // Any additional call of a host shifts the random numbers, and about one run in four has no failover.
+  for (let seed = 1; seed <= failoverSeeds.min || (failovers === 0 && seed <= failoverSeeds.max); seed++) {
+    failovers += (await simulateEdge(seed, undefined, 2)).failovers;
+  }
+  t.true(failovers > 0, `no failover in ${failoverSeeds.max} seeds`);
 });
 
 test.serial('the same seed gives the same run', async (t) => {
