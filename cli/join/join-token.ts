@@ -40,14 +40,17 @@ export const joinTokenCreate = defineVerb({
       help: 'services that its hosts may register; * stands for any text',
     },
     kv: flag("let its hosts use Consul's key-value store, with its locks and sessions"),
+    acl: flag('let its hosts change the ACLs'),
+    queries: flag('let its hosts, or its sync, change prepared queries'),
     ttl: { kind: 'duration', default: '24h', section: 'Flags', help: 'how long the token is valid; 0 means for good' },
     uses: { ...integerFlag('how many machines may join with it; 0 means any number'), min: 0, max: 1_000 },
   },
-  async run({ args, given, session, values: { core, kv, services = ['*'], sync: name, ttl, uses } }) {
+  async run({ args, given, session, values: { acl, core, kv, queries, services = ['*'], sync: name, ttl, uses } }) {
     if (args.length > 0) throw badArgs('join-token create takes no arguments');
     if (ttl < 0) throw badArgs('--ttl: must not be negative');
     const sync = given.has('sync') ? syncNameOf(name) : undefined;
     if (sync !== undefined && (core || kv)) throw badArgs('--sync: does not go with --core or --kv');
+    if (sync !== undefined && acl) throw badArgs('--acl: a sync may not change the ACLs');
     const patterns = patternsOf(services);
     const authority = await readAuthority(session);
     const endpoints = await joinedEndpoints(session);
@@ -59,6 +62,8 @@ export const joinTokenCreate = defineVerb({
       digest: secretDigest(secret),
       services: patterns,
       kv,
+      acl,
+      queries,
       createdMs: nowMs,
       ...(ttl === 0 ? {} : { expiresMs: nowMs + ttl }),
       ...(uses === 0 ? {} : { usesMax: uses }),
@@ -96,12 +101,14 @@ export const joinTokenList = defineVerb({
           usesLeft: usesMax && usesMax - usedBy.length,
           hosts: hosts.get(id) ?? 0,
           kv,
+          acl: token.acl === true,
+          queries: token.queries === true,
           services,
         };
       });
     printService(session, {
-      header: ['ID', 'KIND', 'STATE', 'EXPIRES', 'USES-LEFT', 'HOSTS', 'KV', 'SERVICES'],
-      rows: tokens.map(({ id, kind, state, expires, usesLeft, hosts: count, kv, services }) => [
+      header: ['ID', 'KIND', 'STATE', 'EXPIRES', 'USES-LEFT', 'HOSTS', 'KV', 'SERVICES', 'ACL', 'QUERIES'],
+      rows: tokens.map(({ id, kind, state, expires, usesLeft, hosts: count, kv, services, acl, queries }) => [
         id,
         kind,
         state,
@@ -110,6 +117,8 @@ export const joinTokenList = defineVerb({
         String(count),
         kv ? 'yes' : 'no',
         services.join() || '-',
+        acl ? 'yes' : 'no',
+        queries ? 'yes' : 'no',
       ]),
       json: tokens,
     });

@@ -14,7 +14,9 @@ import {
   sharedAccess,
 } from '../../registry/access/wanted-access.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
+import type { SharedRights } from '../../registry/model/join-records.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';
+import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { carryOut, existingAccess, passwordFile } from '../access/cluster-access.ts';
 import { registeredAgents } from '../access/registered-agents.ts';
 import { badArgs } from '../exit-error.ts';
@@ -33,7 +35,8 @@ export const authSetup = defineVerb({
     'extends the role of one host. It never takes rights away, and it can be repeated.\n' +
     '"rollcall host" uses the user of its agent, which may not become the keeper of the registry. So a cluster of\n' +
     'only hosts needs --keeper for a few of them. Choose well-guarded ones: the keeper can answer for any service.\n' +
-    "Consul's key-value store is one for all hosts, so agents may use it only with --kv.",
+    "Consul's key-value store is one for all hosts, so agents may use it only with --kv.\n" +
+    'Every agent reads the ACLs and the prepared queries. It may change them only with --acl and --queries.',
   options: {
     agent: { ...names, help: 'only these agents, by the names of their nodes' },
     services: { ...names, help: 'what the agents of --agent may register, besides their present services' },
@@ -43,6 +46,8 @@ export const authSetup = defineVerb({
     },
     keeper: { ...names, help: 'let these hosts become the keeper of the registry, by the names of their nodes' },
     kv: flag("let the agents use Consul's key-value store, with its locks and sessions"),
+    acl: flag('let the agents of --agent change the ACLs'),
+    queries: flag('let the agents or syncs of --agent change prepared queries'),
     dir: textFlag('credentials', 'DIR', 'directory for the passwords of new users, one file for each'),
     'dry-run': flag('only print what would be done'),
   },
@@ -80,12 +85,11 @@ Next:
 3. Turn it on: rollcall auth enable
 `;
 
-interface Chosen {
+interface Chosen extends SharedRights {
   readonly agent: readonly string[];
   readonly services: readonly string[];
   readonly externalNodes: readonly string[];
   readonly keeper: readonly string[];
-  readonly kv: boolean;
 }
 
 interface Plan {
@@ -94,15 +98,24 @@ interface Plan {
   readonly lacksKeeper: boolean;
 }
 
-async function planFor(session: Session, { agent, externalNodes, keeper, kv, services }: Chosen): Promise<Plan> {
+function check({ acl, agent, externalNodes, keeper, queries, services }: Chosen): void {
   if (agent.length === 0 && services.length > 0) throw badArgs('--services needs --agent');
   if (agent.length === 0 && externalNodes.length > 0) throw badArgs('--external-nodes needs --agent');
+  if (agent.length === 0 && acl) throw badArgs('--acl needs --agent');
+  if (agent.length === 0 && queries) throw badArgs('--queries needs --agent');
+  if (acl && agent.some(isSyncNode)) throw badArgs('--acl: a sync may not change the ACLs');
   const named = { '--agent': agent, '--external-nodes': externalNodes, '--keeper': keeper };
   for (const [option, nodes] of Object.entries(named)) {
     const problem = nodes.map((node) => nodeNameProblem('name', node)).find((text) => text !== undefined);
     if (problem !== undefined) throw badArgs(`${option}: ${problem}`);
   }
+}
+
+async function planFor(session: Session, chosen: Chosen): Promise<Plan> {
+  check(chosen);
+  const { acl, agent, externalNodes, keeper, kv, queries, services } = chosen;
   const foreignPrefixes = foreignLayoutsOf(session.global).map(({ prefix }) => prefix);
+  const rights = { acl, kv, queries, foreignPrefixes };
   const registered = await registeredAgents(session);
   const more = services.map((name) => name.replaceAll('/', '-'));
   const servicesOf = (nodes: readonly string[], added: readonly string[]): AgentServices =>
@@ -110,8 +123,8 @@ async function planFor(session: Session, { agent, externalNodes, keeper, kv, ser
   const own = externalNodes.length === 0 ? more : [];
   const parts =
     agent.length === 0
-      ? [sharedAccess(foreignPrefixes), agentAccess(registered, { external: new Map(), kv, foreignPrefixes })]
-      : [agentAccess(servicesOf(agent, own), { external: servicesOf(externalNodes, more), kv, foreignPrefixes })];
+      ? [sharedAccess(foreignPrefixes), agentAccess(registered, { ...rights, external: new Map() })]
+      : [agentAccess(servicesOf(agent, own), { ...rights, external: servicesOf(externalNodes, more) })];
   const wanted = combinedAccess([...parts, keeperAccess(keeper)]);
   const existing = await existingAccess(session, wanted);
   // A typing error must not create a user with these rights.

@@ -7,31 +7,39 @@
 //                             /rollcall/registry/notes/host-a       why it changed them
 //                             /rollcall/answering/host-on-host-a~*  which drains its host has seen
 //                             /rollcall/services/web/host-a~*       its instances of web
+//                             /rollcall/acl-use/denied/host-a~*     what its ACLs have denied
+//                             /rollcall/acl-use/tokens/*            when each token was last used
 //                             /rollcall/*                           read only, for clients of its API
-//                             /rollcall-kv/*                        Consul's KV and sessions, likewise,
-//                                                                   but only where it is asked for
+//                             /rollcall-kv/*                        only with --kv
+//                             /rollcall/acl/*                       only with --acl
+//                             /rollcall/routing/queries/*           only with --queries
+//     rollcall-dns            /rollcall/acl-use/*                   the reports of all DNS responders
 //     rollcall-reader         /rollcall/*                           read only
 //     rollcall-keeper         /rollcall/registry/*                  for DNS, proxy and a few hosts,
 //                             /rollcall/journal/*                   one of which is the keeper
 //                             /rollcall/answering/*                 which changes they have seen
 //
-// A sync has the user of an agent, without a node, a dashboard or Consul's KV, but with its election.
+// A sync has the user of an agent, without a node, a dashboard, Consul's KV or ACLs, but with its
+// election.
 //
 // Agents and readers may also read the prefixes of other systems' layouts, such as /skydns/local/*.
 // A role that is set to read such a prefix cannot tell that a name is unknown without that right.
 
 import { PermissionType } from '../../common/api/generated/messages.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import { aclPrefix } from '../acl/acl-records.ts';
+import { aclUsePrefix, denialsPrefix, lastUseKey } from '../acl/acl-use.ts';
 import { readerRecordsOf, readersPrefix } from '../catalog/reader-presence.ts';
 import { journalPrefix } from '../journal/journal-batch.ts';
 import { noteKey } from '../model/change-note.ts';
 import { drainedKey } from '../model/drained-instances.ts';
 import { instancePrefix } from '../model/instance-slot.ts';
-import { authorityKey } from '../model/join-records.ts';
+import { authorityKey, type SharedRights } from '../model/join-records.ts';
 import { agentMemoryKey, registryPrefix } from '../model/keeper-keys.ts';
 import { defaultPrefix, nodeKey } from '../model/key-layout.ts';
 import { kvPrefix } from '../model/kv-layout.ts';
 import { leaseRecordsOf } from '../model/lease-record.ts';
+import { queriesPrefix } from '../model/routing-keys.ts';
 import { isSyncNode, syncPrefix } from '../model/sync-records.ts';
 
 export interface WantedPermission extends KeyRange {
@@ -63,8 +71,10 @@ const readerRole = 'rollcall-reader';
  * all hosts, and a stolen credential of an ordinary host must harm that host only.
  */
 export const keeperRole = 'rollcall-keeper';
+/** A user, and the role that only it has: the keeper's role is also that of proxies and core nodes. */
+const dnsName = 'rollcall-dns';
 /** They have users of their own, so that each password can be replaced by itself. */
-const keepers = ['rollcall-dns', 'rollcall-proxy'];
+const keepers = [dnsName, 'rollcall-proxy'];
 const readers = [...keepers, 'rollcall-reader'];
 
 const keepRegistry = [registryPrefix(), journalPrefix(), readersPrefix()].map(below);
@@ -74,11 +84,13 @@ export function sharedAccess(foreignPrefixes: readonly string[]): WantedAccess {
     roles: new Map([
       [readerRole, readRegistry(foreignPrefixes)],
       [keeperRole, keepRegistry],
+      [dnsName, [below(aclUsePrefix)]],
     ]),
     users: [
       { name: rootName, role: rootName },
       ...readers.map((name) => ({ name, role: readerRole })),
       ...keepers.map((name) => ({ name, role: keeperRole })),
+      { name: dnsName, role: dnsName },
     ],
   };
 }
@@ -97,7 +109,7 @@ export const coreUser = 'rollcall-core';
 export const rootAccess: WantedAccess = { roles: new Map(), users: [{ name: rootName, role: rootName }] };
 
 export function coreAccess(foreignPrefixes: readonly string[]): WantedAccess {
-  const { roles } = sharedAccess(foreignPrefixes);
+  const roles = new Map([...sharedAccess(foreignPrefixes).roles].filter(([role]) => role !== dnsName));
   return { roles, users: [...roles.keys()].map((role) => ({ name: coreUser, role })) };
 }
 
@@ -117,22 +129,22 @@ export function combinedAccess(parts: readonly WantedAccess[]): WantedAccess {
   return { roles: new Map(parts.flatMap(({ roles }) => [...roles])), users: parts.flatMap(({ users }) => users) };
 }
 
-export interface ClientRights {
+export interface ClientRights extends SharedRights {
   /** The hosts without an agent whose services these agents register for clients. */
   readonly external: AgentServices;
-  /** The key-value store is one for all hosts, so a stolen credential would open all of it. */
-  readonly kv: boolean;
   /** The prefixes of other systems' layouts, which are read together with the registry. */
   readonly foreignPrefixes: readonly string[];
 }
 
 /** `rights`: what the agents may do for the clients of their API, besides reading the registry. */
-export function agentAccess(agents: AgentServices, { external, kv, foreignPrefixes }: ClientRights): WantedAccess {
+export function agentAccess(agents: AgentServices, rights: ClientRights): WantedAccess {
+  const { acl, external, foreignPrefixes, kv } = rights;
   const others = [...external].flatMap(([node, services]) => [only(nodeKey(node)), ...instancesOf(node, services)]);
-  const store = kv ? [below(kvPrefix)] : [];
+  const queries = rights.queries ? [below(queriesPrefix())] : [];
+  const shared = [...(kv ? [below(kvPrefix)] : []), ...(acl ? [below(aclPrefix)] : []), ...queries];
   const roles = new Map(
     [...agents].map(([node, services]) => {
-      if (isSyncNode(node)) return [agentUser(node), syncPermissions(node, services)] as const;
+      if (isSyncNode(node)) return [agentUser(node), [...syncPermissions(node, services), ...queries]] as const;
       const own = [nodeKey(node), noteKey(node), agentMemoryKey(node)].map(only);
       // For its dashboard.
       const drains = [...services].sort().map((service) => below(drainedKey(service, `${node}~`)));
@@ -143,10 +155,12 @@ export function agentAccess(agents: AgentServices, { external, kv, foreignPrefix
           ...own,
           below(leaseRecordsOf(node)),
           below(readerRecordsOf(`host on ${node}`)),
-          ...store,
+          ...shared,
           ...instancesOf(node, services),
           ...drains,
           ...others,
+          below(`${denialsPrefix}${node}~`),
+          below(lastUseKey('')),
         ],
       ] as const;
     }),

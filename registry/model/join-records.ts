@@ -20,12 +20,20 @@ export const tokenRecordKey = (tokenId: string): string => `${tokensPrefix}${tok
 export const hostRecordKey = (node: string): string => `${hostsPrefix}${node}`;
 export const coreRecordKey = (name: string): string => `${coresPrefix}${name}`;
 
-/** What a token lets a host do, besides reading the registry. */
-export interface HostRights {
-  /** Names in which `*` stands for any text. */
-  readonly services: readonly string[];
+/** Data that is one for all hosts. A stolen credential would open all of it, so a host gets it only on request. */
+export interface SharedRights {
   /** Consul's key-value store. */
   readonly kv: boolean;
+  /** Changing the ACLs. Absent in older records. */
+  readonly acl?: boolean | undefined;
+  /** Changing prepared queries. Absent in older records. */
+  readonly queries?: boolean | undefined;
+}
+
+/** What a token lets a host do, besides reading the registry. */
+export interface HostRights extends SharedRights {
+  /** Names in which `*` stands for any text. */
+  readonly services: readonly string[];
 }
 
 export interface TokenRecord extends HostRights {

@@ -1,5 +1,6 @@
-// The keys with which operators say where clients are sent: other datacenters, and the policies of
-// services. They are within the range that readers watch, but not in one that a keeper may write.
+// The keys with which operators say where clients are sent: other datacenters, the policies of
+// services, and prepared queries. They are within the range that readers watch, but not in one that a
+// keeper may write.
 
 import { dnsLabel, serviceOctetsMax } from './dns-label.ts';
 import { defaultPrefix } from './key-layout.ts';
@@ -19,6 +20,11 @@ export function datacentersPrefix(prefix: string = defaultPrefix): string {
 /** Followed by a `policyName`. */
 export function policiesPrefix(prefix: string = defaultPrefix): string {
   return `${routingPrefix(prefix)}policies/`;
+}
+
+/** Followed by the id of a prepared query. */
+export function queriesPrefix(prefix: string = defaultPrefix): string {
+  return `${routingPrefix(prefix)}queries/`;
 }
 
 /** A policy is for all services that look the same in DNS. */

@@ -42,7 +42,7 @@ export async function admitHost(
   const { endpoints, foreignPrefixes, identity, log, random, store } = parts;
   const { node } = request;
   const record = await claimName(parts, { ...request, key: keyDigest(publicKey), signer: identity.signer.digest });
-  await store.grant(joinedHostAccess(node, [], { kv: record.kv, foreignPrefixes }));
+  await store.grant(joinedHostAccess(node, [], { ...record, foreignPrefixes }));
   if (request.secret !== undefined) log.info('a host has joined', { node, tokenId: record.tokenId });
   const { authority } = identity.state;
   const subject = { organization: joinedHostMark, commonName: agentUser(node), publicKey };
@@ -68,7 +68,7 @@ export async function grantServices(
   const granted = await store.servicesOf(node);
   const wanted = services.filter((service) => allowsService(record, service));
   await makeRoom(store, node, { granted, wanted });
-  await store.grant(joinedHostAccess(node, wanted, { kv: record.kv, foreignPrefixes }));
+  await store.grant(joinedHostAccess(node, wanted, { ...record, foreignPrefixes }));
   // An operator may have granted more than the token allows.
   const refused = services.filter((service) => !wanted.includes(service) && !granted.includes(service));
   return { refused, allowed: record.services };

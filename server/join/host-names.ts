@@ -64,8 +64,9 @@ export async function claimName(parts: NameParts, claim: Claim): Promise<HostRec
     // The successor of a host must not inherit its rights.
     if (!isOwn) await deleteHostUser(store.service, node, store.call);
   }
-  const { services, kv } = token.record;
-  return write(store, node, stored, { key, signer, services, kv, tokenId: token.id, joinedMs: clock.wallMs() });
+  const { acl, kv, queries, services } = token.record;
+  const rights = { services, kv, acl, queries };
+  return write(store, node, stored, { key, signer, ...rights, tokenId: token.id, joinedMs: clock.wallMs() });
 }
 
 export function notRecorded(node: string): JoinRefused {

@@ -33,6 +33,9 @@ const refusedToAgent = [
   'put /rollcall/registry/notes/host-b stolen',
   'put /rollcall/answering/host-on-host-b~1 stolen',
   'put /rollcall/journal/00000000000001 stolen',
+  'put /rollcall/acl/mode off',
+  'put /rollcall/acl-use/denied/host-b~host stolen',
+  'put /rollcall/routing/queries/x stolen',
   'del --prefix /rollcall/services/web/',
   'get /secret',
   'get --prefix /rollcall-kv/',
@@ -101,7 +104,7 @@ async function leastPrivilege(t: ExecutionContext, endpoint: string): Promise<vo
   t.is((await as('root', 'user delete rollcall-dns')).exitCode, 0);
   t.regex(
     (await as('root', `auth setup --dir ${directory}`)).stdout,
-    /^user rollcall-dns: password in .*dns\n.*\n.*\n$/,
+    /^user rollcall-dns: password in .*dns\n(.*\n){3}$/,
   );
   t.is((await as('rollcall-dns', `get ${web} --print-value-only`)).stdout, '10.0.0.1:1\n', 'the same password');
 
@@ -118,6 +121,12 @@ async function leastPrivilege(t: ExecutionContext, endpoint: string): Promise<vo
   }
   t.regex((await as('rollcall-reader', `del ${web}`)).stderr, /permission denied/);
   t.regex((await as('rollcall-dns', 'get /secret')).stderr, /permission denied/);
+  for (const user of ['rollcall-dns', 'rollcall-proxy', 'rollcall-reader', 'rollcall-agent-host-b']) {
+    t.is((await as(user, 'get --prefix /rollcall/acl/')).exitCode, 0, user);
+    t.regex((await as(user, 'put /rollcall/acl/mode off')).stderr, /permission denied/, user);
+  }
+  t.is((await as('rollcall-dns', 'put /rollcall/acl-use/denied/any~dns []')).exitCode, 0);
+  t.regex((await as('rollcall-reader', 'put /rollcall/acl-use/tokens/x 1')).stderr, /permission denied/);
 
   const definitions = memoryDirectory(t);
   await writeFile(

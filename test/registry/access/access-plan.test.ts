@@ -1,7 +1,9 @@
 import test from 'ava';
 import { Permission, PermissionType } from '../../../common/api/generated/messages.ts';
+import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { type AccessStep, planAccess } from '../../../registry/access/access-plan.ts';
-import { agentAccess, sharedAccess } from '../../../registry/access/wanted-access.ts';
+import { agentAccess, coreAccess, sharedAccess, type WantedAccess } from '../../../registry/access/wanted-access.ts';
+import { aclPrefix } from '../../../registry/acl/acl-records.ts';
 
 const keeper = 'rollcall-keeper';
 const nothing = { roles: new Map(), users: new Map() };
@@ -28,6 +30,8 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `grant permission ${role} 2 write /rollcall/services/web/host-a~*`,
     `grant permission ${role} 2 write /rollcall/registry/drained/db/host-a~*`,
     `grant permission ${role} 2 write /rollcall/registry/drained/web/host-a~*`,
+    `grant permission ${role} 2 write /rollcall/acl-use/denied/host-a~*`,
+    `grant permission ${role} 2 write /rollcall/acl-use/tokens/*`,
     `add user ${role}`,
     `grant role ${role} ${role}`,
   ]);
@@ -52,7 +56,10 @@ test('an agent gets the key-value store only when it is asked for', (t) => {
 test('only what is missing is added, and nothing that was granted is taken away', (t) => {
   const shared = sharedAccess([]);
   const [role, permissions] = [...shared.roles][0]!;
-  const wanted = { roles: new Map([[role, permissions]]), users: shared.users.filter((user) => user.role !== keeper) };
+  const wanted = {
+    roles: new Map([[role, permissions]]),
+    users: shared.users.filter((user) => [role, 'root'].includes(user.role)),
+  };
   const users = new Map(wanted.users.map((user) => [user.name, ['more', user.role]]));
   const having = (permType: number) => ({
     roles: new Map([[role, [Permission.create({ ...permissions[0]!, permType })]]]),
@@ -79,6 +86,8 @@ test('DNS nodes and proxies may also be the keeper of the registry, with one use
   t.deepEqual(
     steps.filter((step) => /rollcall-(dns|proxy)|grant role rollcall-reader/.test(step)),
     [
+      'add role rollcall-dns',
+      'grant permission rollcall-dns 2 write /rollcall/acl-use/*',
       'add user rollcall-dns',
       'grant role rollcall-dns rollcall-reader',
       'add user rollcall-proxy',
@@ -86,6 +95,25 @@ test('DNS nodes and proxies may also be the keeper of the registry, with one use
       'grant role rollcall-reader rollcall-reader',
       `grant role rollcall-dns ${keeper}`,
       `grant role rollcall-proxy ${keeper}`,
+      'grant role rollcall-dns rollcall-dns',
     ],
   );
+});
+
+test('only an agent with the right to ACLs has a write range that touches them', (t) => {
+  const acls = prefixRange(aclPrefix);
+  const writers = ({ roles }: WantedAccess): string[] =>
+    [...roles].flatMap(([role, permissions]) =>
+      permissions
+        .filter(({ permType }) => permType !== PermissionType.READ)
+        .filter(
+          ({ key, rangeEnd }) =>
+            key.compare(acls.rangeEnd) < 0 && (rangeEnd.length > 0 ? rangeEnd : key).compare(acls.key) >= 0,
+        )
+        .map(() => role),
+    );
+  const agents = new Map(['acl', 'consul.sync'].map((node) => [node, new Set(['acl'])]));
+  const rights = { external: agents, kv: true, queries: true, foreignPrefixes: ['/'] };
+  t.deepEqual([sharedAccess(['/']), coreAccess(['/']), agentAccess(agents, rights)].flatMap(writers), []);
+  t.deepEqual(writers(agentAccess(agents, { ...rights, acl: true })), ['rollcall-agent-acl']);
 });
