@@ -87,7 +87,8 @@ export class HostRegistry {
     });
     this.#own = new OwnInstances(this.home);
     this.#keeper = createKeeper({ ...options, prefix }, options.probes);
-    this.#presence = new ReaderPresence({ ...options, prefix, state: () => this.#readerState() });
+    const storage = options.values.dataDir === '' ? ({ lacksDataDir: true } as const) : {};
+    this.#presence = new ReaderPresence({ ...options, prefix, state: () => ({ ...this.#readerState(), ...storage }) });
   }
 
   /** How many values could not be read so far. */

@@ -7,12 +7,11 @@ import type { Instance } from '../../registry/model/instance.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import type { ListedBridge } from '../service/bridge-read.ts';
-import { type Finding, ok, problem, warning } from './finding.ts';
+import { type Finding, listed, ok, problem, warning } from './finding.ts';
 
 const subject = 'consul';
 /** Consul lists its servers as this service. */
 const serversService = 'consul';
-const namesMax = 10;
 const copyKeys = '"rollcall sync consul --copy-keys"';
 
 export interface MoveFacts {
@@ -152,9 +151,4 @@ function copyText({ at, keys }: KeysRecord, nowMs: number): string {
 function among(names: readonly string[]): (name: string) => boolean {
   const known = new Set(names.map((name) => name.toLowerCase()));
   return (name) => known.has(name.toLowerCase());
-}
-
-function listed(names: readonly string[]): string {
-  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
-  return names.toSorted().slice(0, namesMax).join(', ') + more;
 }

@@ -22,6 +22,7 @@ import { goneForMs } from '../../registry/journal/explanation.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { keeperKey } from '../../registry/model/keeper-keys.ts';
+import { aclFindings } from '../doctor/acl-findings.ts';
 import {
   type AskedEndpoint,
   certificateFinding,
@@ -55,6 +56,7 @@ import {
 } from '../doctor/upkeep-findings.ts';
 import { exitCodes } from '../exit-error.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
+import { readAclState } from '../service/acl-read.ts';
 import { countLocks, readBridges } from '../service/bridge-read.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
 import { readNodes, recordedLeases, recordedNodes } from '../service/node-read.ts';
@@ -225,6 +227,7 @@ async function registryFindings(
       ...agentFindings(nodes),
       ...syncFindings(syncs, all),
       ...consulFindings({ bridges, nodes, instances: all, locks, nowMs: clock.wallMs() }),
+      ...aclFindings({ ...(await readAclState(session)), leases, hasBridge: bridges.length > 0 }),
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),

@@ -59,6 +59,8 @@ export interface RemotePosition extends ReadPosition {
 export interface ReaderState extends ReadPosition {
   /** The other datacenters that it uses. Readers before version 0.3 do not say. */
   readonly remotes?: readonly RemotePosition[];
+  /** It keeps no copy of the registry or of the ACLs on disk. */
+  readonly lacksDataDir?: true;
   /** How long clients may go on using an answer. */
   readonly ttlSeconds: number;
 }
@@ -96,7 +98,7 @@ export function readerRecordsOf(name: string, prefix: string = defaultPrefix): s
 export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
   try {
     const fields = JSON.parse(value.toString()) as Fields;
-    const { name, remotes, ttlSeconds } = fields;
+    const { lacksDataDir, name, remotes, ttlSeconds } = fields;
     const position = positionOf(fields);
     if (typeof name !== 'string' || position === undefined) return undefined;
     const record = { name, ...position, ttlSeconds: typeof ttlSeconds === 'number' ? ttlSeconds : 0 };
@@ -105,7 +107,7 @@ export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
       const there = positionOf(remote);
       return there === undefined ? [] : [{ ...there, clusterId: String(remote.clusterId) }];
     };
-    return { ...record, remotes: remotes.flatMap(read) };
+    return { ...record, remotes: remotes.flatMap(read), ...(lacksDataDir === true && { lacksDataDir }) };
   } catch {
     return undefined;
   }

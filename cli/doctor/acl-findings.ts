@@ -1,0 +1,76 @@
+// Whether ACLs protect what an operator expects them to: on every host, with all their records, and
+// against changes by others. Pure.
+
+import { aclKey, aclLists, anonymousToken } from '../../registry/acl/acl-records.ts';
+import type { AclTable } from '../../registry/acl/acl-table.ts';
+import type { ReaderRecord } from '../../registry/catalog/reader-presence.ts';
+import type { LeaseRecord } from '../../registry/model/lease-record.ts';
+import { hostReleases, oldHostRelease } from '../releases.ts';
+import type { AclState } from '../service/acl-read.ts';
+import { type Finding, listed, ok, problem, shortened, warning } from './finding.ts';
+
+const subject = 'acls';
+
+export interface AclFacts extends AclState {
+  readonly leases: readonly LeaseRecord[];
+  /** Whether the cluster has a bridge from Consul. */
+  readonly hasBridge: boolean;
+}
+
+export function aclFindings(facts: AclFacts): Finding[] {
+  const { hasAuthentication, hasBridge, table } = facts;
+  if ((table.mode ?? 'off') === 'off') return hasBridge ? unusedTokenFindings(table) : [];
+  const findings = [modeFinding(table), ...oldHostFindings(facts), ...dataDirFindings(facts), ...recordFindings(table)];
+  if (hasAuthentication === false) {
+    const text = 'the cluster has no authentication, so every client of its etcd port can change the ACLs';
+    findings.push(warning(subject, text, 'secure the cluster, as in docs/security.md'));
+  }
+  return findings;
+}
+
+function unusedTokenFindings(table: AclTable): Finding[] {
+  if (table.all('tokens').every(({ id }) => id === anonymousToken.id)) return [];
+  const text = "tokens are stored, but ACLs are off, so hosts that have moved allow what Consul's ACLs deny";
+  return [warning(subject, text, 'try them with "rollcall acl enable --log-only", then run "rollcall acl enable"')];
+}
+
+function modeFinding({ mode }: AclTable): Finding {
+  if (mode === 'enforce') return ok(subject, 'they are enforced');
+  const advice = 'when "rollcall acl status" lists no denial that you do not want, run "rollcall acl enable"';
+  return warning(subject, 'they are only logged, so nothing is denied', advice);
+}
+
+function oldHostFindings({ leases, liveNodes, readers, table }: AclFacts): Finding[] {
+  const withLease = new Set(leases.map(({ node }) => node));
+  const agents = new Set([
+    ...hostReleases(leases).flatMap(({ name, release }) => (release === oldHostRelease ? name : [])),
+    // Agents of version 0.1 write no record of their lease.
+    ...liveNodes.filter((node) => !withLease.has(node)),
+  ]);
+  const names = new Set([
+    ...enforcingNames(readers.filter(({ remotes }) => remotes === undefined)),
+    ...[...agents].map((node) => `agent on ${node}`),
+  ]);
+  for (const node of agents) if (names.has(`host on ${node}`)) names.delete(`agent on ${node}`);
+  if (names.size === 0) return [];
+  const text = `these are older than 0.3.0, and ignore ACLs: ${listed([...names])}`;
+  return [(table.mode === 'enforce' ? problem : warning)(subject, text, 'upgrade them, as in docs/upgrading.md')];
+}
+
+function dataDirFindings({ readers }: AclFacts): Finding[] {
+  const names = enforcingNames(readers.filter(({ lacksDataDir }) => lacksDataDir === true));
+  if (names.length === 0) return [];
+  const text = `these do not know the ACLs after a restart while the cluster is away: ${listed(names)}`;
+  return [warning(subject, text, 'start them with --data-dir')];
+}
+
+/** ACLs do not bind the clients of a proxy. */
+function enforcingNames(readers: readonly ReaderRecord[]): string[] {
+  return [...new Set(readers.map(({ name }) => name))].filter((name) => /^(dns|host) on /.test(name));
+}
+
+function recordFindings(table: AclTable): Finding[] {
+  const keys = aclLists.flatMap((list) => table.unreadable(list).map((id) => aclKey(list, id)));
+  const advice = 'correct or delete the key: until then, the tokens that depend on it have no rights';
+  return shortened(keys.map((key) => problem(subject, `${key} cannot be read`, advice)));
+}

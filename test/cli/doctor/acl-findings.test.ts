@@ -1,0 +1,73 @@
+import test from 'ava';
+import { type AclFacts, aclFindings } from '../../../cli/doctor/acl-findings.ts';
+import { aclKey } from '../../../registry/acl/acl-records.ts';
+import { AclTable } from '../../../registry/acl/acl-table.ts';
+import type { ReaderRecord } from '../../../registry/catalog/reader-presence.ts';
+import type { LeaseRecord } from '../../../registry/model/lease-record.ts';
+import { rollcallEndpoint } from '../../harness/endpoints.ts';
+import { eventually } from '../../harness/eventually.ts';
+import { startRollcall } from '../../harness/rollcall.ts';
+import { modeRow, putRows, type Row, tokenRow } from '../../registry/acl/records.ts';
+import { runToEnd } from '../verb-run.ts';
+
+function lines(rows: readonly Row[], more: Partial<AclFacts> = {}): string[] {
+  const table = new AclTable(rows.map(([key, value]) => ({ key, value, createRevision: 1, modRevision: 1 })));
+  const facts = { table, liveNodes: [], readers: [], leases: [], hasAuthentication: true, hasBridge: false, ...more };
+  return aclFindings(facts).map(({ state, text }) => `${state}: ${text}`);
+}
+
+const lease = (node: string, release?: string, since = 0): LeaseRecord => ({
+  node,
+  holder: 'agent',
+  ttlSeconds: 10,
+  since,
+  release,
+});
+const reader = (name: string, more: Partial<ReaderRecord> = {}): ReaderRecord => ({
+  name,
+  revision: 1,
+  ttlSeconds: 0,
+  ...more,
+});
+
+test('ACLs that are off are mentioned only if tokens wait during a move from Consul', (t) => {
+  const token = tokenRow('secret');
+  t.deepEqual(lines([token], { hasAuthentication: false, leases: [lease('old')] }), []);
+  t.deepEqual(lines([modeRow('off')], { hasBridge: true }), []);
+  for (const rows of [[token], [token, modeRow('off')]]) {
+    t.regex(lines(rows, { hasBridge: true }).join(), /^warning: tokens are stored, but ACLs are off/);
+  }
+});
+
+test('old agents and DNS responders are a problem once ACLs are enforced', (t) => {
+  const fleet = {
+    leases: [lease('a'), lease('b'), lease('upgraded'), lease('upgraded', '0.3.0', 1)],
+    liveNodes: ['a', 'b', 'oldest', 'upgraded'],
+    readers: [reader('host on b'), reader('dns on c'), reader('proxy on c'), reader('dns on new', { remotes: [] })],
+  };
+  const old = 'these are older than 0.3.0, and ignore ACLs: agent on a, agent on oldest, dns on c, host on b';
+  t.deepEqual(lines([modeRow('enforce')], fleet), ['ok: they are enforced', `problem: ${old}`]);
+  t.deepEqual(lines([modeRow('log-only')], fleet), [
+    'warning: they are only logged, so nothing is denied',
+    `warning: ${old}`,
+  ]);
+});
+
+test('a cluster that does not say whether it has authentication gets no warning', (t) => {
+  t.deepEqual(lines([modeRow('enforce')], { hasAuthentication: undefined }), ['ok: they are enforced']);
+});
+
+test('doctor finds an open cluster, a damaged record, and a responder without a data directory', async (t) => {
+  const endpoint = await rollcallEndpoint(t);
+  const doctor = async (): Promise<string> => (await runToEnd(['--endpoints', endpoint, 'doctor'])).stdout;
+  await startRollcall(t, ['dns', '--endpoints', endpoint, '--listen', '127.0.0.1:0']);
+  t.notRegex(await doctor(), /acls:/);
+
+  await putRows(`http://${endpoint}`, [modeRow('enforce'), [aclKey('policies', 'x'), '{']]);
+
+  await eventually('the responder', async () => /after a restart .*: dns on /.test(await doctor()));
+  const report = await doctor();
+  t.regex(report, /PROBLEM {2}acls: \/rollcall\/acl\/policies\/x cannot be read/);
+  t.regex(report, /warning {2}acls: the cluster has no authentication/);
+  t.notRegex(report, /older than/);
+});
