@@ -10,9 +10,10 @@ import { buckets, decodeRevision, metaKeys } from '../../common/snapshot/etcd-sc
 import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity-hash.ts';
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
+import { aclPrefix } from '../../registry/acl/acl-records.ts';
 import { formatKey, formatRefusal } from '../../registry/model/key-format.ts';
 import type { KeyBudget } from './key-budget.ts';
-import { digestOf, isCoordination, type Saved, savedState } from './key-rules.ts';
+import { digestOf, isRestored, type Saved, savedState } from './key-rules.ts';
 
 export interface BackupKey {
   readonly saved: Saved;
@@ -37,9 +38,13 @@ interface Change {
   readonly position: number;
 }
 
+type Contents = Pick<BackupKeys, 'keys' | 'hasAcls'>;
+
 export class BackupKeys {
-  /** The keys with the prefix, except those for coordination. */
+  /** The keys with the prefix, except those that are not restored. */
   readonly keys: ReadonlyMap<string, BackupKey>;
+  /** Whether the prefix covers keys of ACLs in the file, restored or not. */
+  readonly hasAcls: boolean;
   readonly #file: RandomAccess;
 
   /** Rejects if the file is damaged, is not a snapshot, or has a newer format. */
@@ -52,9 +57,10 @@ export class BackupKeys {
     return new BackupKeys(file, await newestKeys(file, options));
   }
 
-  private constructor(file: RandomAccess, keys: ReadonlyMap<string, BackupKey>) {
+  private constructor(file: RandomAccess, { hasAcls, keys }: Contents) {
     this.#file = file;
     this.keys = keys;
+    this.hasAcls = hasAcls;
   }
 
   /** Yields the newest values of the wanted keys, in the order in which they were written. */
@@ -85,22 +91,24 @@ async function checkOtherBuckets(file: RandomAccess): Promise<void> {
   }
 }
 
-async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<Map<string, BackupKey>> {
+async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<Contents> {
   const { prefix, budget, onProgress } = options;
   const keys = new Map<string, BackupKey>();
   const keyOfFormat = formatKey();
   let hasNewerFormat = false;
+  let hasAcls = false;
   for await (const { key, kv, isDeletion, position } of changesOf(file)) {
     onProgress(position);
     if (key === keyOfFormat) hasNewerFormat = !isDeletion && formatRefusal(kv) !== undefined;
-    if (!key.startsWith(prefix) || isCoordination(key)) continue;
+    hasAcls ||= key.startsWith(aclPrefix) && key.startsWith(prefix);
+    if (!isRestored(key, prefix)) continue;
     if (keys.delete(key)) budget.release(key);
     if (isDeletion) continue;
     budget.take(key);
     keys.set(key, { saved: savedState(key, kv), position, valueBytes: kv.value.length });
   }
   if (hasNewerFormat) throw new Error(`the keys in ${file.name} have a newer format: restore it with a newer rollcall`);
-  return keys;
+  return { keys, hasAcls };
 }
 
 /** All puts and deletions, the oldest first. */

@@ -3,6 +3,8 @@
 
 import { createHash } from 'node:crypto';
 import type { KeyValue } from '../../common/api/generated/messages.ts';
+import { aclModeKey, aclPrefix, aclVersionKey } from '../../registry/acl/acl-records.ts';
+import { aclUsePrefix } from '../../registry/acl/acl-use.ts';
 import { readersPrefix } from '../../registry/catalog/reader-presence.ts';
 import { journalPrefix } from '../../registry/journal/journal-batch.ts';
 import { joinPrefix } from '../../registry/model/join-records.ts';
@@ -11,8 +13,16 @@ import { type KeyLayout, nodesPrefix, servicesPrefix } from '../../registry/mode
 import { readStoredValue, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataPrefix, kvPrefix } from '../../registry/model/kv-layout.ts';
 
-/** Old records of tokens and joined machines would undo revocations. */
-const coordinationPrefixes: readonly string[] = [registryPrefix(), journalPrefix(), readersPrefix(), joinPrefix];
+/** Old records of tokens and joined machines would undo revocations, and an old mode could turn ACLs off. */
+const coordinationPrefixes: readonly string[] = [
+  registryPrefix(),
+  journalPrefix(),
+  readersPrefix(),
+  joinPrefix,
+  aclModeKey,
+  aclVersionKey,
+  aclUsePrefix,
+];
 
 /**
  * Consul's clients give these flags to the keys of a semaphore (`SemaphoreFlagValue`). One of them
@@ -44,9 +54,19 @@ export interface KeyStates {
 }
 
 /** Whether the key describes the running cluster, so that an older value would be false. */
-export function isCoordination(key: string): boolean {
+function isCoordination(key: string): boolean {
   if (key.startsWith(kvPrefix)) return !key.startsWith(dataPrefix);
   return coordinationPrefixes.some((prefix) => key.startsWith(prefix));
+}
+
+/** Old ACLs bring back deleted tokens and rights, so a restore must name them. */
+export function asksForAcls(prefix: string): boolean {
+  return prefix.startsWith(aclPrefix);
+}
+
+/** Whether a restore of this prefix may write or delete the key. */
+export function isRestored(key: string, prefix: string): boolean {
+  return key.startsWith(prefix) && !isCoordination(key) && (asksForAcls(prefix) || !key.startsWith(aclPrefix));
 }
 
 /** Whether all keys with this prefix are for coordination. */

@@ -21,7 +21,7 @@ import { hasOnlyCoordination, registrationPrefixes } from './key-rules.ts';
 import { PlanWriter } from './plan-writer.ts';
 import { ProgressReport } from './progress-report.ts';
 import { planRestore, type RestorePlan } from './restore-plan.ts';
-import { outcomeLines, outcomeProblem, planLines } from './restore-text.ts';
+import { aclWarning, outcomeLines, outcomeProblem, planLines } from './restore-text.ts';
 
 export interface OnlineRestore {
   readonly file: string;
@@ -70,6 +70,7 @@ async function compare(session: Session, file: RandomAccess, prefix: string): Pr
   if (backup.keys.size === 0) {
     session.out.complain(`Warning: ${file.name} has no keys to restore${prefix === '' ? '' : ' with this prefix'}`);
   }
+  if (backup.hasAcls) session.out.complain(aclWarning(prefix));
   const client = withFormatGuard(session.client, { clock: session.clock, log: silentLogger });
   const cluster = new ClusterKeys(client, session);
   const plan = await progress.during(

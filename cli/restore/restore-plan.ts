@@ -6,7 +6,7 @@ import type { BackupKey } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
 import type { KeyBudget } from './key-budget.ts';
-import { decide, isCoordination, type Write } from './key-rules.ts';
+import { decide, isRestored, type Write } from './key-rules.ts';
 
 export interface RestorePlan {
   /** The keys to create or replace. */
@@ -65,5 +65,5 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
 }
 
 async function* comparableKeys(cluster: ClusterKeys, prefix: string): AsyncGenerator<string> {
-  for await (const key of cluster.names(prefix)) if (!isCoordination(key)) yield key;
+  for await (const key of cluster.names(prefix)) if (isRestored(key, prefix)) yield key;
 }

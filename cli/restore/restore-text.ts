@@ -1,8 +1,9 @@
 // What an online restore prints: its plan before the first write, and its outcome. Keys are quoted,
 // because they can be any bytes. Pure.
 
+import { aclPrefix } from '../../registry/acl/acl-records.ts';
 import { goQuote } from '../format/go-quote.ts';
-import type { Write } from './key-rules.ts';
+import { asksForAcls, type Write } from './key-rules.ts';
 import type { Outcome } from './plan-writer.ts';
 import type { RestorePlan } from './restore-plan.ts';
 
@@ -24,6 +25,14 @@ export function* planLines(plan: RestorePlan, isDryRun: boolean): Generator<stri
   yield `Keys to create: ${created.length}, to replace: ${replaced.length}, to delete: ${deleted.length}, already equal: ${plan.equal}`;
   if (plan.inUse.length > 0) yield `Keys that differ, but are kept for their lease or lock: ${plan.inUse.length}`;
   if (plan.transient > 0) yield `Keys of leases and sessions in the backup, which are left out: ${plan.transient}`;
+}
+
+/** For a backup with ACLs. Without it, a new cluster could stay open unnoticed. */
+export function aclWarning(prefix: string): string {
+  const mode = 'a restore turns ACLs neither on nor off; see "rollcall acl status"';
+  return asksForAcls(prefix)
+    ? `Warning: this brings back tokens and rights that were removed after the backup; ${mode}`
+    : `Warning: the ACLs of the backup are left out, unless you give --prefix ${aclPrefix}; ${mode}`;
 }
 
 /** Lists every key that was not restored, because no later run can tell which they were. */

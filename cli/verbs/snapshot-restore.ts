@@ -36,6 +36,7 @@ export const snapshotRestore = defineVerb({
   details: [
     'With --online, keys get the values that they have in the snapshot, and keys that it lacks are deleted.',
     'Keys with a lease, locks, newer registrations, members and users stay as they are.',
+    'So do ACLs, except with --prefix /rollcall/acl/.',
   ].join('\n'),
   options: { ...onlineOptions, ...offlineOptions },
   async run({ args, values, given, session }) {

@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import test from 'ava';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
+import { holderRows, modeRow } from '../../registry/acl/records.ts';
 import { runToEnd } from '../verb-run.ts';
 import { BackedUpCluster, numberedKeys } from './backed-up-cluster.ts';
 
@@ -77,4 +78,24 @@ test('flags of the other kind of restore, and a prefix that is never restored, a
     t.is(exitCode, 128);
     t.true(stderr.includes(message), stderr);
   }
+});
+
+test('ACLs come back only with their own prefix, and their mode never', async (t) => {
+  const cluster = new BackedUpCluster(t, await rollcallEndpoint(t));
+  const [old, newer] = [Object.fromEntries(holderRows('old')), Object.fromEntries(holderRows('newer'))];
+  const enforced = Object.fromEntries([modeRow('enforce')]);
+  await cluster.put({ ...old, ...Object.fromEntries([modeRow('off')]), other: '1' });
+  await cluster.save();
+  await cluster.deleteTree('');
+  await cluster.put({ ...newer, ...enforced });
+
+  for (const prefix of ['', '/rollcall/', '/rollcall/acl']) {
+    t.regex((await cluster.restore(`--prefix=${prefix}`)).stderr, /the ACLs of the backup are left out/);
+    t.deepEqual(await cluster.keys(), { ...newer, ...enforced, other: '1' });
+  }
+  t.is((await cluster.restore('--prefix=other')).stderr, '');
+  t.regex((await cluster.restore('--prefix=/rollcall/acl/mode')).stderr, /never restored/);
+
+  t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /brings back tokens/);
+  t.deepEqual(await cluster.keys(), { ...old, ...enforced, other: '1' });
 });
