@@ -1,12 +1,13 @@
 // The settings of Consul's own agent, which its files may have beside services. They have no effect
 // here; for those that we have under another name, the warning says which.
 
-const tokens = '--http-token-file, and "rollcall auth setup"';
+const acls = '"rollcall acl import", "rollcall acl enable" and --acl-default-token-file';
 const ofDns = (flag: string): string => `${flag} of "rollcall dns"`;
 
 const counterparts: Readonly<Record<string, string>> = {
-  acl: tokens,
-  acl_default_policy: tokens,
+  acl: acls,
+  acl_default_policy: '"rollcall acl enable"',
+  acl_token: '--acl-default-token-file',
   addresses: `--http-addr, and ${ofDns('--listen')}`,
   advertise_addr: '--advertise',
   advertise_addr_ipv4: '--advertise',
