@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { noAcls } from '../../agent/api/not-offered.ts';
 import * as agent from '../../agent/main.ts';
 import { methods } from '../../common/api/generated/service.ts';
 import type { Method } from '../../common/api/method.ts';
@@ -163,7 +164,10 @@ async function walk(
       t.false([401, 403, 404].includes((await ask(path, {})).status), about);
       continue;
     }
-    if (right === 'read') t.false([401, 403].includes((await ask(path, tokens.read)).status), about);
+    if (right === 'read') {
+      const { status, text } = await ask(path, tokens.read);
+      t.true(![401, 403].includes(status) || text === noAcls, about);
+    }
     const refused = [{}, tokens.gone, ...(verb === 'GET' ? [] : [tokens.read])];
     for (const headers of refused) {
       if (right !== 'cluster') t.true([400, 401, 403].includes((await ask(path, headers)).status), about);

@@ -138,7 +138,10 @@ async function spawnAgent(t: Scope, flags: readonly string[], offPorts: object, 
   };
 }
 
-export async function send(url: string, request: { method: string; body?: unknown; token: string }): Promise<ConsulReply> {
+export async function send(
+  url: string,
+  request: { method: string; body?: unknown; token: string },
+): Promise<ConsulReply> {
   const { method, body, token } = request;
   const isRaw = typeof body === 'string' || body instanceof Uint8Array;
   const response = await fetch(url, {

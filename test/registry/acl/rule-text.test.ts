@@ -1,10 +1,10 @@
 // The syntax of policies. compat/consul-acls.test.ts gives the same texts to Consul.
 
 import test from 'ava';
-
 import { FileProblem } from '../../../common/files/file-problem.ts';
 import { managementPolicy, ruleText } from '../../../registry/acl/acl-records.ts';
 import { parseRules } from '../../../registry/acl/rule-text.ts';
+import fc from '../../harness/fast-check.ts';
 
 const texts = (text: string) => parseRules(text).map(ruleText);
 
