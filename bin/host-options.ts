@@ -77,8 +77,8 @@ export function withHostFlags(name: PartName, text: string): string {
 function rowsOf(name: PartName): (readonly [string, Option])[] {
   const own = Object.entries<Option>(tables[name]).filter(([flag]) => !Object.hasOwn(shared, flag));
   return own.map(([flag, option]) => {
-    const section =
-      option.section === titles[name] ? option.section : `${titles[name]}, ${option.section.toLowerCase()}`;
+    const part = option.section.replace(/^(?!Consul)[A-Z](?=[a-z])/, (letter) => letter.toLowerCase());
+    const section = option.section === titles[name] ? option.section : `${titles[name]}, ${part}`;
     if (name === 'agent') return [flag, { ...option, section }];
     const { aliases: _aliases, env: _env, fileKeys: _fileKeys, short: _short, ...rest } = option;
     return [hostFlag(name, flag), { ...rest, section, help: withHostFlags(name, option.help) }];

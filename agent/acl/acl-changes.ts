@@ -3,7 +3,13 @@
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
-import { type AclList, anonymousToken, digestOf, managementPolicy, type Token } from '../../registry/acl/acl-records.ts';
+import {
+  type AclList,
+  anonymousToken,
+  digestOf,
+  managementPolicy,
+  type Token,
+} from '../../registry/acl/acl-records.ts';
 import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
 import type { AclChange } from '../../registry/acl/acl-writes.ts';
 import { toWrite } from '../../registry/acl/rights.ts';

@@ -1,7 +1,13 @@
 // Reads all ACLs of a Consul, or rejects: an import removes what this read lacks. The policies and roles
 // are those of one moment, and each token is one that existed together with them.
 
-import { anonymousAccessor, type ConsulApi, ConsulError, verifyConsul } from '../../common/consul/consul-api.ts';
+import {
+  anonymousAccessor,
+  type ConsulApi,
+  ConsulError,
+  hiddenSecret,
+  verifyConsul,
+} from '../../common/consul/consul-api.ts';
 import { managementPolicy } from '../../registry/acl/acl-records.ts';
 
 const attemptsMax = 3;
@@ -80,7 +86,7 @@ async function readTokens(consul: ConsulApi): Promise<readonly ConsulToken[]> {
   return readEach(await list<ConsulToken>(consul, 'tokens'), async (listed) => {
     const isComplete = listed.SecretID !== undefined || listed.AccessorID === '';
     const token = isComplete ? listed : await one<ConsulToken>(consul, 'token', listed.AccessorID);
-    if (token?.SecretID === '<hidden>') throw new Error(needsWrite);
+    if (token?.SecretID === hiddenSecret) throw new Error(needsWrite);
     return token;
   });
 }

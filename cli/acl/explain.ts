@@ -3,7 +3,7 @@
 
 import { readTokenFile } from '../../common/consul/consul-options.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { anonymousToken, digestOf, ruleText, type Token } from '../../registry/acl/acl-records.ts';
+import { anonymousToken, digestOf, modeTexts, ruleText, type Token } from '../../registry/acl/acl-records.ts';
 import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
 import { type Decision, needText } from '../../registry/acl/rights.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
@@ -12,7 +12,6 @@ import { usageError } from '../service/arguments.ts';
 import { ownDatacenter } from '../sites/routing-read.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { checkUsage, printOutcome, readTable } from './cluster-acls.ts';
-import { modeTexts } from './mode.ts';
 import { questionOf } from './question.ts';
 import { linkedIds, tokenText } from './token-links.ts';
 

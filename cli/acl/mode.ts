@@ -1,18 +1,12 @@
 // `acl enable` and `acl disable`: whether hosts enforce the ACLs.
 
-import type { AclMode } from '../../registry/acl/acl-records.ts';
+import { type AclMode, modeTexts } from '../../registry/acl/acl-records.ts';
 import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, noOptions } from '../verb.ts';
 import { changeAcls, checkUsage, printOutcome } from './cluster-acls.ts';
 import { hasLinks } from './token-links.ts';
-
-export const modeTexts: Readonly<Record<AclMode, string>> = {
-  off: 'ACLs are off',
-  'log-only': 'ACLs are logged, and not enforced',
-  enforce: 'ACLs are enforced',
-};
 
 export const aclEnable = defineVerb({
   name: 'acl enable',

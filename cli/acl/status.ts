@@ -1,7 +1,7 @@
 // `acl status`: the mode, how many records there are, and what the hosts have denied lately.
 
 import { printableLine } from '../../common/printable-text.ts';
-import { aclKey, aclLists } from '../../registry/acl/acl-records.ts';
+import { aclKey, aclLists, modeTexts } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { type Denial, denialsPrefix, parseDenials } from '../../registry/acl/acl-use.ts';
 import { timeText } from '../format/wall-time.ts';
@@ -10,7 +10,6 @@ import { readRows } from '../service/registry-read.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { checkUsage, printOutcome, readTable } from './cluster-acls.ts';
-import { modeTexts } from './mode.ts';
 
 const shownDenialsMax = 50;
 

@@ -152,3 +152,9 @@ export function parseAclRecord<L extends AclList>(list: L, id: string, value: st
     return undefined;
   }
 }
+
+export const modeTexts: Readonly<Record<AclMode, string>> = {
+  off: 'ACLs are off',
+  'log-only': 'ACLs are logged, and not enforced',
+  enforce: 'ACLs are enforced',
+};

@@ -10,7 +10,7 @@ import { withCalls } from '../../common/client/with-calls.ts';
 import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { type AclMode, aclModeKey, aclPrefix } from './acl-records.ts';
+import { type AclMode, aclModeKey, aclPrefix, modeTexts } from './acl-records.ts';
 import { AclTable, aclRowOf } from './acl-table.ts';
 import type { SavedAcls } from './saved-acls.ts';
 
@@ -171,9 +171,3 @@ export class FollowedAcls {
     this.#logged = text;
   }
 }
-
-const modeTexts: Readonly<Record<AclMode, string>> = {
-  off: 'ACLs are off',
-  'log-only': 'ACLs are logged, and not enforced',
-  enforce: 'ACLs are enforced',
-};
