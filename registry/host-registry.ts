@@ -82,6 +82,7 @@ export class HostRegistry {
       ...options,
       sources: this.datacenters,
       zone,
+      node: options.name.split(' on ')[1],
       usedServices: () => this.home.subscriptions.services().map(({ service }) => service),
       onChange: () => this.#tell(),
     });

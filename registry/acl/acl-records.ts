@@ -54,6 +54,8 @@ export interface Token extends Described, Links {
   /** Wall-clock ms. */
   readonly createdMs: number;
   readonly expiresMs?: number;
+  /** The `queryMark` of each prepared query in Consul that has this token. */
+  readonly queries?: readonly string[];
 }
 
 export interface AclRecords {
@@ -68,6 +70,13 @@ export const aclKey = (list: AclList, id: string): string => `${aclPrefix}${list
 
 /** Secrets are random and long, so a digest needs no salt. */
 export const digestOf = (secret: string): string => hash('sha256', secret);
+
+/**
+ * Consul hides the token of a prepared query from a bridge, which stores this in the place of a digest. It is
+ * good for one version of the query, so whoever changes that in Consul does not inherit the token.
+ */
+export const queryMark = (id: string, modifyIndex: number): string => `${id}@${modifyIndex}`;
+export const isQueryMark = (text: string): boolean => text.includes('@');
 
 export const noLinks: Links = { policies: [], serviceIdentities: [], nodeIdentities: [] };
 
@@ -140,6 +149,7 @@ const shapes: Readonly<Record<AclList, Test>> = {
     isLocal: isBoolean,
     createdMs: Number.isFinite,
     expiresMs: (it) => it === undefined || Number.isFinite(it),
+    queries: (it) => it === undefined || listOf(isText)(it),
   }),
 };
 

@@ -69,7 +69,7 @@ export class AclTable {
     return [...this.#lists[list]].flatMap(([id, record]) => (record === undefined ? id : []));
   }
 
-  /** Also one that has expired. */
+  /** Also one that has expired. A `queryMark` does as well as a digest. */
   tokenWith(digest: string): Stored<Token> | undefined {
     return this.#byDigest.get(digest);
   }
@@ -112,13 +112,11 @@ export class AclTable {
     const fixed = original && { text: original.text, rules: original.rules, datacenters: [] };
     const stored = record && { ...record, ...fixed, createRevision, modRevision };
     const before = records.get(id);
-    if (before !== undefined && 'digest' in before && this.#byDigest.get(before.digest) === before) {
-      this.#byDigest.delete(before.digest);
-    }
+    for (const digest of digestsOf(before)) if (this.#byDigest.get(digest) === before) this.#byDigest.delete(digest);
     if (row === undefined && stored === undefined) records.delete(id);
     else records.set(id, stored);
     if (list !== 'tokens') this.#rights.clear();
-    else if (stored !== undefined && 'digest' in stored) this.#byDigest.set(stored.digest, stored);
+    else for (const digest of digestsOf(stored)) this.#byDigest.set(digest, stored as Stored<Token>);
   }
 
   /** None if a link leads to a value that cannot be read, because that may have a `deny`. */
@@ -151,6 +149,10 @@ export class AclTable {
         .flatMap(({ name }) => identityGrants('node', name)),
     ];
   }
+}
+
+function digestsOf(record: AclRecords[AclList] | undefined): readonly string[] {
+  return record !== undefined && 'digest' in record ? [record.digest, ...(record.queries ?? [])] : [];
 }
 
 function identityGrants(of: 'service' | 'node', name: string): readonly Grant[] {

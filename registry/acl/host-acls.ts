@@ -6,7 +6,7 @@ import { readTokenFile } from '../../common/consul/consul-options.ts';
 import { realDisk } from '../../common/runtime/real-disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { AclValues } from './acl-options.ts';
-import { anonymousToken, digestOf, type Token } from './acl-records.ts';
+import { anonymousToken, digestOf, isQueryMark, type Token } from './acl-records.ts';
 import { isExpired, type Stored } from './acl-table.ts';
 import { FollowedAcls } from './followed-acls.ts';
 import { type Need, needText, type Rights } from './rights.ts';
@@ -79,6 +79,20 @@ export class HostAcls {
     const holder = this.#valid(given ?? this.secretFor(use), wallMs);
     if (holder !== undefined) this.#reports.used(holder.token.id, wallMs);
     return holder;
+  }
+
+  /** The same for the `Token` of a prepared query. */
+  holderWith(digest: string): Holder | undefined {
+    const { clock, datacenter } = this.#options;
+    const token = this.rules.table.tokenWith(digest);
+    if (token === undefined || isExpired(token, clock.wallMs())) return undefined;
+    this.#reports.used(token.id, clock.wallMs());
+    return { token, rights: this.rules.table.rightsOf(token, datacenter) };
+  }
+
+  /** Whether a prepared query with this `Token` is executed with it. One that was never imported is not. */
+  isDelegating(digest: string): boolean {
+    return digest !== '' && (!isQueryMark(digest) || this.rules.table.tokenWith(digest) !== undefined);
   }
 
   /** The holder of a default token, without a use. */

@@ -1,10 +1,9 @@
 // What a token lets its holder see of instances, as a part of a question to the resolver. So failover and
 // zones count only the instances that the client may get. Pure.
 
-import { partOf } from '../catalog/selection.ts';
 import type { Instance } from '../model/instance.ts';
 import { shownNodeOf } from '../model/node.ts';
-import type { Selector } from '../resolve/selector.ts';
+import { narrowed, type Selector } from '../resolve/selector.ts';
 import { type Need, type Rights, toRead } from './rights.ts';
 
 const ids = new WeakMap<Rights, number>();
@@ -28,13 +27,5 @@ export function lackFor(rights: Rights, instance: Instance): Need | undefined {
 
 export function seenWith(selector: Selector, rights: Rights): Selector {
   if (seesEverything(rights)) return selector;
-  return {
-    ...selector,
-    key: `rights ${idOf(rights)} ${selector.key}`,
-    select(entry) {
-      const all = selector.select(entry);
-      const seen = [...all.members()].filter(({ instance }) => lackFor(rights, instance) === undefined);
-      return seen.length === all.size ? all : partOf(all, seen);
-    },
-  };
+  return narrowed(selector, `rights ${idOf(rights)}`, (instance) => lackFor(rights, instance) === undefined);
 }

@@ -1,17 +1,27 @@
-// The other datacenters and the policies of services, as the catalog has read them. Pure.
+// The other datacenters, the policies of services and the prepared queries, as the catalog has read them. Pure.
 
 import type { KeyValue } from '../../common/api/generated/messages.ts';
 import { type DatacenterRecord, parseDatacenter } from '../model/datacenter-record.ts';
 import { quoted } from '../model/dns-label.ts';
 import { hasPrefix, type Reading } from '../model/key-layout.ts';
-import { datacentersPrefix, everyService, policiesPrefix, policyName, routingPrefix } from '../model/routing-keys.ts';
+import {
+  datacentersPrefix,
+  everyService,
+  policiesPrefix,
+  policyName,
+  queriesPrefix,
+  routingPrefix,
+} from '../model/routing-keys.ts';
 import { parsePolicy, type ServicePolicy } from '../model/service-policy.ts';
+import { QueryTable } from '../queries/query-table.ts';
+import type { Revisions } from './selection.ts';
 
 /** A key and its value, for the saved copy. */
 export type RoutingRow = readonly [key: string, value: string];
 
 interface Row {
   readonly value: string;
+  readonly modRevision: number;
   readonly reading: Reading;
 }
 
@@ -20,6 +30,7 @@ const readable: Reading = { kind: 'other' };
 export class RoutingTable {
   /** Increases with every change. */
   version = 0;
+  readonly queries: QueryTable;
   readonly #prefix: string;
   readonly #octets: Buffer;
   readonly #rows = new Map<string, Row>();
@@ -30,6 +41,7 @@ export class RoutingTable {
   /** `prefix`: that of the registry. */
   constructor(prefix: string) {
     this.#prefix = prefix;
+    this.queries = new QueryTable(queriesPrefix(prefix));
     this.#octets = Buffer.from(routingPrefix(prefix));
   }
 
@@ -52,14 +64,15 @@ export class RoutingTable {
   }
 
   /** Returns whether the value is readable. */
-  put({ key, value }: Pick<KeyValue, 'key' | 'value'>): Reading {
-    const [name, text] = [key.toString(), value.toString()];
-    const known = this.#rows.get(name);
-    if (known?.value === text) return known.reading;
+  put(row: Pick<KeyValue, 'key' | 'value'> & Partial<Revisions>): Reading {
+    const { createRevision = 0, modRevision = 0 } = row;
+    const [name, text] = [row.key.toString(), row.value.toString()];
+    const [known, isQuery] = [this.#rows.get(name), name.startsWith(this.queries.prefix)];
+    if (known?.value === text && (!isQuery || known.modRevision === modRevision)) return known.reading;
     this.#forget(name);
-    const problem = this.#read(name, text);
+    const problem = isQuery ? this.queries.put(name, text, { createRevision, modRevision }) : this.#read(name, text);
     const reading: Reading = problem === undefined ? readable : { kind: 'problem', problem };
-    this.#rows.set(name, { value: text, reading });
+    this.#rows.set(name, { value: text, modRevision, reading });
     this.version++;
     return reading;
   }
@@ -102,6 +115,7 @@ export class RoutingTable {
   }
 
   #forget(key: string): void {
+    if (key.startsWith(this.queries.prefix)) this.queries.delete(key);
     this.#datacenters.delete(below(datacentersPrefix(this.#prefix), key) ?? '');
     this.#policies.delete(below(policiesPrefix(this.#prefix), key) ?? '');
   }

@@ -15,6 +15,8 @@ export interface Place {
   readonly zone: string | undefined;
   readonly isHome: boolean;
   readonly need: ServiceNeed;
+  /** See `Selector.needsNodes`. */
+  readonly needsNodes?: boolean | undefined;
 }
 
 /** What a place has of the service at the moment. */
@@ -26,8 +28,12 @@ export interface PlaceState {
 }
 
 export function stateOf(place: Place, label: string): PlaceState {
-  const isRead = place.source.obstacleTo(place.need) === undefined;
+  const isRead = obstacleAt(place) === undefined;
   return { place, label, isRead, entry: isRead ? place.source.catalog.service(label) : undefined };
+}
+
+function obstacleAt({ need, needsNodes, source }: Place): Obstacle | undefined {
+  return source.obstacleTo(need) ?? (needsNodes ? source.obstacleTo('nodes') : undefined);
 }
 
 export class SelectedTier implements Tier {
@@ -42,14 +48,17 @@ export class SelectedTier implements Tier {
   /** Every instance of the service in the datacenter. */
   readonly whole: Selection;
   readonly place: Place;
+  /** That of the selector. */
+  readonly key: string;
   readonly #inDatacenter: Selection;
   #inZone: Selection | undefined;
 
   constructor({ entry, label, place }: PlaceState, selector: Selector, admitsWarnings: boolean) {
     const { isHome, source, zone } = place;
-    const selected = entry === undefined ? emptySelection : selector.select(entry);
+    const selected = entry === undefined ? emptySelection : selector.select(entry, source.catalog);
     this.label = label;
     this.place = place;
+    this.key = selector.key;
     this.datacenter = source.name;
     this.zone = zone;
     // While our own cluster is away, our instances still run.
@@ -80,7 +89,7 @@ export class SelectedTier implements Tier {
   obstacle(): Obstacle | undefined {
     const { need, source } = this.place;
     const { serving, size } = this.#inDatacenter;
-    return source.obstacleTo(need) ?? (serving.length > 0 ? undefined : source.doubtAbout(need, size === 0));
+    return obstacleAt(this.place) ?? (serving.length > 0 ? undefined : source.doubtAbout(need, size === 0));
   }
 }
 

@@ -14,6 +14,8 @@ export interface Query {
   readonly selector?: Selector | undefined;
   /** Only this datacenter, and all its zones, whatever the policy says. In lower case. */
   readonly datacenter?: string | undefined;
+  /** With `datacenter`: the first of these that has an instance answers if that one has none. No policy applies. */
+  readonly failover?: readonly string[] | undefined;
 }
 
 export interface Known {

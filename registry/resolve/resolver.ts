@@ -9,6 +9,7 @@ import type { Versioned } from '../catalog/selection.ts';
 import type { Need, Source, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { Home } from '../model/nearest-tier.ts';
+import { policyDefaults } from '../model/service-policy.ts';
 import { Choice, type Place, stateOf } from './choice.ts';
 import type { Placement } from './placement.ts';
 import { Placements, type PlacementsOptions } from './placements.ts';
@@ -23,7 +24,7 @@ import {
   settled,
   type Unavailable,
 } from './resolution.ts';
-import { wholeService } from './selector.ts';
+import { type Selector, wholeService } from './selector.ts';
 
 const sweepMs = 10_000;
 /** A cached answer is no question, so none is valid for longer. Subscriptions linger for longer. */
@@ -34,6 +35,8 @@ const idleMs = 12 * 3_600_000;
 export interface ResolverOptions extends PlacementsOptions {
   /** The services in use, also by the last process. Their fallbacks are followed. */
   readonly usedServices?: () => readonly string[];
+  /** The node that this process runs on. */
+  readonly node?: string | undefined;
 }
 
 /** A subscription to a service in one datacenter, which need not exist yet. */
@@ -49,6 +52,8 @@ export class Resolver implements Versioned {
   /** Increases when any answer may have changed: with a policy, a datacenter, or its freshness. */
   version = 0;
   readonly home: Home;
+  /** Empty if it is not known. */
+  readonly node: string;
   /** The host names in the catalogs of all datacenters. */
   readonly hostNames = new HostNameSets(() => this.#all().map(({ catalog }) => catalog.hostNames));
   readonly #options: ResolverOptions;
@@ -64,6 +69,7 @@ export class Resolver implements Versioned {
     this.#options = options;
     this.#own = options.sources.home;
     this.home = { datacenter: this.#own.name, zone: options.zone };
+    this.node = options.node ?? '';
     this.#placements = new Placements(options);
   }
 
@@ -98,6 +104,9 @@ export class Resolver implements Versioned {
     const { service, selector = wholeService } = query;
     const label = labelOfService(service);
     const datacenter = this.#pinnedTo(query);
+    if (datacenter !== undefined && query.failover !== undefined) {
+      return this.#resolveInOrder({ service, selector }, [datacenter, ...query.failover], mayWait);
+    }
     const placement = datacenter === undefined ? this.#placements.of(service, label) : undefined;
     if (placement !== undefined) return resolutionOf(placement.choose(selector), mayWait, placement);
     const policy = this.#placements.policyOf(label);
@@ -197,6 +206,31 @@ export class Resolver implements Versioned {
     this.#isClosed = true;
     for (const timer of this.#timers) timer.cancel();
     this.#placements.close();
+  }
+
+  /** It has no history, so it goes back at once. */
+  #resolveInOrder(
+    { selector, service }: { readonly service: string; readonly selector: Selector },
+    datacenters: readonly string[],
+    mayWait: boolean,
+  ): Resolution {
+    const [label, { needsNodes }] = [labelOfService(service), selector];
+    const [first, ...others] = datacenters.map((name) => this.#sourceOf(name));
+    if (first === undefined) return this.#withoutSource(datacenters[0]!, mayWait);
+    const sources = [first, ...others.filter((source) => source !== undefined)];
+    const fallback = { service, exists: first.catalog.service(label) !== undefined, isFallback: true };
+    const states = sources.map((source) => {
+      const need = source === first ? { service } : fallback;
+      return stateOf({ source, zone: undefined, isHome: source === this.#own, need, needsNodes }, label);
+    });
+    const choice = new Choice(selector, policyDefaults).review(states, 0);
+    const isOwnMatter = choice.tier === choice.tiers[0] && choice.isEnough && !needsNodes;
+    const catalogs = {
+      get version(): number {
+        return sources.reduce((sum, { catalog }) => sum + catalog.version, 0);
+      },
+    };
+    return resolutionOf(choice, mayWait, isOwnMatter ? undefined : catalogs);
   }
 
   #all(): readonly Source[] {

@@ -1,6 +1,7 @@
 // Which instances of a service a client asks for, and which of them the policy for warnings lets it
 // have. Pure.
 
+import type { Catalog } from '../catalog/catalog.ts';
 import { emptySelection, partOf, type Selection } from '../catalog/selection.ts';
 import type { ServiceEntry } from '../catalog/service-entry.ts';
 import { dnsLabel } from '../model/dns-label.ts';
@@ -14,7 +15,9 @@ export interface Selector {
   readonly tag?: string;
   /** It names instances of one datacenter, so it has no zone and does not fail over. */
   readonly isPinned?: true;
-  select(entry: ServiceEntry): Selection;
+  /** It looks at the nodes of the catalog. */
+  readonly needsNodes?: boolean;
+  select(entry: ServiceEntry, catalog: Catalog): Selection;
 }
 
 export const wholeService: Selector = { key: '', select: (entry) => entry.whole() };
@@ -44,9 +47,9 @@ export function atPort(selector: Selector, label: string | undefined): Selector 
   return {
     key: `port ${label} ${selector.key}`,
     ...(selector.isPinned ? { isPinned: true } : {}),
-    select(entry) {
+    select(entry, catalog) {
       const view = entry.atPort(label);
-      return view === undefined ? emptySelection : selector.select(view);
+      return view === undefined ? emptySelection : selector.select(view, catalog);
     },
   };
 }
@@ -60,6 +63,19 @@ export function atPortNamed(selector: Selector, name: string | undefined): Selec
 export function byTest(isWanted: (instance: Instance) => boolean, names: Pick<Selector, 'key' | 'tag'>): Selector {
   const wanted = (entry: ServiceEntry) => [...entry.whole().members()].filter(({ instance }) => isWanted(instance));
   return { ...names, select: (entry) => partOf(entry, wanted(entry)) };
+}
+
+/** Those instances of `selector` that pass the test. `key` stands for the test. */
+export function narrowed(selector: Selector, key: string, isWanted: (instance: Instance) => boolean): Selector {
+  return {
+    ...selector,
+    key: `${key} ${selector.key}`,
+    select(entry, catalog) {
+      const all = selector.select(entry, catalog);
+      const wanted = [...all.members()].filter(({ instance }) => isWanted(instance));
+      return wanted.length === all.size ? all : partOf(all, wanted);
+    },
+  };
 }
 
 const admitted = new WeakMap<Selection, { readonly version: number; readonly selection: Selection }>();
