@@ -33,13 +33,16 @@ export class DnsRights {
     this.#review();
   }
 
-  /** Undefined if nothing is hidden. `unknown`: the rules or the token are missing, so no answer is certain. */
-  current(): Limits | 'unknown' | undefined {
+  /**
+   * Undefined if nothing is hidden. `unknown`: the rules or the token are missing, so no answer is certain.
+   * `queryToken`: the `Token` of the prepared query that is asked.
+   */
+  current(queryToken = ''): Limits | 'unknown' | undefined {
     const acls = this.#acls;
     const { knowledge, mode } = acls.rules;
     if (mode === 'off') return undefined;
     if (knowledge === 'missing') return 'unknown';
-    const holder = acls.holderOf(undefined, 'dns');
+    const holder = acls.isDelegating(queryToken) ? acls.holderWith(queryToken) : acls.holderOf(undefined, 'dns');
     if (holder === undefined) return acls.deny(undefined, undefined, 'DNS') ? 'unknown' : undefined;
     if (seesEverything(holder.rights)) return undefined;
     return { rights: holder.rights, isEnforced: mode === 'enforce', report: (need) => acls.deny(holder, need, 'DNS') };

@@ -26,6 +26,8 @@ export interface Sources {
   readonly remote?: string | undefined;
   /** The label of the named port that the query is about. */
   readonly port?: string | undefined;
+  /** SRV records point to `0a000005.addr`, because the names of the instances may have no answer. */
+  readonly hasAddressTargets?: boolean;
   readonly bootstrap: BootstrapNames;
   readonly hosts: KnownHosts;
 }

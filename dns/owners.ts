@@ -4,6 +4,7 @@
 //
 //   …service, …instance         see service-owners.ts
 //   …grpc.port                  the same for a named port, see port-owners.ts
+//   geo-db.query                A AAAA SRV, see query-owners.ts
 //   host-a.node                 A AAAA TXT; a name with dots has them here, too
 //   0a000005.addr               A AAAA, see consul-names.ts
 //   _services._dns-sd._udp      PTR, see browse-owners.ts
@@ -22,6 +23,7 @@ import { type Name, nameOf } from './name.ts';
 import { bare, emptyOwner, type Owner, owner, type Sources, Versions } from './owner.ts';
 import { portOwner } from './port-owners.ts';
 import { RecordType } from './protocol.ts';
+import { queryOwner } from './query-owners.ts';
 import type { ResourceRecord } from './record.ts';
 import { instanceOwner, serviceOwner } from './service-owners.ts';
 import { addressRecord, metaStrings, octetsRecord } from './service-records.ts';
@@ -64,6 +66,8 @@ function findPlainOwner(sources: Sources, name: Name, labels: readonly string[])
       return instanceOwner(sources, name, below);
     case 'port':
       return portOwner(sources, name, below);
+    case 'query':
+      return queryOwner(sources, name, below);
     case 'node':
       return nodeOwner(sources, name, below);
     case 'addr':

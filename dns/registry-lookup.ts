@@ -10,10 +10,11 @@ import { emptySelection, type Selection, versioned } from '../registry/catalog/s
 import type { Need, Obstacle } from '../registry/catalog/source.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import type { Node } from '../registry/model/node.ts';
-import type { Pending, Unavailable } from '../registry/resolve/resolution.ts';
+import { type Execution, executionOf } from '../registry/queries/execution.ts';
+import type { Pending, Query, Unavailable } from '../registry/resolve/resolution.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
 import type { Selector } from '../registry/resolve/selector.ts';
-import type { Limits } from './dns-rights.ts';
+import type { DnsRights, Limits } from './dns-rights.ts';
 
 const withoutRules: Unavailable = {
   kind: 'unavailable',
@@ -29,11 +30,18 @@ export class RegistryLookup {
   mayWait: boolean;
   readonly #resolver: Resolver;
   readonly #datacenter: string | undefined;
+  readonly #rights: Pick<DnsRights, 'current'> | undefined;
   readonly #limits: Limits | 'unknown' | undefined;
 
   /** `datacenter`: the one that the name has, if any. */
-  constructor(resolver: Resolver, datacenter: string | undefined, mayWait: boolean, limits?: Limits | 'unknown') {
-    this.#limits = limits;
+  constructor(
+    resolver: Resolver,
+    datacenter: string | undefined,
+    mayWait: boolean,
+    rights?: Pick<DnsRights, 'current'>,
+  ) {
+    this.#rights = rights;
+    this.#limits = rights?.current();
     this.#resolver = resolver;
     this.#datacenter = datacenter;
     this.mayWait = mayWait;
@@ -41,19 +49,15 @@ export class RegistryLookup {
 
   /** The instances of a service that the name stands for. */
   select(service: string, selector: Selector, datacenter = this.#datacenter): Selection {
-    const limits = this.#limits;
-    const seen = typeof limits === 'object' && limits.isEnforced ? seenWith(selector, limits.rights) : selector;
-    const query = { service, selector: seen, datacenter };
-    const resolution = limits === 'unknown' ? withoutRules : this.#resolver.resolve(query, this.mayWait);
-    if (resolution.kind === 'pending' || resolution.kind === 'unavailable') {
-      this.#note(resolution);
-      return emptySelection;
-    }
-    const { dependsOn, kind, tier } = resolution;
-    if (kind === 'found') this.obstacle = undefined;
-    this.isStale ||= tier.isStale;
-    if (limits !== undefined) this.#reportHidden(tier.whole);
-    return dependsOn === tier.selection ? tier.selection : versioned(tier.selection, dependsOn);
+    return this.#ask({ service, selector, datacenter }, this.#limits);
+  }
+
+  /** Undefined if the name means no prepared query. */
+  execute(name: string): { readonly execution: Execution; readonly selection: Selection } | undefined {
+    const [catalog, datacenter] = [this.list('routing'), this.#datacenter ?? this.#resolver.home.datacenter];
+    const execution = catalog && executionOf(this.#resolver, { catalog, datacenter, name });
+    if (execution === undefined) return undefined;
+    return { execution, selection: this.#ask(execution.question, this.#rights?.current(execution.query.Token)) };
   }
 
   /** Like `select`, but without zones and failover. */
@@ -80,18 +84,25 @@ export class RegistryLookup {
     return this.#limits.rights.decide(need).isAllowed || this.#passes(need) ? node : undefined;
   }
 
+  #ask(query: Query & { readonly selector: Selector }, limits: Limits | 'unknown' | undefined): Selection {
+    const isLimited = typeof limits === 'object' && limits.isEnforced;
+    const seen = isLimited ? { ...query, selector: seenWith(query.selector, limits.rights) } : query;
+    const resolution = limits === 'unknown' ? withoutRules : this.#resolver.resolve(seen, this.mayWait);
+    if (resolution.kind === 'pending' || resolution.kind === 'unavailable') {
+      this.#note(resolution);
+      return emptySelection;
+    }
+    const { dependsOn, kind, tier } = resolution;
+    if (kind === 'found') this.obstacle = undefined;
+    this.isStale ||= tier.isStale;
+    if (typeof limits === 'object') reportHidden(tier.whole, limits);
+    return dependsOn === tier.selection ? tier.selection : versioned(tier.selection, dependsOn);
+  }
+
   #passes(lack: AclNeed | undefined): boolean {
     if (lack === undefined || typeof this.#limits !== 'object') return true;
     this.#limits.report(lack);
     return !this.#limits.isEnforced;
-  }
-
-  #reportHidden(all: Selection): void {
-    const { rights } = this.#limits as Limits;
-    for (const { instance } of all.members()) {
-      const lack = lackFor(rights, instance);
-      if (lack !== undefined) return void this.#passes(lack);
-    }
   }
 
   #note(blocked: Pending | Unavailable): void {
@@ -102,5 +113,12 @@ export class RegistryLookup {
       // The query is asked again after this wait.
       this.mayWait = false;
     }
+  }
+}
+
+function reportHidden(all: Selection, limits: Limits): void {
+  for (const { instance } of all.members()) {
+    const lack = lackFor(limits.rights, instance);
+    if (lack !== undefined) return void limits.report(lack);
   }
 }

@@ -57,7 +57,7 @@ export function resolve(view: ZoneView, question: Question, mayWait = true): Ans
     resolver,
     named === zone?.datacenter ? resolver.home.datacenter : remote,
     mayWait,
-    view.rights?.current(),
+    view.rights,
   );
   const { catalog } = resolver.status;
   const sources = { zone: zone ?? view.zone, bootstrap, hosts, registry, remote, catalog };

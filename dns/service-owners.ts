@@ -139,7 +139,7 @@ function taggedSrvOwner(sources: Sources, name: Name, labels: readonly string[])
 }
 
 /** The ports and addresses of instances. Consul also has the addresses at names for SRV records. */
-function placeRecords(subject: Subject, type: number): AnswerRecords | 'unknown' {
+export function placeRecords(subject: Subject, type: number): AnswerRecords | 'unknown' {
   if (type === RecordType.SRV) return srvRecords(subject);
   return type === RecordType.A || type === RecordType.AAAA ? addressRecords(subject, type) : [];
 }

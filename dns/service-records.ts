@@ -110,7 +110,8 @@ interface SrvPlace {
 function srvRecord({ sources, name, ttl, above }: SrvPlace, instance: Instance): AnswerRecord {
   const { priority, port } = instance;
   const weight = weightOf(instance);
-  const target = targetOf(instance, above);
+  const own = sources.hasAddressTargets ? addressOctets(instance.address) : undefined;
+  const target = own ? nameOf(own.toString('hex'), 'addr') + sources.zone.apex : targetOf(instance, above);
   const glue = (octetsOf(sources, instance.address) ?? []).map((octets) => octetsRecord(target, octets, ttl));
   const data = { kind: 'srv', priority, weight, port, target } as const;
   return { record: { name, type: RecordType.SRV, ttl, data }, glue, share: data };

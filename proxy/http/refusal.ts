@@ -35,7 +35,9 @@ export function refusalOfFailure({ kind, cause, absence }: Failure, target: Targ
 }
 
 /** `cause` is why the last instance failed. */
-function noInstance({ service, tag, id, portName }: Destination, absence: Absence, cause: string): Refusal {
+function noInstance(destination: Destination, absence: Absence, cause: string): Refusal {
+  const { id, isQuery, portName, tag } = destination;
+  const service = isQuery ? `the query ${destination.service}` : destination.service;
   const selected = tag === undefined ? service : `${service} with the tag ${tag}`;
   const instances = id === undefined ? selected : `${service} with the id ${id}`;
   const joint = instances === service ? 'with' : 'and';
@@ -49,7 +51,10 @@ function noInstance({ service, tag, id, portName }: Destination, absence: Absenc
       : { ...unavailable, message };
   }
   switch (absence) {
+    case 'no query':
+      return { status: 503, error: 'destination_not_found', message: `there is no query ${destination.service}` };
     case 'not registered':
+      if (isQuery) return { ...unavailable, message: `${service} finds no healthy instance` };
       return { status: 503, error: 'destination_not_found', message: `there is no service ${name}` };
     case 'not passing':
       return { ...unavailable, message: `no instance of ${name} is passing its checks` };

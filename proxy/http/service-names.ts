@@ -5,15 +5,16 @@
 //   v1.2.web.service.rollcall.internal    those with the tag v1.2
 //   web-1.web.instance.rollcall.internal  the instance web-1 of web
 //   web.service.dc2.rollcall.internal     web in the datacenter dc2; also `dc2.dc`
+//   geo-db.query.rollcall.internal        what the prepared query geo-db finds
 //
-// Each may name a port before its datacenter: `web.service.grpc.port.dc2.rollcall.internal`.
+// Each but the last may name a port before its datacenter: `web.service.grpc.port.dc2.rollcall.internal`.
 
 import type { Destination } from '../routes/balancer.ts';
 
 /** Clients repeat a few names. The cache starts again when it is full. */
 const cachedMax = 1_000;
 
-const kinds: ReadonlySet<string> = new Set(['service', 'instance']);
+const kinds: ReadonlySet<string> = new Set(['service', 'instance', 'query']);
 
 export class ServiceNames {
   readonly #suffixes: readonly string[];
@@ -41,7 +42,7 @@ export class ServiceNames {
     const at = portLabelAt(labels);
     if (at === undefined) return destinationOf(labels);
     const destination = destinationOf(labels.toSpliced(at - 1, 2));
-    return destination && { ...destination, portName: labels[at - 1]! };
+    return destination === undefined || destination.isQuery ? undefined : { ...destination, portName: labels[at - 1]! };
   }
 }
 
@@ -61,6 +62,7 @@ function destinationOf(labels: string[]): Destination | undefined {
   const [kind, datacenter] = labels.slice(Math.max(0, at));
   if (at < 1 || kind === undefined || !kinds.has(kind)) return undefined;
   const service = { service: labels[at - 1]!, ...(datacenter && { datacenter }) };
+  if (kind === 'query') return { ...service, service: labels.slice(0, at).join('.'), isQuery: true };
   if (kind === 'instance') return at === 2 ? { ...service, id: labels[0]! } : undefined;
   return at === 1 ? service : { ...service, tag: labels.slice(0, at - 1).join('.') };
 }

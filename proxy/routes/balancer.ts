@@ -8,9 +8,10 @@ import { dnsLabel, instanceLabel, labelOfService } from '../../registry/model/dn
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
 import { isAtPort } from '../../registry/model/port-views.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
+import { type Known, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
-import { type Absence, absenceOf, type Destination, queryOf } from './destination.ts';
+import { type Absence, absenceOf, type Destination, locate } from './destination.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import { priorityValueMax, type Rotation, type Wish } from './rotation.ts';
 import { ServiceLoad } from './service-load.ts';
@@ -25,6 +26,7 @@ export interface BalancerOptions extends AttemptEnvironment {
 
 /** Services without connections are forgotten once this many more have been used. */
 const sweepSlack = 64;
+const noQuery = { kind: 'no query' } as const;
 
 export class Balancer {
   readonly #options: BalancerOptions;
@@ -38,37 +40,33 @@ export class Balancer {
 
   /** Resolves when the resolver has an answer. Undefined if it has one now. */
   pending(destination: Destination): Promise<unknown> | undefined {
-    const { resolver } = this.#options;
-    const query = queryOf(destination);
-    return resolver.resolve(query).kind === 'pending' ? resolver.settle(query) : undefined;
+    const ask = (mayWait: boolean) => locate(this.#options.resolver, destination, mayWait).resolution ?? noQuery;
+    return ask(true).kind === 'pending' ? settled(ask) : undefined;
   }
 
   /**
    * The next instance to try, which counts as connected from now on. With `isRepetition`, the
    * service has already received this request, and its retry budget must allow another one.
    */
-  pick(destination: Destination, wish: Wish, isRepetition = false): Attempt | undefined {
-    const tiers = this.#tiersOf(destination);
+  pick(destination: Destination, asked: Wish, isRepetition = false): Attempt | undefined {
+    const { near, resolution } = locate(this.#options.resolver, destination, false);
+    // The first has the instances that clients get. The others are for when those all fail.
+    const tiers = resolution?.kind === 'found' ? resolution.ranked : [];
+    const wish = near === undefined ? asked : { ...asked, near };
     // A hedge stays near. Otherwise a farther instance is better than one that has just failed.
-    if (tiers.length < 2 || wish.priorityMax !== undefined)
-      return this.#pickOf(destination, tiers[0], wish, isRepetition);
+    if (tiers.length < 2 || wish.priorityMax !== undefined) return this.#pickOf(tiers[0], wish, isRepetition);
     for (const each of [{ ...wish, priorityMax: priorityValueMax }, wish]) {
       for (const tier of tiers) {
-        const attempt = this.#pickOf(destination, tier, each, isRepetition);
+        const attempt = this.#pickOf(tier, each, isRepetition);
         if (attempt !== undefined) return attempt;
       }
     }
     return undefined;
   }
 
-  #pickOf(
-    destination: Destination,
-    tier: SelectedTier | undefined,
-    wish: Wish,
-    isRepetition: boolean,
-  ): Attempt | undefined {
+  #pickOf(tier: SelectedTier | undefined, wish: Wish, isRepetition: boolean): Attempt | undefined {
     if (tier === undefined) return undefined;
-    const { service, rotation } = this.#instancesOf(destination, tier);
+    const { service, rotation } = this.#instancesOf(tier);
     const nowMs = this.#options.clock.monotonicMs();
     if (isRepetition && service.budget.isEmpty) return undefined;
     const load = rotation.next(wish, nowMs);
@@ -80,23 +78,23 @@ export class Balancer {
 
   /** Whether the destination still leads to the instance of this attempt. */
   matches(destination: Destination, { load }: Attempt): boolean {
-    const resolution = this.#options.resolver.resolve(queryOf(destination), false);
+    const resolution = this.#resolve(destination);
     // Not knowing is no reason to end a connection.
-    if (resolution.kind === 'unavailable') return true;
-    return resolution.kind === 'found' && this.#instancesOf(destination, resolution.tier).rotation.has(load);
+    if (resolution?.kind === 'unavailable') return true;
+    return resolution?.kind === 'found' && this.#instancesOf(resolution.tier).rotation.has(load);
   }
 
   /** Why `pick` has returned undefined for this destination. */
   absence(destination: Destination): Absence {
-    return absenceOf(this.#options.resolver.resolve(queryOf(destination), false));
+    return absenceOf(this.#resolve(destination));
   }
 
   /** The instances that new connections may get, and others that still have connections. */
   loads(destination: Destination): readonly InstanceLoad[] {
-    const resolution = this.#options.resolver.resolve(queryOf(destination), false);
-    if (resolution.kind === 'unavailable' || resolution.tier.whole.size === 0) return [];
+    const resolution = this.#resolve(destination);
+    if (resolution === undefined || resolution.kind === 'unavailable' || resolution.tier.whole.size === 0) return [];
     const tag = destination.tag === undefined ? '' : dnsLabel(destination.tag);
-    const { service, rotation } = this.#instancesOf(destination, resolution.tier);
+    const { service, rotation } = this.#instancesOf(resolution.tier);
     const loads = new Set(rotation.loads());
     for (const load of service.loads()) {
       const isSelected = tag === '' || load.instance.tags.some((each) => dnsLabel(each) === tag);
@@ -146,10 +144,8 @@ export class Balancer {
     return this.#services.values();
   }
 
-  /** The first has the instances that clients get. The others are for when those all fail. */
-  #tiersOf(destination: Destination): readonly SelectedTier[] {
-    const resolution = this.#options.resolver.resolve(queryOf(destination), false);
-    return resolution.kind === 'unavailable' ? [] : resolution.ranked;
+  #resolve(destination: Destination): Known | Unavailable | undefined {
+    return locate(this.#options.resolver, destination, false).resolution as Known | Unavailable | undefined;
   }
 
   /** Looks without asking, so it does not count as a use. Without a datacenter, in our own. */
@@ -158,9 +154,8 @@ export class Balancer {
     return (datacenter === undefined ? status : remotes.get(datacenter))?.catalog.service(label);
   }
 
-  #instancesOf(destination: Destination, tier: SelectedTier): { service: ServiceLoad; rotation: Rotation } {
-    const { datacenter, label, place, selection, whole, zone } = tier;
-    const { key } = queryOf(destination).selector!;
+  #instancesOf(tier: SelectedTier): { service: ServiceLoad; rotation: Rotation } {
+    const { datacenter, key, label, place, selection, whole, zone } = tier;
     const name = place.isHome ? label : `${label}.${datacenter}`;
     const service = this.#services.get(name) ?? this.#follow(name);
     return { service, rotation: service.rotation(zone === undefined ? key : `zone/${key}`, selection, whole) };

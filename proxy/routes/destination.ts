@@ -3,12 +3,16 @@
 
 import type { Obstacle } from '../../registry/catalog/source.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
-import type { Known, Query, Unavailable } from '../../registry/resolve/resolution.ts';
+import { executionOf } from '../../registry/queries/execution.ts';
+import type { Known, Query, Resolution, Unavailable } from '../../registry/resolve/resolution.ts';
+import type { Resolver } from '../../registry/resolve/resolver.ts';
 import { atPortNamed, byId, byTag } from '../../registry/resolve/selector.ts';
 
 export interface Destination {
   /** The name of a service, in any spelling that leads to its DNS label. */
   readonly service: string;
+  /** `service` is the name or the id of a prepared query. */
+  readonly isQuery?: true;
   /** Only instances with this tag. */
   readonly tag?: string | undefined;
   /** Only this instance: its id, or the name that SRV records have for it. */
@@ -23,6 +27,8 @@ export interface Destination {
 export type Absence =
   /** The resolver cannot know. */
   | Obstacle
+  /** The name means no prepared query. */
+  | 'no query'
   /** No such service, or no instance with this tag or named port. */
   | 'not registered'
   /** There are instances, but none is passing. */
@@ -35,7 +41,23 @@ export type Absence =
 /** Routes and the names of the HTTP port keep their destinations, so each is translated once. */
 const queries = new WeakMap<Destination, Query>();
 
-export function queryOf(destination: Destination): Query {
+export interface Located {
+  /** Undefined if there is no such prepared query. */
+  readonly resolution: Resolution | undefined;
+  /** The node whose instances are preferred, in lower case. */
+  readonly near?: string | undefined;
+}
+
+export function locate(resolver: Resolver, destination: Destination, mayWait: boolean): Located {
+  if (!destination.isQuery) return { resolution: resolver.resolve(queryOf(destination), mayWait) };
+  const { datacenter = resolver.home.datacenter, service: name } = destination;
+  const listing = resolver.list('routing', datacenter, mayWait);
+  if (listing.kind !== 'found') return { resolution: listing };
+  const execution = executionOf(resolver, { catalog: listing.catalog, datacenter, name });
+  return { resolution: execution && resolver.resolve(execution.question, mayWait), near: execution?.near };
+}
+
+function queryOf(destination: Destination): Query {
   let query = queries.get(destination);
   if (query === undefined) {
     const { datacenter, id, portName, service, tag } = destination;
@@ -46,7 +68,8 @@ export function queryOf(destination: Destination): Query {
   return query;
 }
 
-export function absenceOf(resolution: Known | Unavailable): Absence {
+export function absenceOf(resolution: Known | Unavailable | undefined): Absence {
+  if (resolution === undefined) return 'no query';
   if (resolution.kind === 'unavailable') return resolution.obstacle;
   const { serving, size, traits } = resolution.tier.selection;
   if (resolution.kind === 'absent') return size === 0 ? 'not registered' : 'not passing';

@@ -6,6 +6,7 @@
 
 import type { Random } from '../../common/runtime/random.ts';
 import { weightOf } from '../../registry/model/instance.ts';
+import { shownNodeOf } from '../../registry/model/node.ts';
 import type { InstanceLoad } from './instance-load.ts';
 
 export interface Wish {
@@ -15,6 +16,8 @@ export interface Wish {
   readonly preferred?: InstanceLoad | undefined;
   /** No instance that is avoided, or whose priority value is higher than this. */
   readonly priorityMax?: number | undefined;
+  /** Instances on this node, in lower case, come before others of their priority. */
+  readonly near?: string | undefined;
 }
 
 interface Entry {
@@ -46,7 +49,8 @@ export class Rotation {
   }
 
   /** Chooses among the instances of the best rank, so avoided ones are used if no other is left. */
-  next({ tried, preferred, priorityMax = Number.POSITIVE_INFINITY }: Wish, nowMs: number): InstanceLoad | undefined {
+  next(wish: Wish, nowMs: number): InstanceLoad | undefined {
+    const { near, preferred, priorityMax = Number.POSITIVE_INFINITY, tried } = wish;
     if (preferred !== undefined && this.has(preferred) && !tried.includes(preferred)) {
       if (rankOf(preferred, nowMs) < avoidedRank) return preferred;
     }
@@ -54,7 +58,8 @@ export class Rotation {
     let equals: Entry[] = [];
     let shares = 0;
     for (const entry of this.#entries.values()) {
-      const rank = rankOf(entry.load, nowMs);
+      const isNear = near !== undefined && shownNodeOf(entry.load.instance).toLowerCase() === near;
+      const rank = rankOf(entry.load, nowMs) - (isNear ? 0.5 : 0);
       if (rank > bestRank || tried.includes(entry.load)) continue;
       if (rank < bestRank) {
         bestRank = rank;
