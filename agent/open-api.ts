@@ -25,6 +25,7 @@ import { Transactions } from './external/transactions.ts';
 import { ConsulKv } from './kv/consul-kv.ts';
 import type { HttpListener } from './listen.ts';
 import type { AgentValues } from './options.ts';
+import { addQueryRoutes } from './queries/query-routes.ts';
 import type { RegistryReader } from './registry-reader.ts';
 import { ownChecks, sessionChecks } from './session-checks.ts';
 
@@ -68,6 +69,7 @@ export function openApi(parts: ApiParts): AgentApi {
     acls,
     addManagement(router) {
       if (acls) addAclRoutes(router, { ...parts, acls, bodies, node, polls: agent.polls, service: client });
+      addQueryRoutes(router, { ...parts, bodies, node, polls: agent.polls, service: client, sessions: kv.sessions });
     },
     bodies,
     clock,

@@ -60,6 +60,11 @@ export class RegistryReader implements RegistryView {
     };
   }
 
+  /** Reports each change of an answer or of its freshness, until the result is called. */
+  onChange(listener: () => void): () => void {
+    return this.#registry.onChange(listener);
+  }
+
   /** Answers will include these changes. */
   include(own: WrittenChanges): void {
     this.#own = own;
@@ -107,7 +112,12 @@ export class RegistryReader implements RegistryView {
 
   /** Resolves when the catalog has this revision of the store, or after `waitMs`. */
   reached(revision: number, waitMs: number): Promise<void> {
-    return this.#until(() => this.catalog.revision >= revision, this.#clock.monotonicMs() + waitMs);
+    return this.when(() => this.catalog.revision >= revision, waitMs);
+  }
+
+  /** Resolves when a change of the registry has made `isDone` true, or after `waitMs`. */
+  when(isDone: () => boolean, waitMs: number): Promise<void> {
+    return this.#until(isDone, this.#clock.monotonicMs() + waitMs);
   }
 
   #listed(need: Need): Promise<Listing | Unavailable> {

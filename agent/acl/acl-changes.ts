@@ -74,7 +74,7 @@ export class AclChanges {
     });
     return this.#put(caller, (table) => {
       if (this.shapeOf(table, 'tokens', id) === undefined) throw absent('tokens');
-      const { isImported: _, ...original } = table.get('tokens', id)!;
+      const { isImported: _imported, queries: _queries, ...original } = table.get('tokens', id)!;
       const { newId, wallMs } = this.#draft(table, undefined);
       const secret = newId();
       const own = { id: newId(), digest: digestOf(secret), createdMs: wallMs };

@@ -20,6 +20,8 @@ export interface CallerOptions {
   /** Undefined for a port without ACLs. */
   readonly acls: HostAcls | undefined;
   readonly secret: string | undefined;
+  /** The `Token` of a prepared query, which counts instead of the secret. */
+  readonly queryToken?: string;
   /** Those of a token in the host's token file. */
   readonly localRights: Rights | undefined;
   /** The route, for reports. */
@@ -48,8 +50,14 @@ export class Caller {
 
   /** Undefined for an unknown secret, and for a token of the host's file. */
   get holder(): Holder | undefined {
-    const { acls, secret } = this.#options;
-    return acls?.holderOf(secret);
+    const { acls, queryToken, secret } = this.#options;
+    return queryToken === undefined ? acls?.holderOf(secret) : acls?.holderWith(queryToken);
+  }
+
+  /** Whose rights count for the result of a prepared query with this `Token`. */
+  executing(queryToken: string): Caller {
+    const isOther = this.#options.acls?.isDelegating(queryToken);
+    return isOther ? new Caller({ ...this.#options, queryToken, localRights: undefined }) : this;
   }
 
   /** For what asks the cluster anyway. Rejects with a Refusal. */
@@ -139,7 +147,7 @@ export class Caller {
   #identify(acls: HostAcls): { readonly holder: Holder | undefined; readonly rights: Rights | undefined } {
     if (acls.rules.knowledge === 'missing')
       throw new Refusal(500, 'this host has not read the ACLs from its cluster yet');
-    const holder = acls.holderOf(this.#options.secret);
+    const { holder } = this;
     return { holder, rights: holder?.rights ?? this.#options.localRights };
   }
 }

@@ -167,7 +167,7 @@ export function addCatalogRoutes(
 }
 
 /** For clients that allow cached answers (`?cached`). Every answer comes from our catalog. */
-function cacheHeaders({ query }: Context, ageMs: number): Record<string, string> {
+export function cacheHeaders({ query }: Context, ageMs: number): Record<string, string> {
   return query.cached === undefined ? {} : { 'X-Cache': 'HIT', Age: String(Math.floor(ageMs / 1000)) };
 }
 

@@ -27,7 +27,6 @@ const reasons: ReadonlyMap<string, string> = new Map([
   ['event', 'Rollcall has no events; a key and a watch on it do the same'],
   ['operator', 'use "rollcall member list" and "rollcall endpoint status"'],
   ['peering', noMesh],
-  ['query', 'Rollcall has no prepared queries'],
   ['snapshot', 'use "rollcall snapshot save" and "rollcall snapshot restore"'],
 ]);
 

@@ -10,9 +10,11 @@ import { Refusal } from './refusal.ts';
 
 /**
  * The agent answers the first three for itself, whatever the datacenter: clients that have one in
- * their configuration send it with every request. The reads of the catalog look at it themselves.
+ * their configuration send it with every request. The reads of the catalog and
+ * prepared queries look at it themselves.
  */
-const takesAnyDatacenter = /^\/v1\/(?:agent\/|event\/|catalog\/datacenters|health\/|catalog\/(?!register|deregister))/i;
+const takesAnyDatacenter =
+  /^\/v1\/(?:agent\/|event\/|catalog\/datacenters|health\/|catalog\/(?!register|deregister)|query\/.*\/(?:execute|explain)\/?$)/i;
 
 export interface KnownDatacenters {
   /** The datacenter of this agent. */

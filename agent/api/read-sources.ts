@@ -112,7 +112,7 @@ function serviceSource(registry: RegistrySource, { name, read }: Asked, query: Q
 }
 
 /** Has the nodes of a service's instances followed, and waits for those that are new. */
-async function readNodes(resolver: Resolver, { catalog, name }: Source, service: string): Promise<void> {
+export async function readNodes(resolver: Resolver, { catalog, name }: Source, service: string): Promise<void> {
   const label = labelOfService(service);
   const entries = [...(catalog.service(label)?.whole().members() ?? []), ...catalog.failed.instances(label)];
   const nodes = [...new Set(entries.map(({ instance }) => instance.node))].filter((node) => node !== '');

@@ -1,0 +1,108 @@
+// Creates, replaces and deletes prepared queries: who may, and what is refused.
+
+import { JsonFields } from '../../common/consul/json-fields.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import { newUuid } from '../../common/runtime/uuid.ts';
+import { digestOf } from '../../registry/acl/acl-records.ts';
+import { type Need, toWrite } from '../../registry/acl/rights.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
+import {
+  formatQuery,
+  hiddenToken,
+  isUnnamed,
+  type PreparedQuery,
+  queriesMax,
+  readPreparedQuery,
+} from '../../registry/queries/prepared-query.ts';
+import type { QueryTable, StoredQuery } from '../../registry/queries/query-table.ts';
+import { filledIn } from '../../registry/queries/template.ts';
+import type { Caller } from '../api/caller.ts';
+import { askedKv } from '../api/kv-answers.ts';
+import { Refusal } from '../api/refusal.ts';
+import type { SessionStore } from '../kv/session-store.ts';
+import type { QueryStore } from './query-store.ts';
+
+export interface QueryChangesOptions {
+  readonly store: QueryStore;
+  readonly sessions: SessionStore;
+  readonly random: Random;
+  readonly node: string;
+  /** Whether the caller may see and keep what only `acl = "write"` allows. */
+  readonly isManager: (caller: Caller) => boolean;
+}
+
+/** Clients look for this text. */
+export const queryNotFound = (): Refusal => new Refusal(404, 'Query not found');
+
+/** Its methods reject with a Refusal. */
+export class QueryChanges {
+  readonly #options: QueryChangesOptions;
+
+  constructor(options: QueryChangesOptions) {
+    this.#options = options;
+  }
+
+  /** Without an id, it creates one. Resolves with the id. */
+  async put(given: string | undefined, body: unknown, caller: Caller): Promise<string> {
+    const { isManager, random, store } = this.#options;
+    const query = JsonFields.read(body, (fields) => {
+      if (fields.text('ID') !== '' && given === undefined) throw fields.problem('ID', 'a new query cannot have one');
+      return readPreparedQuery(fields);
+    });
+    caller.permit(...needsOf(query));
+    filledIn(query, query.Name);
+    const lease = await this.#leaseOf(query, caller);
+    const id = given?.toLowerCase() ?? newUuid(random);
+    await store.change((table) => {
+      const before = given === undefined ? undefined : changeable(table, id, caller);
+      refuseAliases(table, id, query);
+      if (before === undefined && table.size >= queriesMax) {
+        throw new Refusal(429, `there are already ${queriesMax} prepared queries, the maximum`);
+      }
+      const Token = storedToken(query.Token, isManager(caller) ? before?.Token : undefined);
+      return { id, lease, value: formatQuery({ ...query, Token }) };
+    });
+    return id;
+  }
+
+  remove(id: string, caller: Caller): Promise<void> {
+    return this.#options.store.change((table) => ({ id: changeable(table, id, caller).id, value: undefined }));
+  }
+
+  async #leaseOf({ Session }: PreparedQuery, caller: Caller): Promise<bigint | undefined> {
+    const { node, sessions } = this.#options;
+    if (Session === '') return undefined;
+    const [session] = (await askedKv(node, () => sessions.get(Session))).sessions;
+    if (session === undefined) throw new Refusal(400, `invalid session ${quoted(Session)}`);
+    // A host that may not write queries could no longer renew its session.
+    if (session.node.toLowerCase() !== node.toLowerCase()) caller.permit(toWrite('session', session.node));
+    return session.lease;
+  }
+}
+
+function needsOf(query: PreparedQuery): readonly Need[] {
+  return isUnnamed(query) ? [] : [toWrite('query', query.Name)];
+}
+
+function changeable(table: QueryTable, id: string, caller: Caller): StoredQuery {
+  const query = table.withId(id);
+  if (query === undefined) throw queryNotFound();
+  caller.permit(...needsOf(query));
+  if (query.copiedBy === undefined) return query;
+  const advice = 'change it there, until "rollcall sync consul --copy-keys" has taken it over';
+  throw new Refusal(409, `${query.copiedBy} copies this query from Consul; ${advice}`);
+}
+
+function refuseAliases(table: QueryTable, id: string, query: PreparedQuery): void {
+  if (isUnnamed(query)) return;
+  const name = quoted(query.Name);
+  if ((table.named(query.Name)?.id ?? id) !== id) throw new Refusal(400, `name ${name} aliases an existing query name`);
+  if (table.withId(query.Name) !== undefined) throw new Refusal(400, `name ${name} aliases an existing query ID`);
+}
+
+/** `kept`: what the hidden token of an earlier answer stands for, if the caller may go on using it. */
+function storedToken(secret: string, kept: string | undefined): string {
+  if (secret !== hiddenToken) return secret && digestOf(secret);
+  if (kept) return kept;
+  throw new Refusal(400, `request body: Token: ${hiddenToken} is no token; give the secret, or leave it out`);
+}

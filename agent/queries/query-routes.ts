@@ -1,0 +1,120 @@
+// Consul's /v1/query/…
+
+import type { RouterContext } from '@koa/router';
+import type { BodyReader } from '../../common/gateway/request-body.ts';
+import { seededRandom } from '../../common/runtime/random.ts';
+import { SharedTurns } from '../../common/runtime/shared-turns.ts';
+import type { Routes } from '../../common/serve/routes.ts';
+import type { HostAcls } from '../../registry/acl/host-acls.ts';
+import { toRead, toWrite } from '../../registry/acl/rights.ts';
+import { reads, writes } from '../../registry/acl/route-needs.ts';
+import { hiddenToken, isEmptyCollection, isUnnamed } from '../../registry/queries/prepared-query.ts';
+import type { QueryTable, StoredQuery } from '../../registry/queries/query-table.ts';
+import { type Caller, callerOf } from '../api/caller.ts';
+import { cacheHeaders } from '../api/catalog-routes.ts';
+import { readJsonBody } from '../api/json-body.ts';
+import { answerJson, setContact, setIndex } from '../api/kv-answers.ts';
+import { readQuery } from '../api/read-query.ts';
+import { Refusal } from '../api/refusal.ts';
+import { answerDone } from '../api/text-answers.ts';
+import { QueryChanges, type QueryChangesOptions, queryNotFound } from './query-changes.ts';
+import { AskedQuery } from './query-results.ts';
+import { QueryStore, type QueryStoreOptions } from './query-store.ts';
+import { QueryWaits, type QueryWaitsOptions } from './query-waits.ts';
+
+export interface QueryRoutesOptions
+  extends QueryStoreOptions,
+    QueryWaitsOptions,
+    Omit<QueryChangesOptions, 'store' | 'isManager'> {
+  readonly acls: HostAcls | undefined;
+  readonly bodies: BodyReader;
+}
+
+export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): void {
+  const { acls, bodies, clock, registry } = options;
+  const isManager = (caller: Caller): boolean => acls?.rules.mode !== 'enforce' || caller.may(toWrite('acl'));
+  const [store, waits, turns] = [new QueryStore(options), new QueryWaits(options), new SharedTurns(clock)];
+  const changes = new QueryChanges({ ...options, store, isManager });
+  const orders = seededRandom(options.random.below(2 ** 31));
+  const definitions = async (context: RouterContext): Promise<QueryTable> => {
+    const known = await store.known();
+    const watched = { subject: '', state: () => String(known.version) };
+    await waits.whileKnown(context, watched);
+    const isStale = readQuery(context.query).consistency === 'stale';
+    const table = isStale ? known : await store.current();
+    setIndex(context, waits.indexOf(watched), isStale ? registry.lostForMs : 0);
+    return table;
+  };
+
+  router.get('/v1/query', reads('per row'), async (context) => {
+    const [all, caller] = [(await definitions(context)).all(), callerOf(context)];
+    const named = all.filter((query) => !isUnnamed(query));
+    const seen = caller.may(toWrite('acl')) ? all : caller.visible(context, named, (it) => toRead('query', it.Name));
+    answerJson(context, (isManager(caller) ? all : seen).map(queryShape));
+  });
+  router.post('/v1/query', writes('per change'), async (context) => {
+    const ID = await changes.put(undefined, await readJsonBody(bodies, context.req), callerOf(context));
+    answerJson(context, { ID });
+  });
+  router.get('/v1/query/*name/execute', reads('per row'), async (context) => {
+    const asked = new AskedQuery(registry, context.params.name!, context);
+    await asked.readInstances();
+    if (readQuery(context.query).index > 0) {
+      await waits.whileKnown(context, asked);
+      await asked.readInstances();
+    }
+    if (!turns.hasRoom()) await turns.next();
+    // Also for a query that does not exist yet.
+    context.set('X-Consul-Index', String(waits.indexOf(asked)));
+    const { body, lostForMs } = asked.result(orders);
+    if (lostForMs > 0 && context.query.consistent !== undefined) throw new Refusal(500, 'No cluster leader');
+    setContact(context, lostForMs);
+    context.set(cacheHeaders(context, lostForMs));
+    answerJson(context, body);
+  });
+  router.get('/v1/query/*name/explain', reads('per row'), async (context) => {
+    const asked = new AskedQuery(registry, context.params.name!, context);
+    await asked.readDefinitions();
+    const [{ query }, caller] = [asked.execution(), callerOf(context)];
+    if (!isManager(caller) && isUnnamed(query)) caller.permit(toWrite('acl'));
+    permitReading(caller, query);
+    setIndex(context, 1, registry.lostForMs);
+    answerJson(context, { Query: queryShape(query) });
+  });
+  router.get('/v1/query/:id', reads('per row'), async (context) => {
+    const query = (await definitions(context)).withId(context.params.id!);
+    if (query === undefined) throw queryNotFound();
+    permitReading(callerOf(context), query);
+    answerJson(context, [queryShape(query)]);
+  });
+  router.put('/v1/query/:id', writes('per change'), async (context) => {
+    await changes.put(context.params.id!, await readJsonBody(bodies, context.req), callerOf(context));
+    answerDone(context);
+  });
+  router.delete('/v1/query/:id', writes('per change'), async (context) => {
+    await changes.remove(context.params.id!, callerOf(context));
+    answerDone(context);
+  });
+}
+
+/** As in Consul, `acl = "write"` reads all queries. */
+function permitReading(caller: Caller, query: StoredQuery): void {
+  if (!isUnnamed(query) && !caller.may(toWrite('acl'))) caller.permit(toRead('query', query.Name));
+}
+
+function queryShape(query: StoredQuery): unknown {
+  const { DNS, Name, Service, Session, Template } = query;
+  const withNulls = (fields: object): object =>
+    Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, isEmptyCollection(value) ? null : value]));
+  return {
+    ID: query.id,
+    Name,
+    Session,
+    Token: query.Token && hiddenToken,
+    Template,
+    Service: { ...withNulls(Service), Failover: withNulls(Service.Failover) },
+    DNS,
+    CreateIndex: query.createRevision,
+    ModifyIndex: query.modRevision,
+  };
+}

@@ -1,0 +1,108 @@
+// Prepared queries for those who manage them through this host. It reads the host's own table, once that has
+// caught up with the cluster. A change is written only if no query was written since, so names stay unique.
+
+import { isApiError } from '../../common/api/errors.ts';
+import * as m from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { callTimeoutMs } from '../../registry/kv/kv-reads.ts';
+import { hasNothingNewer, isUnchanged, put, remove } from '../../registry/kv/txn-parts.ts';
+import type { QueryTable } from '../../registry/queries/query-table.ts';
+import { asked } from '../api/kv-answers.ts';
+import { Refusal } from '../api/refusal.ts';
+import type { RegistryReader } from '../registry-reader.ts';
+
+const catchUp = { attemptsMax: 50, waitMs: 100 } as const;
+/** Each attempt that fails means that another host's change has succeeded. */
+const attemptsMax = 100;
+const waitingMax = 1000;
+
+export interface QueryChange {
+  readonly id: string;
+  /** Undefined deletes. */
+  readonly value: string | undefined;
+  /** That of its session. */
+  readonly lease?: bigint | undefined;
+}
+
+export interface QueryStoreOptions {
+  readonly registry: RegistryReader;
+  readonly service: Service;
+}
+
+/** Its methods reject with a Refusal. */
+export class QueryStore {
+  readonly #options: QueryStoreOptions;
+  /** Changes of one host take turns, or all but one would have to be repeated. */
+  #last: Promise<unknown> = Promise.resolve();
+  #waiting = 0;
+
+  constructor(options: QueryStoreOptions) {
+    this.#options = options;
+  }
+
+  /** As this host knows it. */
+  async known(): Promise<QueryTable> {
+    return (await this.#options.registry.current('routing')).routing.queries;
+  }
+
+  /** With every change that has been acknowledged. */
+  current(): Promise<QueryTable> {
+    return asked(async () => {
+      const { registry, service } = this.#options;
+      const table = await this.known();
+      const newest = m.RangeRequest.create({
+        ...prefixRange(table.prefix),
+        sortTarget: m.RangeRequestSortTarget.MOD,
+        sortOrder: m.RangeRequestSortOrder.DESCEND,
+        keysOnly: true,
+        limit: 1,
+      });
+      for (let attempt = 0; attempt < catchUp.attemptsMax; attempt++) {
+        const { count, kvs } = await service.range(newest, outgoingCall({ timeoutMs: callTimeoutMs }));
+        const revision = kvs[0]?.modRevision ?? 0;
+        const isCurrent = (): boolean => table.size === count && table.newestRevision === revision;
+        await registry.when(isCurrent, catchUp.waitMs);
+        if (isCurrent()) return table;
+      }
+      throw new Error('this host is behind it');
+    });
+  }
+
+  /** `decide` may run several times, and may throw a Refusal. Resolves when this host answers with the change. */
+  change(decide: (table: QueryTable) => QueryChange): Promise<void> {
+    if (this.#waiting >= waitingMax) throw new Refusal(429, `${waitingMax} changes of queries are already waiting`);
+    this.#waiting++;
+    const changed = this.#last.then(() => asked(() => this.#change(decide)));
+    this.#last = changed.catch(() => {}).then(() => this.#waiting--);
+    return changed;
+  }
+
+  async #change(decide: (table: QueryTable) => QueryChange): Promise<void> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const table = await this.current();
+      const { id, lease, value } = decide(table);
+      const key = table.prefix + id;
+      const request = m.TxnRequest.create({
+        compare: [
+          hasNothingNewer(table.prefix, table.newestRevision),
+          isUnchanged(key, table.withId(id)?.modRevision ?? 0),
+        ],
+        success: [value === undefined ? remove(key) : put(key, Buffer.from(value), lease)],
+      });
+      const call = outgoingCall({ timeoutMs: callTimeoutMs });
+      const { succeeded } = await Promise.resolve(this.#options.service.txn(request, call)).catch(refuse);
+      // The change is durable, whether or not this host can still catch up.
+      if (succeeded) return void (await this.current().catch(() => {}));
+    }
+    throw new Refusal(429, 'the queries are being changed by others; try again');
+  }
+}
+
+function refuse(error: unknown): never {
+  if (isApiError(error, 'leaseNotFound')) throw new Refusal(400, 'invalid session: it has ended');
+  if (!isApiError(error, 'permissionDenied')) throw error;
+  const advice = 'ask a host that has got the right with --queries';
+  throw new Refusal(403, `Permission denied: this host's user may not change prepared queries; ${advice}`);
+}
