@@ -1,6 +1,7 @@
 // Reads what the last elected copy has left in the cluster: its lease, and the records under it.
 
 import type { Service } from '../common/api/generated/service.ts';
+import { copiedQueriesPrefix } from '../registry/model/routing-keys.ts';
 import {
   parseSyncStatus,
   type SyncStatus,
@@ -37,6 +38,7 @@ export async function readInheritance(
   const byOrigin = new Map<string, Map<string, SyncedRecord>>();
   const listed = new Map<string, string>();
   const services = new Set<string>();
+  const listPrefixes = [syncPrefix(node), copiedQueriesPrefix(node)];
   let status: SyncStatus | undefined;
   for (const lease of leases) {
     const keys = await keysOfLease(service, lease.leaseId);
@@ -45,7 +47,7 @@ export async function readInheritance(
         if (key === syncStatusKey(node)) status = parseSyncStatus(stored.value);
         const value = stored.value.toString();
         const instance = storedInstance(key, value);
-        const isListed = key.startsWith(syncPrefix(node)) && key !== syncStatusKey(node);
+        const isListed = listPrefixes.some((prefix) => key.startsWith(prefix)) && key !== syncStatusKey(node);
         if (instance === undefined && !isListed) continue;
         const { leaseId, modRevision } = stored;
         publications.set(key, { kind: 'held', value, essence: value, leaseId, modRevision, putAtMs: 0 });

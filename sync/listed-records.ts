@@ -1,5 +1,5 @@
-// What a sync keeps below its own prefix besides instances, such as the nodes of Consul. Pure. As with
-// origins, it begins with what the registry has, and a list changes only when the source knows all of it.
+// What a sync keeps besides instances, such as the nodes and prepared queries of Consul. Pure. As with
+// origins, it begins with what the registry has, and a list shrinks only when the source knows all of it.
 
 import type { DesiredRecord } from '../registry/publish/desired-record.ts';
 
@@ -16,10 +16,14 @@ export class ListedRecords {
   }
 
   /** `values`: by the rest of the key after `prefix`. Returns the changes by key; undefined deletes. */
-  replace(prefix: string, values: ReadonlyMap<string, string>): ReadonlyMap<string, DesiredRecord | undefined> {
+  replace(
+    prefix: string,
+    values: ReadonlyMap<string, string>,
+    isPartial = false,
+  ): ReadonlyMap<string, DesiredRecord | undefined> {
     const changes = new Map<string, DesiredRecord | undefined>();
     for (const key of this.#values.keys()) {
-      if (!key.startsWith(prefix) || values.has(key.slice(prefix.length))) continue;
+      if (isPartial || !key.startsWith(prefix) || values.has(key.slice(prefix.length))) continue;
       this.#values.delete(key);
       changes.set(key, undefined);
     }

@@ -5,7 +5,8 @@ import type { Service } from '../common/api/generated/service.ts';
 import type { Logger } from '../common/log.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import { parseKey } from '../registry/model/key-layout.ts';
-import { formatSyncStatus, syncHolder, syncListPrefix, syncStatusKey } from '../registry/model/sync-records.ts';
+import { copiedQueriesPrefix } from '../registry/model/routing-keys.ts';
+import { formatSyncStatus, syncHolder, syncStatusKey } from '../registry/model/sync-records.ts';
 import type { DesiredRecord } from '../registry/publish/desired-record.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import { noLeaseJournal } from '../registry/publish/retired-leases.ts';
@@ -83,8 +84,8 @@ export class Publisher {
       changedAll: () => this.#change([...this.#feed.origins(), ...this.#wanted.origins(), ...this.#troubledOrigins()]),
       changedState: () => this.#report(),
       confirm: (identity) => this.#confirm(identity),
-      listed: (list, values) => {
-        const changes = lists.replace(syncListPrefix(node, list), values);
+      listed: (prefix, values, { isPartial } = { isPartial: false }) => {
+        const changes = lists.replace(prefix, values, isPartial);
         if (changes.size > 0) this.#registrar.change(changes);
       },
     };
@@ -200,6 +201,11 @@ export class Publisher {
       (name) =>
         `the sync may not register ${name}; to allow it: rollcall auth setup --agent ${node} --services ${name}`,
     );
+    if (keys.some((key) => key.startsWith(copiedQueriesPrefix(node)))) {
+      texts.push(
+        'the sync may not copy prepared queries; give --queries to its join token, or to "rollcall auth setup"',
+      );
+    }
     if (this.#problems.set(ofRights, texts)) this.#report();
   }
 

@@ -23,8 +23,8 @@ export interface FeedListener {
   changed(origins: Iterable<string>): void;
   /** So may all, including those of which only the registry knows. */
   changedAll(): void;
-  /** All records of a list that the sync keeps below its prefix, by name. Only after a complete read. */
-  listed(list: string, values: ReadonlyMap<string, string>): void;
+  /** The sync's records below a prefix, by the rest of their keys. Others there are deleted, unless `isPartial`. */
+  listed(prefix: string, values: ReadonlyMap<string, string>, options?: { readonly isPartial: boolean }): void;
   /** `trouble` or `problems` may have changed. */
   changedState(): void;
   /** Called before a list is believed, with what `probe` resolves with. Throws if that is another system. */

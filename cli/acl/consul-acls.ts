@@ -9,6 +9,7 @@ import {
   verifyConsul,
 } from '../../common/consul/consul-api.ts';
 import { managementPolicy } from '../../registry/acl/acl-records.ts';
+import type { ConsulQuery } from '../../registry/queries/consul-queries.ts';
 
 const attemptsMax = 3;
 const readsAtOnce = 16;
@@ -58,6 +59,7 @@ export interface ConsulAcls {
   readonly policies: readonly ConsulPolicy[];
   readonly roles: readonly ConsulRole[];
   readonly tokens: readonly ConsulToken[];
+  readonly queries: readonly ConsulQuery[];
   readonly authMethods: readonly { readonly Name: string }[];
   readonly bindingRules: readonly { readonly ID: string; readonly AuthMethod: string }[];
 }
@@ -77,7 +79,8 @@ export async function readConsulAcls(consul: ConsulApi): Promise<ConsulAcls> {
     if (!tokens.some(({ AccessorID }) => AccessorID === anonymousAccessor))
       throw new Error('it lists no anonymous token');
     const authMethods: ConsulAcls['authMethods'] = await list(consul, 'auth-methods');
-    return { policies, roles, tokens, authMethods, bindingRules: await list(consul, 'binding-rules') };
+    const queries = (await consul.request({ path: 'query?consistent' })).value as ConsulAcls['queries'];
+    return { policies, roles, tokens, queries, authMethods, bindingRules: await list(consul, 'binding-rules') };
   }
   throw new Error('its policies or roles keep changing');
 }

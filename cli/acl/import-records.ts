@@ -10,6 +10,7 @@ import {
   managementPolicy,
   type Policy,
   parseAclRecord,
+  queryMark,
   type Role,
   type Token,
 } from '../../registry/acl/acl-records.ts';
@@ -65,9 +66,13 @@ export function selectRecords(source: ConsulAcls, table: AclTable): Selection {
     take('policies', `policy "${policy.Name}"`, unlessTaken('policies', policyOf(policy)));
   }
   for (const role of source.roles) take('roles', `role "${role.Name}"`, unlessCut(unlessTaken('roles', roleOf(role))));
+  const marks = new Map<string | undefined, readonly string[]>();
+  for (const { ID, ModifyIndex, Token: secret } of source.queries) {
+    marks.set(secret, [...(marks.get(secret) ?? []), queryMark(ID, ModifyIndex)]);
+  }
   for (const token of source.tokens) {
     const subject = tokenText({ id: token.AccessorID, description: token.Description ?? '' });
-    take('tokens', subject, unlessCut(unlessOwn(table, tokenOf(token))));
+    take('tokens', subject, unlessCut(unlessOwn(table, tokenOf(token, marks.get(token.SecretID)))));
   }
   const keep = <L extends 'policies' | 'roles'>(list: L, noun: string): void => {
     for (const record of table.all(list).filter(({ id }) => pinned.has(id) && !wanted[list].has(id))) {
@@ -139,7 +144,7 @@ function roleOf(role: ConsulRole): Outcome<Role> {
   return { id: role.ID, name: role.Name, description: role.Description ?? '', isImported: true, ...links };
 }
 
-function tokenOf(token: ConsulToken): Outcome<Token> {
+function tokenOf(token: ConsulToken, queries: Token['queries']): Outcome<Token> {
   if (token.Legacy || token.Rules || !token.AccessorID) return 'is a legacy token; upgrade it in Consul first';
   if (!token.SecretID) return 'Consul does not show its secret';
   const links = linksOf(token);
@@ -153,6 +158,7 @@ function tokenOf(token: ConsulToken): Outcome<Token> {
     roles: (token.Roles ?? []).map(({ ID }) => ID),
     isLocal: token.Local === true,
     createdMs: Math.max(0, Date.parse(token.CreateTime ?? '') || 0),
+    ...(queries && { queries }),
     ...(token.ExpirationTime ? { expiresMs: Date.parse(token.ExpirationTime) } : {}),
   };
 }

@@ -7,6 +7,7 @@ import { orExit } from '../exit-error.ts';
 import { usageError } from '../service/arguments.ts';
 import { flag } from '../verb.ts';
 import { type ConsulKeys, readConsulKeys, sessionNodes } from './consul-keys.ts';
+import { copyQueries } from './copy-queries.ts';
 import { changedBetween, isUntouched, type KeyChange, keyChanges, riskyChanges, type StoredKeys } from './key-plan.ts';
 import { type Bridge, defineMode, fromConsul } from './mode.ts';
 import { counted, keyText, listLines } from './name-list.ts';
@@ -17,7 +18,7 @@ import { doubtAboutLists } from './whole-lists.ts';
 export const copyKeys = defineMode({
   flag: 'copy-keys',
   usage: '--consul-addr URL [--overwrite] [flags]',
-  summary: "copies Consul's keys into Rollcall, and compares both",
+  summary: "copies Consul's keys and prepared queries into Rollcall, and compares the keys",
   details:
     'Stop all programs that write keys or hold locks first. It refuses while a key is locked on either side, and\n' +
     'unless it is certain that the token reads all keys. It exits with 1 if a key changes meanwhile.\n' +
@@ -44,6 +45,7 @@ export const copyKeys = defineMode({
       changes.filter(({ key }) => !tooLarge.has(key)),
     );
     await compare(bridge, source, tooLarge);
+    await copyQueries(bridge, values.overwrite);
     return 0;
   },
 });

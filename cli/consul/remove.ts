@@ -8,11 +8,13 @@ import { endLeases } from '../../registry/access/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { isAbsent, removeTree } from '../../registry/kv/txn-parts.ts';
 import { exportMeta, isBridgeSource, isExportOf } from '../../registry/model/consul-bridge.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
 import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts';
 import { orExit } from '../exit-error.ts';
 import { usageError } from '../service/arguments.ts';
 import { warnOfHolds } from '../service/node-forget.ts';
 import { readRegistry } from '../service/registry-read.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { flag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';
 import { type Bridge, defineMode } from './mode.ts';
@@ -50,6 +52,7 @@ async function cleanRollcall(bridge: Bridge): Promise<void> {
   if (isOther) throw refusal(session, `${node} is a sync of Kubernetes, not a bridge to Consul; check --cluster-name`);
   const running = `${node} is running, and would write everything again; stop all its copies first`;
   if (isRunning) throw refusal(session, running);
+  const lost = (await readRoutingIfAllowed(session)).table.queries.all().filter(({ copiedBy }) => copiedBy === node);
   await orExit(endLeases(session.client, node, () => session.call()));
   // Deleting the key of a copy that was elected meanwhile would let a second one in.
   const request = TxnRequest.create({
@@ -59,6 +62,12 @@ async function cleanRollcall(bridge: Bridge): Promise<void> {
   if (!(await orExit(session.client.txn(request, session.call()))).succeeded) throw refusal(session, running);
   await orExit(forgetNode(session.client, node, () => session.call()));
   session.out.write(`removed ${counted(own.length, 'instance')} of ${node} from Rollcall\n`);
+  if (lost.length > 0) {
+    const names = lost.map(({ id, Name }) => quoted(Name || id)).join(', ');
+    session.out.complain(
+      `Warning: these prepared queries are now only in Consul; --copy-keys takes them over: ${names}`,
+    );
+  }
   await warnOfHolds(session, node);
 }
 

@@ -4,7 +4,9 @@
 import { aclKey, aclLists, anonymousToken } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import type { ReaderRecord } from '../../registry/catalog/reader-presence.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
+import type { StoredQuery } from '../../registry/queries/query-table.ts';
 import { hostReleases, oldHostRelease } from '../releases.ts';
 import type { AclState } from '../service/acl-read.ts';
 import { type Finding, listed, ok, problem, shortened, warning } from './finding.ts';
@@ -15,12 +17,19 @@ export interface AclFacts extends AclState {
   readonly leases: readonly LeaseRecord[];
   /** Whether the cluster has a bridge from Consul. */
   readonly hasBridge: boolean;
+  readonly queries: readonly Pick<StoredQuery, 'id' | 'Name' | 'Token'>[];
 }
 
 export function aclFindings(facts: AclFacts): Finding[] {
   const { hasAuthentication, hasBridge, table } = facts;
   if ((table.mode ?? 'off') === 'off') return hasBridge ? unusedTokenFindings(table) : [];
-  const findings = [modeFinding(table), ...oldHostFindings(facts), ...dataDirFindings(facts), ...recordFindings(table)];
+  const findings = [
+    modeFinding(table),
+    ...oldHostFindings(facts),
+    ...dataDirFindings(facts),
+    ...recordFindings(table),
+    ...queryFindings(facts),
+  ];
   if (hasAuthentication === false) {
     const text = 'the cluster has no authentication, so every client of its etcd port can change the ACLs';
     findings.push(warning(subject, text, 'secure the cluster, as in docs/security.md'));
@@ -67,6 +76,13 @@ function dataDirFindings({ readers }: AclFacts): Finding[] {
 /** ACLs do not bind the clients of a proxy. */
 function enforcingNames(readers: readonly ReaderRecord[]): string[] {
   return [...new Set(readers.map(({ name }) => name))].filter((name) => /^(dns|host) on /.test(name));
+}
+
+function queryFindings({ queries, table }: AclFacts): Finding[] {
+  const names = queries.flatMap(({ id, Name, Token }) => (Token && !table.tokenWith(Token) ? quoted(Name || id) : []));
+  if (names.length === 0) return [];
+  const advice = 'if they are copies from Consul, repeat "rollcall acl import"; otherwise, give them another token';
+  return [warning(subject, `these prepared queries have a token that is not known here: ${listed(names)}`, advice)];
 }
 
 function recordFindings(table: AclTable): Finding[] {

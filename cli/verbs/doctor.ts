@@ -66,6 +66,7 @@ import { judgedServices } from '../service/service-rows.ts';
 import { readSyncs } from '../service/sync-read.ts';
 import type { Session } from '../session.ts';
 import type { MachineAdvice } from '../settings-hint.ts';
+import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 
 const answerMs = 3_000;
@@ -227,7 +228,12 @@ async function registryFindings(
       ...agentFindings(nodes),
       ...syncFindings(syncs, all),
       ...consulFindings({ bridges, nodes, instances: all, locks, nowMs: clock.wallMs() }),
-      ...aclFindings({ ...(await readAclState(session)), leases, hasBridge: bridges.length > 0 }),
+      ...aclFindings({
+        ...(await readAclState(session)),
+        leases,
+        hasBridge: bridges.length > 0,
+        queries: (await readRoutingIfAllowed(session)).table.queries.all(),
+      }),
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),

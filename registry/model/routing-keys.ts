@@ -27,6 +27,11 @@ export function queriesPrefix(prefix: string = defaultPrefix): string {
   return `${routingPrefix(prefix)}queries/`;
 }
 
+/** The same for the copies of a bridge, which are under its lease. */
+export function copiedQueriesPrefix(node: string): string {
+  return `${queriesPrefix()}${node}~`;
+}
+
 /** A policy is for all services that look the same in DNS. */
 export function policyName(service: string): string {
   return service === everyService ? service : dnsLabel(service, serviceOctetsMax);

@@ -7,7 +7,7 @@ import { JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
 import { agentUser } from '../../registry/access/wanted-access.ts';
 import { instancePrefix } from '../../registry/model/instance-slot.ts';
 import { allowsService, type HostRecord, type TokenRecord, tokenRecordKey } from '../../registry/model/join-records.ts';
-import { queriesPrefix } from '../../registry/model/routing-keys.ts';
+import { copiedQueriesPrefix, queriesPrefix } from '../../registry/model/routing-keys.ts';
 import { isSyncNode, syncNode } from '../../registry/model/sync-records.ts';
 import type { JoinStore } from './join-store.ts';
 
@@ -39,14 +39,18 @@ export async function succeedSync(store: JoinStore, succession: Succession): Pro
       throw new JoinDelayed('another request is changing the token of this sync');
   }
   await dropOtherServices(store, succession);
-  if (token.queries !== true) await dropQueriesRight(store, agentUser(node));
+  if (token.queries !== true) await dropQueriesRight(store, node);
 }
 
-/** The queries themselves stay: they have no lease. */
-async function dropQueriesRight(store: JoinStore, role: string): Promise<void> {
-  const range = prefixRange(queriesPrefix());
+/** Its copies go too, for the reason and in the order of `dropOtherServices`. */
+async function dropQueriesRight(store: JoinStore, node: string): Promise<void> {
+  const [role, range] = [agentUser(node), prefixRange(queriesPrefix())];
   const granted = (await store.permissionsOf(role)) ?? [];
-  if (granted.some(({ key }) => key.equals(range.key))) await store.revoke(role, granted.length, [range]);
+  if (!granted.some(({ key }) => key.equals(range.key))) return;
+  const copies = m.DeleteRangeRequest.create(prefixRange(copiedQueriesPrefix(node)));
+  await store.service.deleteRange(copies, store.call());
+  await store.revoke(role, granted.length, [range]);
+  await store.service.deleteRange(copies, store.call());
 }
 
 /** A single key that the sync may not write would keep it from renewing its lease. */

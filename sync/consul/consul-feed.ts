@@ -5,7 +5,7 @@ import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { bridgeSource, isExportOf } from '../../registry/model/consul-bridge.ts';
-import { copiedNodes } from '../../registry/model/sync-records.ts';
+import { copiedNodes, syncListPrefix } from '../../registry/model/sync-records.ts';
 import { type Feed, type FeedContext, type FeedListener, type Reading, unknown } from '../source.ts';
 import { ConsulCatalog } from './consul-catalog.ts';
 import type { ConsulEntry } from './consul-rows.ts';
@@ -13,6 +13,7 @@ import { Exporter } from './exporter.ts';
 import { type ExportPlan, exportPlan } from './exports.ts';
 import { importedInstance, importedNodes } from './imports.ts';
 import { OurSide } from './our-side.ts';
+import { QueryImports } from './query-imports.ts';
 import { type Crossing, crossingOf } from './twins.ts';
 
 const originPrefix = 'Consul service ';
@@ -30,6 +31,7 @@ export class ConsulFeed implements Feed {
   readonly #options: ConsulFeedOptions;
   readonly #theirs: ConsulCatalog;
   readonly #ours: OurSide;
+  readonly #queries: QueryImports;
   readonly #exporter: Exporter | undefined;
   readonly #timer: Timer;
   #isUntidy = false;
@@ -38,9 +40,13 @@ export class ConsulFeed implements Feed {
   constructor(options: ConsulFeedOptions) {
     const { clock, listener } = options;
     this.#options = options;
+    this.#queries = new QueryImports(options);
     this.#theirs = new ConsulCatalog({
       ...options,
-      confirm: (datacenter) => listener.confirm(bridgeSource(datacenter)),
+      confirm: (datacenter) => {
+        listener.confirm(bridgeSource(datacenter));
+        this.#queries.start();
+      },
       onService: (name) => this.#changed([name]),
       onNodes: () => clock.atTurnEnd(() => this.#listNodes()),
       onState: () => this.#stateChanged(),
@@ -70,7 +76,9 @@ export class ConsulFeed implements Feed {
 
   get problems(): readonly string[] {
     const failure = this.#exporter?.failureOf(ofNodes);
-    return failure === undefined ? [] : [`cannot remove an empty node from Consul: ${failure}`];
+    const ofExports = failure === undefined ? [] : [`cannot remove an empty node from Consul: ${failure}`];
+    // While all of Consul is away, `trouble` says so.
+    return [...ofExports, ...(this.trouble === undefined ? this.#queries.problems : [])];
   }
 
   origins(): Iterable<string> {
@@ -96,7 +104,7 @@ export class ConsulFeed implements Feed {
   close(): void {
     this.#isClosed = true;
     this.#timer.cancel();
-    for (const part of [this.#exporter, this.#theirs, this.#ours]) part?.close();
+    for (const part of [this.#exporter, this.#theirs, this.#ours, this.#queries]) part?.close();
   }
 
   #names(): ReadonlySet<string> {
@@ -124,7 +132,10 @@ export class ConsulFeed implements Feed {
     if (this.#isClosed || !this.#theirs.isWhole) return;
     this.#isUntidy = true;
     const checks = [...this.#theirs.checks()].filter(({ ServiceID }) => ServiceID === '');
-    this.#options.listener.listed(copiedNodes, importedNodes(this.#theirs.nodes(), checks));
+    this.#options.listener.listed(
+      syncListPrefix(this.#options.node, copiedNodes),
+      importedNodes(this.#theirs.nodes(), checks),
+    );
   }
 
   #entries(name: string): readonly ConsulEntry[] | undefined {

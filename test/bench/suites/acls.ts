@@ -53,7 +53,7 @@ export const acls: Suite = {
     const [without, withAcls] = costs.map(median) as [number, number];
     run.record('processor time of a read without ACLs', units.microseconds, without);
     run.record('processor time of a read with ACLs', units.microseconds, withAcls);
-    run.record('with ACLs, as a multiple', units.times, withAcls / without);
+    run.record('with ACLs, as a multiple', { ...units.times, digits: 2 }, withAcls / without);
     const [plainBytes, aclBytes] = agents.map(({ pid }) => residentBytes(pid, 'VmRSS')) as [number, number];
     run.record('more resident with ACLs', units.megabytes, (aclBytes - plainBytes) / 1e6);
   },

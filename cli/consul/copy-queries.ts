@@ -1,0 +1,42 @@
+// The part of `sync consul --copy-keys` that makes Consul's prepared queries our own, so that they outlast the bridge.
+
+import { TxnRequest } from '../../common/api/generated/messages.ts';
+import { hasNothingNewer, put } from '../../registry/kv/txn-parts.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
+import { copiedQueries } from '../../registry/queries/consul-queries.ts';
+import { orExit } from '../exit-error.ts';
+import { readRouting } from '../sites/routing-read.ts';
+import { type Bridge, fromConsul } from './mode.ts';
+import { refusal } from './refusal.ts';
+
+/** etcd's default --max-txn-ops is 128. */
+const queriesPerCall = 100;
+
+/** Those that are bound to a session stay behind, as sessions do. */
+export async function copyQueries({ consul, session }: Bridge, overwrites: boolean): Promise<void> {
+  const answer = await fromConsul(consul.request({ path: 'query?consistent' }));
+  const { problems: unfit, queries } = copiedQueries(answer.value);
+  const problems = [...(answer.isFiltered ? ['the token may not read all of them'] : []), ...unfit];
+  const table = (await readRouting(session)).table.queries;
+  const puts = [...queries].flatMap(([id, { query, value }]) => {
+    if (query.Session !== '') return [];
+    const [same, namesake] = [table.withId(id), table.named(query.Name)].map((it) => (it?.copiedBy ? undefined : it));
+    const subject = `prepared query ${quoted(query.Name)}`;
+    if (same?.value === value) return [];
+    if (namesake !== undefined && namesake !== same) problems.push(`${subject}: Rollcall has another with this name`);
+    else if (same !== undefined && !overwrites) problems.push(`${subject} differs; --overwrite replaces ours`);
+    else return put(table.prefix + id, Buffer.from(value));
+    return [];
+  });
+  let revision = table.newestRevision;
+  for (let start = 0; start < puts.length; start += queriesPerCall) {
+    const compare = [hasNothingNewer(table.prefix, revision)];
+    const request = TxnRequest.create({ compare, success: puts.slice(start, start + queriesPerCall) });
+    const { header, succeeded } = await orExit(session.client.txn(request, session.call()));
+    if (!succeeded) throw refusal(session, 'a prepared query has changed during the copy; run this again');
+    revision = header!.revision;
+  }
+  if (puts.length > 0) session.out.write(`prepared queries that are now Rollcall's own: ${puts.length}\n`);
+  if (problems.length > 0)
+    throw refusal(session, "the keys are copied, but not all of Consul's prepared queries", problems);
+}
