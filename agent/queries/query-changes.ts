@@ -5,6 +5,7 @@ import type { Random } from '../../common/runtime/random.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
 import { digestOf } from '../../registry/acl/acl-records.ts';
 import { type Need, toWrite } from '../../registry/acl/rights.ts';
+import type { QueryTable, StoredQuery } from '../../registry/catalog/query-table.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import {
   formatQuery,
@@ -13,8 +14,7 @@ import {
   type PreparedQuery,
   queriesMax,
   readPreparedQuery,
-} from '../../registry/queries/prepared-query.ts';
-import type { QueryTable, StoredQuery } from '../../registry/queries/query-table.ts';
+} from '../../registry/model/prepared-query.ts';
 import { filledIn } from '../../registry/queries/template.ts';
 import type { Caller } from '../api/caller.ts';
 import { askedKv } from '../api/kv-answers.ts';

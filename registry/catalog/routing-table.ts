@@ -13,7 +13,7 @@ import {
   routingPrefix,
 } from '../model/routing-keys.ts';
 import { parsePolicy, type ServicePolicy } from '../model/service-policy.ts';
-import { QueryTable } from '../queries/query-table.ts';
+import { QueryTable } from './query-table.ts';
 import type { Revisions } from './selection.ts';
 
 /** A key and its value, for the saved copy. */

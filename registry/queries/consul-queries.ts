@@ -11,7 +11,7 @@ import {
   type PreparedQuery,
   queriesMax,
   readPreparedQuery,
-} from './prepared-query.ts';
+} from '../model/prepared-query.ts';
 import { filledIn } from './template.ts';
 
 export interface ConsulQuery {

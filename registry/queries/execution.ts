@@ -1,13 +1,13 @@
 // Turns the name of a prepared query into a question to the resolver, for DNS, the API and the proxy.
 
 import type { Catalog } from '../catalog/catalog.ts';
+import type { StoredQuery } from '../catalog/query-table.ts';
 import { labelOfService } from '../model/dns-label.ts';
+import { orProblem, type ServiceQuestion } from '../model/prepared-query.ts';
 import type { Query } from '../resolve/resolution.ts';
 import type { Resolver } from '../resolve/resolver.ts';
 import type { Selector } from '../resolve/selector.ts';
-import { orProblem, type ServiceQuestion } from './prepared-query.ts';
 import { catalogName, selectorOf } from './query-selector.ts';
-import type { StoredQuery } from './query-table.ts';
 import { filledIn } from './template.ts';
 
 /** A template has any number of names. The cache starts again when it is full. */

@@ -5,8 +5,8 @@ import { type InstanceEntry, partOf, type Selection } from '../catalog/selection
 import type { ServiceEntry } from '../catalog/service-entry.ts';
 import { checkStatuses, type Instance, type InstanceStatus, isServing } from '../model/instance.ts';
 import { shownNodeOf } from '../model/node.ts';
+import type { ServiceQuestion } from '../model/prepared-query.ts';
 import type { Selector } from '../resolve/selector.ts';
-import type { ServiceQuestion } from './prepared-query.ts';
 
 /** The catalog has `a/b` under this name. */
 export const catalogName = ({ Service }: ServiceQuestion): string => Service.replaceAll('/', '-');

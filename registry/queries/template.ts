@@ -4,7 +4,7 @@
 import { RE2JS, RE2JSException } from 're2js';
 import { FieldProblem } from '../../common/consul/json-fields.ts';
 import { quoted } from '../model/dns-label.ts';
-import { isTemplate, type PreparedQuery, type ServiceQuestion } from './prepared-query.ts';
+import { isTemplate, type PreparedQuery, type ServiceQuestion } from '../model/prepared-query.ts';
 
 const instructionsMax = 500;
 const variable = /\$\$\{|\$\{([^}]*)(\}?)/g;

@@ -3,8 +3,8 @@
 //     /rollcall/routing/queries/ID               one of our own
 //     /rollcall/routing/queries/consul.sync~ID   a bridge's copy; ours with the same id or name hides it
 
-import type { Revisions } from '../catalog/selection.ts';
-import { isTemplate, isUnnamed, type PreparedQuery, parseQuery, queryNameCharsMax } from './prepared-query.ts';
+import { isTemplate, isUnnamed, type PreparedQuery, parseQuery, queryNameCharsMax } from '../model/prepared-query.ts';
+import type { Revisions } from './selection.ts';
 
 export interface StoredQuery extends PreparedQuery, Revisions {
   readonly id: string;

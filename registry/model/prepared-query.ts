@@ -3,7 +3,7 @@
 
 import { parseDuration } from '../../common/config/units.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
-import { type Parsed, parseFields } from '../model/routing-value.ts';
+import { type Parsed, parseFields } from './routing-value.ts';
 
 /** Every host has all of them in memory. */
 export const queriesMax = 5_000;
