@@ -33,6 +33,7 @@ export async function startHost(t: ExecutionContext, core: string, ...flags: str
     api,
     resolver,
     gateway: `http://127.0.0.1:${proxy}`,
+    url: `http://127.0.0.1:${http}`,
     json: async (path: string) => (await api(path)).json() as Promise<never[]>,
     ports: (name = 'web.service') =>
       resolver.resolveSrv(`${name}.rollcall.internal`).then(
