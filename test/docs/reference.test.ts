@@ -60,7 +60,18 @@ test('the table of the stored value has the fields that are stored', (t) => {
   const documented = firstCells(read('docs/registry-keys.md'), '## The stored value');
   return t.deepEqual(
     documented.toSorted(),
-    [...stored, 'localId', 'dropExpired', 'holdChecks', 'zone', 'wanAddress', 'ports', 'origin'].toSorted(),
+    [
+      ...stored,
+      'localId',
+      'dropExpired',
+      'holdChecks',
+      'zone',
+      'wanAddress',
+      'ports',
+      'origin',
+      'sourceNode',
+      'servesWarning',
+    ].toSorted(),
   );
 });
 
@@ -68,7 +79,7 @@ test("the page lists the agent's routes, all of them and no others", (t) => {
   const documented = firstCells(read('docs/agent-api.md'), '## Routes').map((cell) => {
     // The second path of a cell has the method of the first; names in capitals stand for any.
     const route = cell.startsWith('/') ? `GET ${cell}` : cell;
-    return { route, pattern: new RegExp(`^${route.replace(/(?<=\/)[A-Z]+/g, '[^/]+')}$`) };
+    return { route, pattern: new RegExp(`^${route.replace(/(?<=\/)[A-Z]+/g, '[^/]+').replace('…', '.+')}$`) };
   });
   // Described in the row of `pass`.
   const described = ['PUT /v1/agent/check/warn/web', 'PUT /v1/agent/check/fail/web'];
@@ -83,7 +94,9 @@ test("the page lists the agent's routes, all of them and no others", (t) => {
         .replace(/[:*]\w+/, 'web')}`,
   );
   // Without its name, such a route only says that the name is missing.
-  const routes = all.filter((route) => !all.includes(`${route}/web`)).map((route) => route.replace(/\/ui$/, '/ui/'));
+  const routes = all
+    .filter((route) => route === 'GET /v1/query' || !all.includes(`${route}/web`))
+    .map((route) => route.replace(/\/ui$/, '/ui/'));
   t.deepEqual(
     routes.filter((route) => !described.includes(route) && !documented.some(({ pattern }) => pattern.test(route))),
     [],

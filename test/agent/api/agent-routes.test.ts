@@ -113,7 +113,6 @@ test('requests for what only Consul has say what to use instead', async (t) => {
     ['GET', 'agent/monitor?loglevel=debug', 404, /standard error/],
     // There is an empty list for GET.
     ['POST', 'connect/intentions', 404, /no service mesh/],
-    ['POST', 'query', 404, /no prepared queries/],
     ['GET', 'acl/token/self', 401, /^ACL support disabled$/],
     ['PUT', 'agent/token/default', 401, /^ACL support disabled$/],
     ['PUT', 'agent/tokens', 404, /^no such path: \/v1\/agent\/tokens$/],

@@ -12,7 +12,16 @@ import { runToEnd } from '../verb-run.ts';
 
 function lines(rows: readonly Row[], more: Partial<AclFacts> = {}): string[] {
   const table = new AclTable(rows.map(([key, value]) => ({ key, value, createRevision: 1, modRevision: 1 })));
-  const facts = { table, liveNodes: [], readers: [], leases: [], hasAuthentication: true, hasBridge: false, ...more };
+  const facts = {
+    table,
+    liveNodes: [],
+    readers: [],
+    leases: [],
+    queries: [],
+    hasAuthentication: true,
+    hasBridge: false,
+    ...more,
+  };
   return aclFindings(facts).map(({ state, text }) => `${state}: ${text}`);
 }
 
