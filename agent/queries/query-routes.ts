@@ -13,7 +13,7 @@ import { hiddenToken, isEmptyCollection, isUnnamed } from '../../registry/model/
 import { type Caller, callerOf } from '../api/caller.ts';
 import { cacheHeaders } from '../api/catalog-routes.ts';
 import { readJsonBody } from '../api/json-body.ts';
-import { answerJson, setContact, setIndex } from '../api/kv-answers.ts';
+import { answerJson, setContact } from '../api/kv-answers.ts';
 import { readQuery } from '../api/read-query.ts';
 import { Refusal } from '../api/refusal.ts';
 import { answerDone } from '../api/text-answers.ts';
@@ -40,9 +40,10 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     const known = await store.known();
     const watched = { subject: '', state: () => String(known.version) };
     await waits.whileKnown(context, watched);
-    const isStale = readQuery(context.query).consistency === 'stale';
-    const table = isStale ? known : await store.current();
-    setIndex(context, waits.indexOf(watched), isStale ? registry.lostForMs : 0);
+    const isCurrent = readQuery(context.query).consistency !== 'stale' && registry.lostForMs === 0;
+    const table = isCurrent ? await store.current() : known;
+    context.set('X-Consul-Index', String(waits.indexOf(watched)));
+    setAge(context, registry.lostForMs);
     return table;
   };
 
@@ -67,9 +68,7 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     // Also for a query that does not exist yet.
     context.set('X-Consul-Index', String(waits.indexOf(asked)));
     const { body, lostForMs } = asked.result(orders);
-    if (lostForMs > 0 && context.query.consistent !== undefined) throw new Refusal(500, 'No cluster leader');
-    setContact(context, lostForMs);
-    context.set(cacheHeaders(context, lostForMs));
+    setAge(context, lostForMs);
     answerJson(context, body);
   });
   router.get('/v1/query/*name/explain', reads('per row'), async (context) => {
@@ -78,7 +77,8 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     const [{ query }, caller] = [asked.execution(), callerOf(context)];
     if (!isManager(caller) && isUnnamed(query)) caller.permit(toWrite('acl'));
     permitReading(caller, query);
-    setIndex(context, 1, registry.lostForMs);
+    context.set('X-Consul-Index', '1');
+    setAge(context, registry.lostForMs);
     answerJson(context, { Query: queryShape(query) });
   });
   router.get('/v1/query/:id', reads('per row'), async (context) => {
@@ -95,6 +95,14 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
     await changes.remove(context.params.id!, callerOf(context));
     answerDone(context);
   });
+}
+
+/** Like reads of the catalog, these go on without the cluster, unless the client forbids it. */
+function setAge(context: RouterContext, lostForMs: number): void {
+  const { consistency } = readQuery(context.query);
+  if (lostForMs > 0 && consistency === 'consistent') throw new Refusal(500, 'No cluster leader');
+  setContact(context, lostForMs);
+  context.set({ 'X-Consul-Effective-Consistency': consistency, ...cacheHeaders(context, lostForMs) });
 }
 
 /** As in Consul, `acl = "write"` reads all queries. */

@@ -137,5 +137,6 @@ test.serial('queries follow nodes and sessions, keep unique names, and outlast t
   await server.end('SIGKILL');
   await startRollcall(t, a.args);
   await eventually('the saved copy', async () => (await a.ports('local.query'))!.includes(String(second)));
-  t.is((await a.json('/v1/query?stale')).length, 3);
+  t.is((await a.json('/v1/query')).length, 3);
+  t.is((await a.api('/v1/query?consistent')).status, 500);
 });
