@@ -125,7 +125,13 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
   addProcessRoutes(router, options);
   const hot = new HotAnswers(() => options.registry.isCurrent);
   const ownNode = (): string => options.control.self().node;
-  addCatalogRoutes(router, { ...options, ownNode, polls: options.control.polls, hot });
+  addCatalogRoutes(router, {
+    ...options,
+    ownNode,
+    polls: options.control.polls,
+    hot,
+    hasForeignIndexes: upstream !== undefined,
+  });
   addExternalRoutes(router, options);
   addStatusRoutes(router, options.cluster);
   const { polls } = options.control;

@@ -13,7 +13,7 @@ import { callerOf } from './caller.ts';
 import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from './catalog-reads.ts';
 import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
-import type { LongPoll } from './long-polls.ts';
+import { type LongPoll, unsureWaitMs } from './long-polls.ts';
 import { datacenterIn, otherDatacenter } from './other-datacenters.ts';
 import { type ReadQuery, readOption, readQuery } from './read-query.ts';
 import { type Asked, type ReadSource, type ReadState, type RegistrySource, sourceOf } from './read-sources.ts';
@@ -40,12 +40,14 @@ export interface CatalogRoutesOptions {
   readonly registry: RegistrySource;
   readonly polls: CatalogPolls;
   readonly hot: HotAnswers;
+  /** The host is moving from Consul, so clients may bring an index of that. */
+  readonly hasForeignIndexes?: boolean;
   readonly clock: Clock;
 }
 
 export function addCatalogRoutes(
   router: Routes,
-  { clock, hot, ownNode, datacenter, registry, polls }: CatalogRoutesOptions,
+  { clock, hasForeignIndexes, hot, ownNode, datacenter, registry, polls }: CatalogRoutesOptions,
 ): void {
   const waiting = new WaitingReads(polls);
   const caches = new WeakMap<Catalog, AnswerCache>();
@@ -68,8 +70,10 @@ export function addCatalogRoutes(
         usesPolicy({ read, query }, other) ? undefined : (other ?? datacenter),
       );
       await source.prepare();
+      const isUnsure = hasForeignIndexes === true && query.index > source.index();
       if (query.index > 0) {
-        await waiting.whileKnown(source, query, context);
+        const waitMs = isUnsure ? Math.min(query.waitMs, unsureWaitMs) : query.waitMs;
+        await waiting.whileKnown(source, { ...query, waitMs }, context);
         // The answer may now need something else.
         await source.prepare();
       }
@@ -97,7 +101,8 @@ export function addCatalogRoutes(
       const { catalog, chosen, lostForMs } = state;
       if (lostForMs > 0 && query.consistency === 'consistent') throw new Refusal(500, 'No cluster leader');
       // An agent that has read the registry later may have given the client a greater index.
-      const index = Math.max(source.index(), source.hasRevisions ? Math.min(query.index, catalog.revision) : 0);
+      const kept = source.hasRevisions && !isUnsure ? Math.min(query.index, catalog.revision) : 0;
+      const index = Math.max(source.index(), kept);
       const headers = {
         'X-Consul-Index': String(index),
         'X-Consul-KnownLeader': String(lostForMs === 0),

@@ -13,11 +13,9 @@ import { TooManySessionsError } from '../kv/session-store.ts';
 import type { AcceptedAge, Aged, StaleReads } from '../kv/stale-reads.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { formatExactJson } from './kv-shapes.ts';
+import { unsureWaitMs } from './long-polls.ts';
 import { first, readQuery } from './read-query.ts';
 import { asRefusal, Refusal } from './refusal.ts';
-
-/** How long a client waits at most if it may have missed a change. */
-const unsureWaitMs = 1000;
 
 export interface Indexed<T> extends Aged<T> {
   readonly index: number;
@@ -72,7 +70,9 @@ export class KvWaits {
       if (changes.isEmptyTree(topic, modified(before.answer))) {
         ends.push(changes.pulse.subscribe(() => changed(Number.POSITIVE_INFINITY)));
       }
-      const isSure = before.isFollowed && (before.index === known || !changes.isDoubtful(known));
+      // An index beyond the store's is from another system, such as the Consul that had the keys before.
+      const isOurs = before.index === known || (known <= revision && !changes.isDoubtful(known));
+      const isSure = before.isFollowed && isOurs;
       // Thousands of clients may wait, and values are large.
       before = undefined;
       await this.#polls.wait({

@@ -10,6 +10,8 @@ import { Refusal } from './refusal.ts';
 const pollsMax = 5000;
 /** Consul's limits. */
 export const pollWait = { defaultMs: 300_000, maxMs: 600_000 } as const;
+/** How long a client waits at most if it may have missed a change. */
+export const unsureWaitMs = 1000;
 /**
  * The wait is extended by up to this fraction, so that clients that started together do not return
  * together.

@@ -7,8 +7,8 @@ import { serving } from './serving-agent.ts';
 type Rows = Record<string, Record<string, unknown>>[];
 
 /** An agent of host-a, and instances that other hosts registered. */
-async function reading(t: ExecutionContext) {
-  const served = await serving(t);
+async function reading(t: ExecutionContext, options: Parameters<typeof serving>[2] = {}) {
+  const served = await serving(t, {}, options);
   const { agent, base, clock, cluster } = served;
   const put = async (service: string, slot: string, value: Record<string, unknown>): Promise<void> => {
     cluster.etcd.put(`/rollcall/services/${service}/${slot}`, JSON.stringify(value));
@@ -247,6 +247,21 @@ test('a blocking query returns for its own service only', async (t) => {
   t.false(quiet.isDone());
   await clock.runFor(2000);
   t.is((await quiet.answer).index, gone.index);
+});
+
+test("a client that brings Consul's index gets the answer and our index after a second", async (t) => {
+  const { block, clock, get, put } = await reading(t, { forwardTo: 'http://127.0.0.1:1' });
+  for (const service of ['web', 'db', 'cache']) await put(service, '1', web('1'));
+  const { index } = await get('health/service/web');
+  const own = await block(`health/service/web?index=${index}`);
+  for (const foreign of [index + 1, 999_999]) {
+    const blocked = await block(`health/service/web?index=${foreign}`);
+    await clock.runFor(1100);
+    t.is((await blocked.answer).index, index);
+  }
+  t.false(own.isDone());
+  await put('web', '2', web('2'));
+  await own.answer;
 });
 
 test('a blocking query for a node returns for its own instances only', async (t) => {

@@ -153,3 +153,11 @@ test('a client that waits for a prefix without keys hears of any change, as in C
   t.is(status, 404);
   t.true(Number(headers.get('x-consul-index')) > Number(before));
 });
+
+test('a client with an index beyond the store, as after a switch from Consul, soon gets the key and our index', async (t) => {
+  const ask = await serving(t);
+  await ask('PUT kv/a', 'x');
+  const { headers, status } = await ask('GET kv/a?index=999999&wait=10m');
+  t.is(status, 200);
+  t.true(Number(headers.get('x-consul-index')) < 999_999);
+});
