@@ -6,9 +6,11 @@ import { formatDuration } from '../../common/config/units.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
 import { orExit } from '../exit-error.ts';
+import { readAclState } from '../service/acl-read.ts';
 import { usageError } from '../service/arguments.ts';
 import { textFlag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';
+import { missedRules, missedRulesAdvice } from './exported-rights.ts';
 import { readHost } from './host-read.ts';
 import { disagreements, missingCopies } from './host-services.ts';
 import { type Bridge, defineMode, fromConsul } from './mode.ts';
@@ -43,6 +45,9 @@ export const handOver = defineMode({
     const { consul, node, session } = bridge;
     const doubt = await fromConsul(doubtAboutLists(consul));
     await inspect(bridge, host);
+    const missed = missedRules((await readAclState(session)).table, [host]);
+    if (missed.length > 0)
+      throw refusal(session, `tokens would see other instances in Consul; ${missedRulesAdvice}`, missed);
     const { id } = await orExit(
       session.client.leaseGrant(LeaseGrantRequest.create({ ttl: handOverMs / 1000 }), session.call()),
     );

@@ -5,6 +5,7 @@ import { exportedNodeName, handOverPrefix } from '../../../registry/model/consul
 import { formatSyncStatus, syncLeaderKey, syncStatusKey } from '../../../registry/model/sync-records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { withTools } from '../../harness/tools.ts';
+import { policyRow } from '../../registry/acl/records.ts';
 import { startBoth } from './both-registries.ts';
 
 const test = withTools('consul');
@@ -28,10 +29,14 @@ async function startSite(t: ExecutionContext) {
 }
 
 test('it waits until both registries have the copies', async (t) => {
-  const { marks, mode, putInstance, register, runBridge } = await startSite(t);
+  const { marks, mode, putInstance, register, rollcall, runBridge } = await startSite(t);
   await runBridge(true);
   await putInstance({ node: 'Host-A', service: 'web' });
   await register('host-a', 'web');
+
+  await rollcall('put', ...policyRow('hidden', 'deny node host-a'));
+  t.regex((await mode('--hand-over', 'host-a')).stderr, /policy "hidden" treats the node "host-a" differently/);
+  await rollcall('put', ...policyRow('hidden', 'deny node host-a*'));
 
   const late = await mode('--hand-over', 'host-a', '--timeout=0s');
   t.regex(late.stderr, /web\/web has no copy in Consul\n.*no copy in Rollcall\nError: the bridge has not copied/);
