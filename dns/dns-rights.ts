@@ -19,13 +19,13 @@ export interface Limits {
 export class DnsRights {
   readonly #acls: HostAcls;
   readonly #clock: Clock;
-  readonly #onChange: () => void;
+  readonly #onChange: (lacksToken: boolean) => void;
   readonly #forget: () => void;
   #state = '';
   #expiry: Timer | undefined;
 
   /** `onChange`: cached answers may be wrong now. */
-  constructor(acls: HostAcls, clock: Clock, onChange: () => void) {
+  constructor(acls: HostAcls, clock: Clock, onChange: (lacksToken: boolean) => void) {
     this.#acls = acls;
     this.#clock = clock;
     this.#onChange = onChange;
@@ -63,6 +63,6 @@ export class DnsRights {
     this.#expiry = leftMs ? this.#clock.after(Math.min(leftMs + 1, waitMsMax), () => this.#review()) : undefined;
     if (state === this.#state) return;
     this.#state = state;
-    this.#onChange();
+    this.#onChange(mode !== 'off' && knowledge !== 'missing' && holder === undefined);
   }
 }

@@ -110,7 +110,12 @@ export async function serve(
   const unfollow = registry.onChange(follow);
   follow();
   const members = memberFeed({ service, bootstrap, clock, log, news });
-  const rights = acls && new DnsRights(acls, clock, () => resolver.outdate());
+  const rights =
+    acls &&
+    new DnsRights(acls, clock, (lacksToken) => {
+      resolver.outdate();
+      registry.setLacksToken(lacksToken);
+    });
   const view = {
     rights,
     zone,

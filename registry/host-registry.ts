@@ -62,6 +62,7 @@ export class HostRegistry {
   #toldKeeper: boolean | undefined;
   #toldPosition: { readonly followed: string; readonly marks: readonly number[] } = { followed: '0', marks: [0] };
   #isReading = false;
+  #lacksToken = false;
   #leaving: Promise<unknown> | undefined;
 
   /** Throws a UsageError for invalid prefixes. Nothing is read from the cluster or written yet. */
@@ -131,6 +132,13 @@ export class HostRegistry {
     this.read();
     if (this.#answering.push(role) === 1) this.#presence.start();
     else this.#presence.changed();
+  }
+
+  /** For operators: see `ReaderRecord.lacksToken`. */
+  setLacksToken(lacksToken: boolean): void {
+    if (lacksToken === this.#lacksToken) return;
+    this.#lacksToken = lacksToken;
+    this.#presence.changed();
   }
 
   /** See `ReaderPresence.offerLease`. */
@@ -215,6 +223,7 @@ export class HostRegistry {
     return {
       ...this.home.position,
       ...openIn(undefined),
+      ...(this.#lacksToken && { lacksToken: true }),
       ttlSeconds: Math.max(0, ...this.#answering.map(({ ttlSeconds = 0 }) => ttlSeconds)),
       remotes: Array.from(this.datacenters.links, ([name, { clusterId, datacenter }]) => ({
         clusterId,

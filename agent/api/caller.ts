@@ -81,8 +81,8 @@ export class Caller {
     const lacking = rights && needs.find((need) => !rights.decide(need).isAllowed);
     if (rights !== undefined && lacking === undefined) return undefined;
     // Otherwise, everybody could change the rules while they are only logged.
-    const counts = acls.deny(holder, lacking, via) || needs.some(({ kind }) => kind === 'acl');
-    if (!counts) return undefined;
+    const isAboutAcls = needs.some(({ kind }) => kind === 'acl');
+    if (!acls.deny(holder, lacking, via, isAboutAcls)) return undefined;
     return lacking === undefined
       ? unknownToken
       : `Permission denied: ${nameOf(holder)} lacks permission ${needText(lacking)}`;

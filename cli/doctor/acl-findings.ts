@@ -7,6 +7,7 @@ import type { StoredQuery } from '../../registry/catalog/query-table.ts';
 import type { ReaderRecord } from '../../registry/catalog/reader-presence.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
+import { missedRules, missedRulesAdvice } from '../consul/exported-rights.ts';
 import { hostReleases, oldHostRelease } from '../releases.ts';
 import type { AclState } from '../service/acl-read.ts';
 import { type Finding, listed, ok, problem, shortened, warning } from './finding.ts';
@@ -17,6 +18,8 @@ export interface AclFacts extends AclState {
   readonly leases: readonly LeaseRecord[];
   /** Whether the cluster has a bridge from Consul. */
   readonly hasBridge: boolean;
+  /** The hosts that a bridge exports. */
+  readonly exported: readonly string[];
   readonly queries: readonly Pick<StoredQuery, 'id' | 'Name' | 'Token'>[];
 }
 
@@ -27,6 +30,8 @@ export function aclFindings(facts: AclFacts): Finding[] {
     modeFinding(table),
     ...oldHostFindings(facts),
     ...dataDirFindings(facts),
+    ...defaultTokenFindings(facts),
+    ...shortened(missedRules(table, facts.exported).map((text) => problem(subject, text, missedRulesAdvice))),
     ...recordFindings(table),
     ...queryFindings(facts),
   ];
@@ -71,6 +76,15 @@ function dataDirFindings({ readers }: AclFacts): Finding[] {
   if (names.length === 0) return [];
   const text = `these do not know the ACLs after a restart while the cluster is away: ${listed(names)}`;
   return [warning(subject, text, 'start them with --data-dir')];
+}
+
+function defaultTokenFindings({ readers, table }: AclFacts): Finding[] {
+  const names = enforcingNames(readers.filter(({ lacksToken }) => lacksToken === true));
+  if (names.length === 0) return [];
+  const text = `the token for DNS is deleted or has expired, so under ACLs every query fails: ${listed(names)}`;
+  const advice =
+    'put a valid secret into the file of --acl-default-token-file or --acl-dns-token-file, and send SIGHUP';
+  return [(table.mode === 'enforce' ? problem : warning)(subject, text, advice)];
 }
 
 /** ACLs do not bind the clients of a proxy. */

@@ -232,6 +232,7 @@ async function registryFindings(
         ...(await readAclState(session)),
         leases,
         hasBridge: bridges.length > 0,
+        exported: bridges.some(({ exports }) => exports) ? nodes.map(({ name }) => name) : [],
         queries: (await readRoutingIfAllowed(session)).table.queries.all(),
       }),
       ...namesakeFindings(leases, clock.wallMs()),

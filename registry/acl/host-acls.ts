@@ -101,8 +101,8 @@ export class HostAcls {
   }
 
   /** Reports that a need is not met; without one, that the secret is unknown. Returns whether that has an effect. */
-  deny(holder: Holder | undefined, need: Need | undefined, via: string): boolean {
-    const wasEnforced = this.rules.mode === 'enforce';
+  deny(holder: Holder | undefined, need: Need | undefined, via: string, isAlwaysEnforced = false): boolean {
+    const wasEnforced = isAlwaysEnforced || this.rules.mode === 'enforce';
     this.#reports.denied({
       token: holder?.token.id ?? '',
       need: need ? needText(need) : 'a known token',

@@ -61,6 +61,8 @@ export interface ReaderState extends ReadPosition {
   readonly remotes?: readonly RemotePosition[];
   /** It keeps no copy of the registry or of the ACLs on disk. */
   readonly lacksDataDir?: true;
+  /** The ACLs do not have the token with which it answers DNS. */
+  readonly lacksToken?: true;
   /** How long clients may go on using an answer. */
   readonly ttlSeconds: number;
 }
@@ -98,7 +100,7 @@ export function readerRecordsOf(name: string, prefix: string = defaultPrefix): s
 export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
   try {
     const fields = JSON.parse(value.toString()) as Fields;
-    const { lacksDataDir, name, remotes, ttlSeconds } = fields;
+    const { lacksDataDir, lacksToken, name, remotes, ttlSeconds } = fields;
     const position = positionOf(fields);
     if (typeof name !== 'string' || position === undefined) return undefined;
     const record = { name, ...position, ttlSeconds: typeof ttlSeconds === 'number' ? ttlSeconds : 0 };
@@ -107,7 +109,11 @@ export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
       const there = positionOf(remote);
       return there === undefined ? [] : [{ ...there, clusterId: String(remote.clusterId) }];
     };
-    return { ...record, remotes: remotes.flatMap(read), ...(lacksDataDir === true && { lacksDataDir }) };
+    const lacks: Partial<ReaderRecord> = {
+      ...(lacksDataDir === true && { lacksDataDir }),
+      ...(lacksToken === true && { lacksToken }),
+    };
+    return { ...record, remotes: remotes.flatMap(read), ...lacks };
   } catch {
     return undefined;
   }

@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'ava';
 import { type AclFacts, aclFindings } from '../../../cli/doctor/acl-findings.ts';
 import { aclKey } from '../../../registry/acl/acl-records.ts';
@@ -6,8 +8,8 @@ import type { ReaderRecord } from '../../../registry/catalog/reader-presence.ts'
 import type { LeaseRecord } from '../../../registry/model/lease-record.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { eventually } from '../../harness/eventually.ts';
-import { startRollcall } from '../../harness/rollcall.ts';
-import { modeRow, putRows, type Row, tokenRow } from '../../registry/acl/records.ts';
+import { startRollcall, temporaryDirectory } from '../../harness/rollcall.ts';
+import { modeRow, policyRow, putRows, type Row, tokenRow } from '../../registry/acl/records.ts';
 import { runToEnd } from '../verb-run.ts';
 
 function lines(rows: readonly Row[], more: Partial<AclFacts> = {}): string[] {
@@ -18,6 +20,7 @@ function lines(rows: readonly Row[], more: Partial<AclFacts> = {}): string[] {
     readers: [],
     leases: [],
     queries: [],
+    exported: [],
     hasAuthentication: true,
     hasBridge: false,
     ...more,
@@ -45,6 +48,17 @@ test('ACLs that are off are mentioned only if tokens wait during a move from Con
   t.deepEqual(lines([modeRow('off')], { hasBridge: true }), []);
   for (const rows of [[token], [token, modeRow('off')]]) {
     t.regex(lines(rows, { hasBridge: true }).join(), /^warning: tokens are stored, but ACLs are off/);
+  }
+});
+
+test('a rule for a node must also cover the name under which the bridge exports it', (t) => {
+  const missed = (...rules: string[]) =>
+    lines([modeRow('enforce'), policyRow('p', ...rules)], { exported: ['a'] }).slice(1);
+  for (const rules of [['deny node a'], ['read node *', 'deny node a'], ['read node a'], ['read node a-*']]) {
+    t.deepEqual(missed(...rules), ['problem: policy "p" treats the node "a" differently from "a-rollcall"']);
+  }
+  for (const rules of [['deny node a*'], ['deny node a', 'deny node a-rollcall'], ['write node a'], ['deny node b']]) {
+    t.deepEqual(missed(...rules), []);
   }
 });
 
@@ -78,5 +92,20 @@ test('doctor finds an open cluster, a damaged record, and a responder without a 
   const report = await doctor();
   t.regex(report, /PROBLEM {2}acls: \/rollcall\/acl\/policies\/x cannot be read/);
   t.regex(report, /warning {2}acls: the cluster has no authentication/);
-  t.notRegex(report, /older than/);
+  t.notRegex(report, /older than|token for DNS/);
+
+  const tokenFile = join(temporaryDirectory(t), 'default.token');
+  writeFileSync(tokenFile, 'late');
+  await startRollcall(t, [
+    'dns',
+    '--endpoints',
+    endpoint,
+    '--listen',
+    '127.0.0.1:0',
+    '--acl-default-token-file',
+    tokenFile,
+  ]);
+  await eventually('the missing token', async () => /PROBLEM {2}acls: the token for DNS/.test(await doctor()));
+  await putRows(`http://${endpoint}`, [tokenRow('late')]);
+  await eventually('the token', async () => !/token for DNS/.test(await doctor()));
 });
