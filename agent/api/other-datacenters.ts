@@ -43,7 +43,10 @@ export function refuseOtherDatacenter(
   if (name === undefined || takesAnyDatacenter.test(path)) return undefined;
   return registry.otherDatacenters().then((others) => {
     if (!others.includes(name)) throw noPathTo(name, [datacenter, ...others]);
-    throw new Refusal(400, `only the catalog and the health of ${name} can be read from here: ask an agent there`);
+    throw new Refusal(
+      400,
+      `only the catalog, the health and the results of queries of ${name} can be read from here: ask an agent there`,
+    );
   });
 }
 

@@ -66,7 +66,13 @@ export class QueryChanges {
   }
 
   remove(id: string, caller: Caller): Promise<void> {
-    return this.#options.store.change((table) => ({ id: changeable(table, id, caller).id, value: undefined }));
+    return this.#options.store.change((table) => {
+      const query = changeable(table, id, caller);
+      const bridge = table.copyOf(query.id)?.copiedBy;
+      if (bridge !== undefined)
+        throw new Refusal(409, `${bridge} would bring this query back; delete it in Consul first`);
+      return { id: query.id, value: undefined };
+    });
   }
 
   async #leaseOf({ Session }: PreparedQuery, caller: Caller): Promise<bigint | undefined> {

@@ -73,6 +73,16 @@ export class QueryTable {
     return this.#current().byName.get(name.toLowerCase());
   }
 
+  /** The copy of this query, which answers once ours is deleted. */
+  copyOf(id: string): StoredQuery | undefined {
+    return [...this.#rows.values()].find(({ query }) => query?.id === id && query.copiedBy !== undefined)?.query;
+  }
+
+  /** Those whose name finds another query. */
+  outnamed(): readonly StoredQuery[] {
+    return this.all().filter((query) => !isUnnamed(query) && this.named(query.Name) !== query);
+  }
+
   /** An id, else a name, else the template with the longest prefix. A template has no answer for its id. */
   find(asked: string): StoredQuery | undefined {
     if (asked === '' || asked.length > queryNameCharsMax) return undefined;

@@ -37,7 +37,9 @@ function isWanted(question: ServiceQuestion, instance: Instance, catalog: Catalo
   if (status !== 'passing' && (OnlyPassing || status !== 'warning')) return false;
   const hasTag = (wanted: string): boolean => instance.tags.some((tag) => tag.toLowerCase() === wanted.toLowerCase());
   if (!Tags.every((tag) => (tag.startsWith('!') ? !hasTag(tag.slice(1)) : hasTag(tag)))) return false;
-  const nodeMeta = () => (catalog.node(shownNodeOf(instance)) ?? catalog.failed.node(instance.node))?.meta ?? {};
+  const node = () => catalog.node(shownNodeOf(instance)) ?? catalog.failed.node(instance.node);
+  // Consul's agents have this pair, and queries compare it with the variable `agent.segment`.
+  const nodeMeta = () => ({ 'consul-network-segment': '', ...node()?.meta });
   return hasPairs(ServiceMeta, () => instance.meta) && hasPairs(NodeMeta, nodeMeta);
 }
 

@@ -109,7 +109,10 @@ test.serial('queries follow nodes and sessions, keep unique names, and outlast t
   await a.api('/v1/agent/service/register', { Name: 'web', Port: first });
   await b.api('/v1/agent/service/register', { Name: 'web', Port: second });
   await b.api('/v1/health/service/web');
-  await create(a, { Name: 'rack.two', Service: { Service: 'web', NodeMeta: { rack: 'r2' } } });
+  await create(a, {
+    Name: 'rack.two',
+    Service: { Service: 'web', NodeMeta: { rack: 'r2', 'consul-network-segment': '' } },
+  });
   await create(a, { Name: 'local', Service: { Service: 'web', Near: '_agent' } });
   t.deepEqual([await a.ports('rack.two.query'), await a.ports('two.query')], [String(second), 'ENODATA']);
   t.is((await b.json('/v1/query')).length, 2);
