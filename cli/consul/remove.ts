@@ -52,7 +52,9 @@ async function cleanRollcall(bridge: Bridge): Promise<void> {
   if (isOther) throw refusal(session, `${node} is a sync of Kubernetes, not a bridge to Consul; check --cluster-name`);
   const running = `${node} is running, and would write everything again; stop all its copies first`;
   if (isRunning) throw refusal(session, running);
-  const lost = (await readRoutingIfAllowed(session)).table.queries.all().filter(({ copiedBy }) => copiedBy === node);
+  const lost = (await readRoutingIfAllowed(session)).table.queries
+    .all()
+    .filter(({ copiedBy, Session }) => copiedBy === node && Session === '');
   await orExit(endLeases(session.client, node, () => session.call()));
   // Deleting the key of a copy that was elected meanwhile would let a second one in.
   const request = TxnRequest.create({
@@ -65,7 +67,7 @@ async function cleanRollcall(bridge: Bridge): Promise<void> {
   if (lost.length > 0) {
     const names = lost.map(({ id, Name }) => quoted(Name || id)).join(', ');
     session.out.complain(
-      `Warning: these prepared queries are now only in Consul; --copy-keys takes them over: ${names}`,
+      `Warning: the copies of these prepared queries are gone; --copy-keys keeps them, or says why not: ${names}`,
     );
   }
   await warnOfHolds(session, node);

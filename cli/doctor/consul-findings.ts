@@ -3,6 +3,7 @@
 
 import { formatDuration } from '../../common/config/units.ts';
 import type { KeysRecord } from '../../registry/model/copied-kv.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
@@ -20,6 +21,8 @@ export interface MoveFacts {
   readonly instances: readonly Pick<Instance, 'node' | 'service' | 'sourceNode'>[];
   /** How many are held in our own store. */
   readonly locks: number;
+  /** The names of copied prepared queries that one of our own hides. */
+  readonly hiddenQueries: readonly string[];
   readonly nowMs: number;
 }
 
@@ -43,6 +46,7 @@ export function consulFindings(facts: MoveFacts): Finding[] {
   return [
     ...remainders.flatMap((remainder) => progressFindings(remainder, hosts.length)),
     ...lockFindings(ours, remainders),
+    ...queryFindings(facts),
     ...nextStep(ours, remainders),
   ];
 }
@@ -125,6 +129,12 @@ function ownStoreFinding({ bridge: { keysCopied, node }, hosts }: Remainder, { l
   return locks > 0 && hosts.length > 0
     ? problem(subject, `${text}; the locks held here (${locks}) can have a second holder in Consul`, advice)
     : warning(subject, `${text}; programs on moved hosts get other keys and locks than Consul has`, advice);
+}
+
+function queryFindings({ hiddenQueries }: MoveFacts): Finding[] {
+  if (hiddenQueries.length === 0) return [];
+  const text = `hosts that have moved answer another prepared query than Consul for: ${listed(hiddenQueries.map(quoted))}`;
+  return [warning(subject, text, 'both systems have a query with this name; delete one of them')];
 }
 
 function nextStep({ nodes }: MoveFacts, remainders: readonly Remainder[]): Finding[] {

@@ -220,6 +220,8 @@ async function registryFindings(
     const syncs = await readSyncs(session, leases);
     const bridges = await readBridges(session, syncs);
     const locks = bridges.length === 0 ? 0 : await countLocks(session);
+    const { queries } = (await readRoutingIfAllowed(session)).table;
+    const hiddenQueries = queries.outnamed().map(({ Name }) => Name);
     return [
       ...releaseFindings([...members, ...hostReleases(leases)]),
       ...unreadableFindings(unreadable),
@@ -227,13 +229,13 @@ async function registryFindings(
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
       ...syncFindings(syncs, all),
-      ...consulFindings({ bridges, nodes, instances: all, locks, nowMs: clock.wallMs() }),
+      ...consulFindings({ bridges, nodes, instances: all, locks, hiddenQueries, nowMs: clock.wallMs() }),
       ...aclFindings({
         ...(await readAclState(session)),
         leases,
         hasBridge: bridges.length > 0,
         exported: bridges.some(({ exports }) => exports) ? nodes.map(({ name }) => name) : [],
-        queries: (await readRoutingIfAllowed(session)).table.queries.all(),
+        queries: queries.all(),
       }),
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),

@@ -5,6 +5,7 @@ import { isApiError } from '../../common/api/errors.ts';
 import { nodeOfSlot } from '../model/instance-slot.ts';
 import { parseKey } from '../model/key-layout.ts';
 import { deniedProblem } from '../model/node.ts';
+import { queriesPrefix } from '../model/routing-keys.ts';
 
 /** Returns other errors as they are. */
 export function withAdvice(error: unknown, key: string): unknown {
@@ -12,6 +13,10 @@ export function withAdvice(error: unknown, key: string): unknown {
 }
 
 export function deniedKeyText(key: string): string {
+  if (key.startsWith(queriesPrefix())) {
+    const bridge = key.slice(queriesPrefix().length, key.lastIndexOf('~'));
+    return `this sync may not write ${key}; to allow it: rollcall auth setup --agent ${bridge} --queries`;
+  }
   const parsed = parseKey(key);
   const node = parsed.kind === 'node' ? parsed.name : parsed.kind === 'instance' ? nodeOfSlot(parsed.id) : undefined;
   const services = parsed.kind === 'instance' ? ` --services ${parsed.service}` : '';

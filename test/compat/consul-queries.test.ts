@@ -159,10 +159,18 @@ withConsul("a bridge copies queries, and they outlast it as Rollcall's own", asy
   const Token = await consul.tokenWith('service "db" { policy = "read" } node_prefix "" { policy = "read" }');
   const lent = { Name: 'lent', Token, Service: { Service: 'db' } };
   const id = await create(lent);
+  const twin = { Name: 'twin', Service: { Service: 'db' } };
+  const theirTwin = await create(twin);
+  await send(`${host.url}/v1/query`, { method: 'POST', body: twin, token: '' });
   const bridge = await site.bridge();
   await comesTo(() => address('plain'), '127.0.0.97');
   const change = () => send(`${host.url}/v1/query/${plain}`, { method: 'DELETE', token: consul.rootToken });
   t.is((await change()).status, 409);
+  await comesTo(
+    async () => /another prepared query than Consul for: "twin"/.test((await site.rollcall('doctor')).stdout),
+    true,
+  );
+  await consul.call('DELETE', `query/${theirTwin}`);
 
   await site.rollcall('acl', 'import', ...management);
   await site.rollcall('acl', 'enable');
@@ -186,6 +194,7 @@ withConsul("a bridge copies queries, and they outlast it as Rollcall's own", asy
 
   const copied = await execute(rollcallBin, ['sync', 'consul', '--copy-keys', site.endpoints, ...management]);
   t.regex(copied.stdout, /prepared queries that are now Rollcall's own/, copied.stderr);
+  t.regex((await change()).text, /would bring this query back/);
   await next.running.end('SIGTERM');
   const removed = await execute(rollcallBin, [...site.bridgeArgs, '--remove']);
   t.notRegex(removed.stderr, /prepared queries/);

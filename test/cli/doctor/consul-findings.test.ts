@@ -17,6 +17,7 @@ function report(facts: Partial<MoveFacts>, bridge: Partial<ListedBridge> = {}): 
     nodes: [forwarding],
     instances: [servers],
     locks: 0,
+    hiddenQueries: [],
     nowMs: 60_000,
     ...facts,
   });
