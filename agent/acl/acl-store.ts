@@ -10,13 +10,13 @@ import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
 import type { FollowedAcls } from '../../registry/acl/followed-acls.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
+import { ChangeQueue } from '../api/change-queue.ts';
 import { asked } from '../api/kv-answers.ts';
 import { Refusal } from '../api/refusal.ts';
 
 const catchUpMs = 5000;
 /** Each attempt that fails means that another host's change has succeeded. */
 const attemptsMax = 100;
-const waitingMax = 1000;
 
 export interface AclStoreOptions {
   readonly rules: FollowedAcls;
@@ -27,9 +27,7 @@ export interface AclStoreOptions {
 /** Its methods reject with a Refusal. */
 export class AclStore {
   readonly #options: AclStoreOptions;
-  /** Changes of one host take turns, or all but one would have to be repeated. */
-  #last: Promise<unknown> = Promise.resolve();
-  #waiting = 0;
+  readonly #queue = new ChangeQueue('ACLs');
 
   constructor(options: AclStoreOptions) {
     this.#options = options;
@@ -46,11 +44,7 @@ export class AclStore {
 
   /** `decide` may run several times, and may throw a Refusal. Resolves with a table that has the changes. */
   change(decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {
-    if (this.#waiting >= waitingMax) throw new Refusal(429, `${waitingMax} changes of ACLs are already waiting`);
-    this.#waiting++;
-    const changed = this.#last.then(() => asked(() => this.#change(decide)));
-    this.#last = changed.catch(() => {}).then(() => this.#waiting--);
-    return changed;
+    return this.#queue.run(() => this.#change(decide));
   }
 
   async #change(decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {

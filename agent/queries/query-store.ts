@@ -9,6 +9,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { QueryTable } from '../../registry/catalog/query-table.ts';
 import { callTimeoutMs } from '../../registry/kv/kv-reads.ts';
 import { hasNothingNewer, isUnchanged, put, remove } from '../../registry/kv/txn-parts.ts';
+import { ChangeQueue } from '../api/change-queue.ts';
 import { asked } from '../api/kv-answers.ts';
 import { Refusal } from '../api/refusal.ts';
 import type { RegistryReader } from '../registry-reader.ts';
@@ -16,7 +17,6 @@ import type { RegistryReader } from '../registry-reader.ts';
 const catchUp = { attemptsMax: 50, waitMs: 100 } as const;
 /** Each attempt that fails means that another host's change has succeeded. */
 const attemptsMax = 100;
-const waitingMax = 1000;
 
 export interface QueryChange {
   readonly id: string;
@@ -34,9 +34,7 @@ export interface QueryStoreOptions {
 /** Its methods reject with a Refusal. */
 export class QueryStore {
   readonly #options: QueryStoreOptions;
-  /** Changes of one host take turns, or all but one would have to be repeated. */
-  #last: Promise<unknown> = Promise.resolve();
-  #waiting = 0;
+  readonly #queue = new ChangeQueue('queries');
 
   constructor(options: QueryStoreOptions) {
     this.#options = options;
@@ -72,11 +70,7 @@ export class QueryStore {
 
   /** `decide` may run several times, and may throw a Refusal. Resolves when this host answers with the change. */
   change(decide: (table: QueryTable) => QueryChange): Promise<void> {
-    if (this.#waiting >= waitingMax) throw new Refusal(429, `${waitingMax} changes of queries are already waiting`);
-    this.#waiting++;
-    const changed = this.#last.then(() => asked(() => this.#change(decide)));
-    this.#last = changed.catch(() => {}).then(() => this.#waiting--);
-    return changed;
+    return this.#queue.run(() => this.#change(decide));
   }
 
   async #change(decide: (table: QueryTable) => QueryChange): Promise<void> {
