@@ -30,6 +30,7 @@ export async function readAclState(session: Session): Promise<AclState> {
     table,
     liveNodes: nodes.filter(({ lease }) => lease !== 0n).map(({ key }) => key.toString().slice(nodesPrefix().length)),
     readers: readers.flatMap(({ value }) => parseReaderRecord(value) ?? []),
+    // etcd 3.4 lacks this call.
     hasAuthentication: await ask().catch(() => undefined),
   };
 }

@@ -63,6 +63,7 @@ export class FollowedAcls {
     this.#wasOn = saved !== undefined;
     if (saved === 'unreadable') this.knowledge = 'missing';
     else if (saved !== undefined) [this.table, this.knowledge] = [saved, 'known'];
+    // This marks only the end of the attempt. `knowledge` says whether it has succeeded.
     this.firstAttempt = atMost(
       this.#options.clock,
       firstAttemptMs,
@@ -81,6 +82,7 @@ export class FollowedAcls {
       range: (request, call) => {
         if (this.knowledge !== 'unknown') return client.range(request, call);
         const [known, read] = [this.whenKnown(), (async () => client.range(request, call))()];
+        // If the read fails too, its error is the one that the caller gets.
         known.catch(() => {});
         return read.then((response) => known.then(() => response));
       },
