@@ -3,6 +3,7 @@
 import { journalTask } from './journal/journal-task.ts';
 import { FailedHosts } from './keeper/failed-hosts.ts';
 import { ForgetDrains } from './keeper/forget-drains.ts';
+import { ForgetUsage } from './keeper/forget-usage.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
 import type { KeeperTask } from './keeper/keeper-task.ts';
@@ -13,6 +14,9 @@ import type { Probes } from './keeper/probe-queue.ts';
 import { failsCheck } from './keeper/repeat-check.ts';
 import { tcpReach } from './keeper/tcp-reach.ts';
 import { defaultPrefix } from './model/key-layout.ts';
+import { TroubleEntries } from './usage/trouble-entries.ts';
+import { TroubleFeed } from './usage/trouble-feed.ts';
+import { UsageCache } from './usage/usage-cache.ts';
 
 export function createKeeper(
   options: Omit<KeeperOptions, 'tasks'>,
@@ -26,7 +30,23 @@ export function createKeeper(
     new ListNames({ ...options, prefix }),
     new ListLabels({ ...options, prefix }),
     new ListAddresses({ ...options, prefix }),
-    journalTask({ ...options, prefix, reach: probes.reach }),
+    new ForgetUsage({ ...options, prefix }),
+    journalTask({
+      ...options,
+      prefix,
+      reach: probes.reach,
+      followErrors(open, onEntries) {
+        const [usage, entries] = [new UsageCache(options), new TroubleEntries({ ...options, open, onEntries })];
+        const feed = new TroubleFeed({ ...options, usage, onTroubles: (troubles) => entries.see(troubles) });
+        return {
+          close() {
+            feed.close();
+            entries.close();
+            usage.clear();
+          },
+        };
+      },
+    }),
   ];
   return new Keeper({ ...options, tasks });
 }

@@ -12,6 +12,7 @@ import { registryPrefix } from '../../registry/model/keeper-keys.ts';
 import { type KeyLayout, nodesPrefix, servicesPrefix } from '../../registry/model/key-layout.ts';
 import { readStoredValue, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataPrefix, kvPrefix } from '../../registry/model/kv-layout.ts';
+import { usagePrefix } from '../../registry/model/usage-keys.ts';
 
 /** Old records of tokens and joined machines would undo revocations, and an old mode could turn ACLs off. */
 const coordinationPrefixes: readonly string[] = [
@@ -22,6 +23,7 @@ const coordinationPrefixes: readonly string[] = [
   aclModeKey,
   aclVersionKey,
   aclUsePrefix,
+  usagePrefix(),
 ];
 
 /**

@@ -1,6 +1,6 @@
 // An entry of the journal as a row of a table.
 
-import { changeWords, type JournalEntry, spanText } from '../../registry/model/journal-entry.ts';
+import { changeWords, type JournalEntry, namesInstance, spanText } from '../../registry/model/journal-entry.ts';
 import { timeText } from '../format/wall-time.ts';
 
 export const entryHeader = ['TIME', 'EVENT', 'NAME', 'NODE', 'CHANGE', 'CAUSE', 'BY'] as const;
@@ -11,7 +11,7 @@ export function entryRow(entry: JournalEntry): readonly string[] {
   return [
     timeText(atMs),
     event,
-    kind === 'instance' ? `${service}/${name}` : `${kind} ${name}`,
+    namesInstance(kind) ? `${service}/${name}` : `${kind} ${name}`,
     node || '-',
     before === after && kind !== 'instance' ? '-' : `${before} > ${after}`,
     [spanText(entry, timeText), cause].filter((text) => text !== '').join('; ') || '-',

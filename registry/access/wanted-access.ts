@@ -9,6 +9,9 @@
 //                             /rollcall/services/web/host-a~*       its instances of web
 //                             /rollcall/acl-use/denied/host-a~*     what its ACLs have denied
 //                             /rollcall/acl-use/tokens/*            when each token was last used
+//                             /rollcall/usage/callers/host-a~*      what its clients ask for
+//                             /rollcall/usage/traffic/host-a~*      the traffic of its proxy
+//                             /rollcall/usage/looks/*               asks all proxies for their traffic
 //                             /rollcall/*                           read only, for clients of its API
 //                             /rollcall-kv/*                        only with --kv
 //                             /rollcall/acl/*                       only with --acl
@@ -18,6 +21,7 @@
 //     rollcall-keeper         /rollcall/registry/*                  for DNS, proxy and a few hosts,
 //                             /rollcall/journal/*                   one of which is the keeper
 //                             /rollcall/answering/*                 which changes they have seen
+//                             /rollcall/usage/*                     what their clients ask for
 //
 // A sync has the user of an agent, without a node, a dashboard, Consul's KV or ACLs, but with its
 // election.
@@ -41,6 +45,7 @@ import { kvPrefix } from '../model/kv-layout.ts';
 import { leaseRecordsOf } from '../model/lease-record.ts';
 import { queriesPrefix } from '../model/routing-keys.ts';
 import { isSyncNode, syncPrefix } from '../model/sync-records.ts';
+import { callersPrefix, looksPrefix, trafficPrefix, usagePrefix } from '../model/usage-keys.ts';
 
 export interface WantedPermission extends KeyRange {
   readonly permType: number;
@@ -77,7 +82,7 @@ const dnsName = 'rollcall-dns';
 const keepers = [dnsName, 'rollcall-proxy'];
 const readers = [...keepers, 'rollcall-reader'];
 
-const keepRegistry = [registryPrefix(), journalPrefix(), readersPrefix()].map(below);
+const keepRegistry = [registryPrefix(), journalPrefix(), readersPrefix(), usagePrefix()].map(below);
 
 export function sharedAccess(foreignPrefixes: readonly string[]): WantedAccess {
   return {
@@ -161,6 +166,7 @@ export function agentAccess(agents: AgentServices, rights: ClientRights): Wanted
           ...others,
           below(`${denialsPrefix}${node}~`),
           below(lastUseKey('')),
+          ...[`${callersPrefix()}${node}~`, `${trafficPrefix()}${node}~`, looksPrefix()].map(below),
         ],
       ] as const;
     }),

@@ -3,7 +3,7 @@
 // and is outside the range that readers watch. It is written at the start, and when a mark of a
 // drained instance changes, at a random moment within the time that the mark names. A proxy also
 // lists what it still has open at such instances, and writes again when that changes, until nothing
-// is left.
+// is left. It also lists the instances that fail for it (../usage/DESIGN.md).
 
 import { isApiError } from '../../common/api/errors.ts';
 import { DeleteRangeRequest, PutRequest } from '../../common/api/generated/messages.ts';
@@ -15,6 +15,8 @@ import { type Logger, silentLogger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { defaultPrefix } from '../model/key-layout.ts';
+import type { Complaint } from '../model/proxy-reports.ts';
+import type { Reporter } from '../model/usage-keys.ts';
 
 /** A reader that was killed counts as one that does not confirm for this long. */
 const leaseTtlSeconds = 30;
@@ -63,6 +65,8 @@ export interface ReaderState extends ReadPosition {
   readonly lacksDataDir?: true;
   /** The ACLs do not have the token with which it answers DNS. */
   readonly lacksToken?: true;
+  /** The instances that fail for its proxy. `parseReaderRecord` leaves them out. */
+  readonly complaints?: readonly Complaint[];
   /** How long clients may go on using an answer. */
   readonly ttlSeconds: number;
 }
@@ -94,6 +98,13 @@ export function isReaderRecord(key: string): boolean {
 /** `/rollcall/answering/dns-on-host-a~`, the prefix of the records with this name. */
 export function readerRecordsOf(name: string, prefix: string = defaultPrefix): string {
   return `${readersPrefix(prefix)}${name.replaceAll(' ', '-')}~`;
+}
+
+/** Who may write this key. Both fields are empty if it is not the key of a record. */
+export function readerOfKey(key: Buffer, prefix?: string): Reporter {
+  const [, role = '', node = ''] =
+    /^([a-z]+)-on-([^~]*)~/.exec(key.toString().slice(readersPrefix(prefix).length)) ?? [];
+  return { node, role };
 }
 
 /** Undefined if the value is not a record. */

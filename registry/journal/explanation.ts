@@ -75,7 +75,9 @@ function answeredSince(
 }
 
 export function explain({ service, id, instances, entries, serviceNames, nowMs }: ExplainQuestion): Explanation {
-  const own = entries.filter((entry) => entry.service.toLowerCase() === service.toLowerCase());
+  const own = entries.filter(
+    (entry) => entry.kind === 'instance' && entry.service.toLowerCase() === service.toLowerCase(),
+  );
   const last = new Map([...lastEntries(own).values()].map((entry) => [entry.slot, entry]));
   const isAsked = (name: string, slot: string): boolean => id === undefined || name === id || slot === id;
   const explained = instances

@@ -12,7 +12,7 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Term } from '../keeper/election.ts';
-import type { JournalEntry } from '../model/journal-entry.ts';
+import { type JournalEntry, subjectOf } from '../model/journal-entry.ts';
 import { registryPrefix } from '../model/keeper-keys.ts';
 import { registryRange } from '../model/key-layout.ts';
 import { ChangeReader } from './change-reader.ts';
@@ -42,6 +42,11 @@ export interface JournalWriterOptions {
   readonly term: Term;
   /** Tries the client ports of members. */
   readonly reach: MemberWatchOptions['reach'];
+  /** Starts reporting which instances fail for proxies. `open`: those of which the journal says so. */
+  readonly followErrors?: (
+    open: Iterable<JournalEntry>,
+    onEntries: MemberWatchOptions['onEntries'],
+  ) => { close(): void };
 }
 
 export class JournalWriter {
@@ -54,6 +59,7 @@ export class JournalWriter {
   readonly #members: MemberWatch;
   readonly #batches: StoredBatches;
   #watcher: Watcher | undefined;
+  #errors: { close(): void } | undefined;
   /** For the next batch. */
   #timer: Timer | undefined;
   /** For a step that failed. */
@@ -82,13 +88,7 @@ export class JournalWriter {
     this.#reader = new ChangeReader(prefix);
     this.#times = new ChangeTimes(clock, clock.wallMs());
     this.#backoff = createBackoff({ ...retryPauses, random });
-    this.#members = new MemberWatch({
-      ...options,
-      onEntries: (entries) => {
-        for (const entry of entries) this.#pending.add(entry);
-        this.#schedule();
-      },
-    });
+    this.#members = new MemberWatch({ ...options, onEntries: (entries) => this.#add(entries) });
   }
 
   start(): void {
@@ -98,10 +98,16 @@ export class JournalWriter {
   close(): void {
     this.#isClosed = true;
     this.#members.close();
+    this.#errors?.close();
     this.#watcher?.close();
     this.#timer?.cancel();
     this.#retry?.cancel();
     this.#endPause();
+  }
+
+  #add(entries: readonly JournalEntry[]): void {
+    for (const entry of entries) this.#pending.add(entry);
+    this.#schedule();
   }
 
   /** Repeats one step until it succeeds or the term is over. */
@@ -123,7 +129,12 @@ export class JournalWriter {
     const { clock, prefix } = this.#options;
     this.#covered = 0;
     let members: KnownMembers | undefined;
-    await this.#batches.load(({ through, members: known }) => {
+    const errors = new Map<string, JournalEntry>();
+    await this.#batches.load(({ through, entries, members: known }) => {
+      for (const entry of entries) {
+        if (entry.event === 'errors') errors.set(subjectOf(entry), entry);
+        if (entry.event === 'errors-ended') errors.delete(subjectOf(entry));
+      }
       members = known ?? members;
       this.#covered = Math.max(this.#covered, through);
     });
@@ -136,6 +147,7 @@ export class JournalWriter {
     if (this.#isClosed) return;
     this.#follow();
     this.#members.start(members);
+    this.#errors = this.#options.followErrors?.(errors.values(), (entries) => this.#add(entries));
     if (this.#batches.last === undefined) this.#write();
     else this.#schedule();
   }

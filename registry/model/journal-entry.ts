@@ -14,7 +14,8 @@ import { isInMaintenance } from './verdict.ts';
  * `status`: a check or an operator changed the status. `deregistered`: removed on purpose.
  * `expired`: its lease ran out. `taken-over`: another process registered the same key. `held`: its
  * lease ran out, but it stays in the answers on evidence. `released`: no longer held, because its
- * agent is back (then it has a state afterwards), or because the hold has ended.
+ * agent is back (then it has a state afterwards), or because the hold has ended. `errors` and
+ * `errors-ended`: proxies began and ceased to report that its requests fail.
  */
 export const journalEvents = [
   'registered',
@@ -25,10 +26,13 @@ export const journalEvents = [
   'taken-over',
   'held',
   'released',
+  'errors',
+  'errors-ended',
 ] as const;
 export type JournalEvent = (typeof journalEvents)[number];
 
-export const journalKinds = ['instance', 'node', 'member'] as const;
+/** `traffic` is about an instance too, but says nothing about its state. */
+export const journalKinds = ['instance', 'node', 'member', 'traffic'] as const;
 export type JournalKind = (typeof journalKinds)[number];
 
 export interface RecordedState {
@@ -144,9 +148,14 @@ export function changeWords(entry: JournalEntry): { readonly before: string; rea
   };
 }
 
+/** Whether entries of this kind have a service and a slot. */
+export function namesInstance(kind: JournalKind): boolean {
+  return kind === 'instance' || kind === 'traffic';
+}
+
 /** The same text for all entries about one instance, node or member, and for no others. */
 export function subjectOf({ kind, service, name, slot }: JournalEntry): string {
-  return JSON.stringify(kind === 'instance' ? [kind, service, slot] : [kind, name]);
+  return JSON.stringify(namesInstance(kind) ? [kind, service, slot] : [kind, name]);
 }
 
 /** The stored form, without the fields that have their defaults. */
@@ -188,7 +197,7 @@ export function unpackEntry(packed: unknown): JournalEntry | undefined {
     kind,
     name,
     service: textOf(fields.service),
-    slot: kind === 'instance' ? textOf(fields.slot) || name : '',
+    slot: namesInstance(kind) ? textOf(fields.slot) || name : '',
     node: textOf(fields.node),
     before: withMaintenance(unpackState(fields.before), fields.wasMaintenance),
     after: withMaintenance(unpackState(fields.after), fields.maintenance ?? oldMaintenance.test(textOf(fields.cause))),

@@ -1,0 +1,270 @@
+// What the reports of hosts say: who uses a service, which names are missing, and which services
+// nobody asks for. Whether a name exists is decided here, by the registry of now. Pure.
+
+import { nearestNames } from '../../common/config/nearest.ts';
+import { labelOfService, namesBelow } from '../model/dns-label.ts';
+import type { Instance } from '../model/instance.ts';
+import { coveredUntilMs, type Identity, type Use, usageAgeMaxMs, type Way } from '../model/usage-record.ts';
+import type { ClusterUsage, HostUsage } from './cluster-usage.ts';
+
+/** When something was last asked for. */
+export interface Recency {
+  /** Wall-clock ms. It may have been asked for later if it is in use, or if its host has failed. */
+  readonly lastMs: number;
+  /** It was asked for in the last 20 minutes, and its host still runs. */
+  readonly isInUse: boolean;
+}
+
+export interface Caller extends Recency {
+  readonly host: string;
+  /** Only for a host of another datacenter. */
+  readonly hostDatacenter?: string | undefined;
+  /** The services on that host. Any of them may be the caller, or none. */
+  readonly hostServices: readonly string[];
+  /** Only on evidence. */
+  readonly caller?: Identity | undefined;
+  readonly how: Way;
+  /** The empty tag stands for all instances. */
+  readonly tags: readonly string[];
+  /** The datacenter that the client asks for. */
+  readonly datacenter: string;
+}
+
+export interface MissingName extends Recency {
+  readonly service: string;
+  readonly tag?: string | undefined;
+  /** In the same form: `web`, or `v2.web` if only the tag is wrong. */
+  readonly nearest?: string | undefined;
+  readonly how: readonly Way[];
+  readonly hosts: readonly string[];
+}
+
+export interface Scanner extends Recency {
+  readonly host: string;
+  readonly program: string;
+}
+
+export interface UnusedService {
+  readonly service: string;
+  readonly instances: number;
+  /** Absent if no use is known. */
+  readonly lastMs?: number | undefined;
+}
+
+/** What the reports may lack. */
+export interface Coverage {
+  /** Nothing is known about earlier times. Absent if no host has reported. */
+  readonly knownSinceMs?: number | undefined;
+  readonly reportingHosts: number;
+  /** Hosts that run without reporting, or that use more than a report holds. */
+  readonly notReporting: readonly string[];
+  /** Hosts whose reports begin after the time in question. */
+  readonly reportingLater: readonly string[];
+}
+
+export interface UsageFacts {
+  readonly usage: ClusterUsage;
+  /** All that are registered in our datacenter. */
+  readonly instances: Iterable<Pick<Instance, 'service' | 'node' | 'tags'>>;
+  /** The reports in other datacenters, by their names. */
+  readonly remotes?: ReadonlyMap<string, ClusterUsage> | undefined;
+}
+
+interface Registered {
+  readonly name: string;
+  readonly tags: Set<string>;
+  instances: number;
+}
+
+interface Sighting extends Recency {
+  readonly use: Use;
+  readonly record: HostUsage;
+  readonly remote: string | undefined;
+  /** It was not asked for after this time. */
+  readonly latestMs: number;
+}
+
+/** Finding the nearest name compares a name with all others. */
+const suggestedMax = 200;
+
+export class UsageIndex {
+  readonly #facts: UsageFacts;
+  readonly #services = new Map<string, Registered>();
+  readonly #servicesByNode = new Map<string, Set<string>>();
+  /** By the label of the service. */
+  readonly #sightings = new Map<string, Sighting[]>();
+
+  constructor(facts: UsageFacts) {
+    this.#facts = facts;
+    for (const instance of facts.instances) this.#register(instance);
+    this.#addUses(facts.usage, undefined, () => true);
+    // Without a host of ours, we do not know what others call this datacenter.
+    const own = new Set(facts.usage.records.map(({ datacenter }) => datacenter));
+    const isOurs = (name: string | undefined): boolean => name !== undefined && (own.size === 0 || own.has(name));
+    for (const [name, usage] of facts.remotes ?? []) {
+      this.#addUses(usage, name, ({ datacenter, fallbacks = [] }) => [datacenter, ...fallbacks].some(isOurs));
+    }
+  }
+
+  /** The labels of all names that are asked for, whether they exist or not. */
+  askedLabels(): Iterable<string> {
+    return this.#sightings.keys();
+  }
+
+  /** Sorted. */
+  servicesOn(node: string): readonly string[] {
+    return [...(this.#servicesByNode.get(node) ?? [])].sort();
+  }
+
+  /** Ordered by host. */
+  callers(service: string): Caller[] {
+    const keyOf = ({ record, remote = '', use }: Sighting): string =>
+      [remote, record.node, use.caller?.service, use.caller?.evidence, use.how, use.datacenter].join('\n');
+    return groups(this.#sightings.get(labelOfService(service)) ?? [], keyOf).map((all) => {
+      const [{ record, remote, use }] = all;
+      return {
+        host: record.node,
+        hostDatacenter: remote,
+        hostServices: remote === undefined ? this.servicesOn(record.node) : [],
+        caller: use.caller,
+        how: use.how,
+        tags: distinct(all.map(({ use: { tag = '' } }) => tag)),
+        datacenter: use.datacenter ?? record.datacenter,
+        ...latest(all),
+      };
+    });
+  }
+
+  /** The most recent come first. */
+  missing(): MissingName[] {
+    const { records } = this.#facts.usage;
+    // Resolvers try the name of a host below each search domain.
+    const nodes = new Set([...this.#servicesByNode.keys(), ...records.map(({ node }) => node)].map(labelOfService));
+    const sightings = [...this.#sightings.values()].flat().filter((each) => this.#isMissing(each));
+    const real = sightings.filter(({ use }) => use.how !== 'dns' || !nodes.has(use.name));
+    const names = groups(real, ({ use }) => `${use.name}\n${use.tag}`).map((all) => ({
+      service: all[0].use.name,
+      tag: all[0].use.tag,
+      how: distinct(all.map(({ use }) => use.how)),
+      hosts: distinct(all.map(({ record }) => record.node)),
+      ...latest(all),
+    }));
+    return names
+      .sort((a, b) => Number(b.isInUse) - Number(a.isInUse) || b.lastMs - a.lastMs)
+      .map((name, at) => ({ ...name, nearest: at < suggestedMax ? this.#nearest(name) : undefined }));
+  }
+
+  /** The services that nobody can have asked for since this time, as far as hosts report. */
+  unused(sinceMs: number): UnusedService[] {
+    const unused = [...this.#services].flatMap(([label, { name, instances }]) => {
+      const all = (this.#sightings.get(label) ?? []).filter(({ remote, use }) => remote || !use.datacenter);
+      if (all.some(({ isInUse, latestMs }) => isInUse || latestMs >= sinceMs)) return [];
+      return { service: name, instances, lastMs: latest(all).lastMs || undefined };
+    });
+    return unused.sort((a, b) => (a.service < b.service ? -1 : 1));
+  }
+
+  scanners(): Scanner[] {
+    const { nowMs, records } = this.#facts.usage;
+    const all = records.flatMap((record) => record.scanners.map((use) => sightingOf(use, record, undefined, nowMs)));
+    return groups(all, ({ record, use }) => `${record.node}\n${use.name}`).map((each) => ({
+      host: each[0].record.node,
+      program: each[0].use.name,
+      ...latest(each),
+    }));
+  }
+
+  /** `sinceMs`: the beginning of the time in question; default: all that is known. */
+  coverage(sinceMs?: number): Coverage {
+    const { remotes = [], usage } = this.#facts;
+    const startMs = usage.records.reduce((first, record) => Math.min(first, record.sinceMs), Infinity);
+    const knownSinceMs = Math.max(startMs, usage.nowMs - usageAgeMaxMs);
+    const fromMs = Math.max(knownSinceMs, sinceMs ?? 0);
+    const hostsWith = (has: (record: HostUsage) => boolean, more = (_: ClusterUsage): readonly string[] => []) =>
+      [['', usage] as const, ...remotes].flatMap(([name, each]) =>
+        distinct([...more(each), ...each.records.filter(has).map(({ node }) => node)]).map((node) =>
+          name === '' ? node : `${node} (${name})`,
+        ),
+      );
+    return {
+      knownSinceMs: Number.isFinite(knownSinceMs) ? knownSinceMs : undefined,
+      reportingHosts: hostsWith(({ isCurrent }) => isCurrent).length,
+      notReporting: hostsWith(
+        ({ overflowMs = 0 }) => overflowMs >= fromMs,
+        ({ unreported }) => unreported,
+      ),
+      reportingLater: hostsWith((record) => record.isCurrent && record.sinceMs > fromMs + startSlackMs),
+    };
+  }
+
+  #register({ node, service, tags }: Pick<Instance, 'service' | 'node' | 'tags'>): void {
+    const label = labelOfService(service);
+    const known = this.#services.get(label) ?? { name: service, tags: new Set(), instances: 0 };
+    this.#services.set(label, known);
+    known.instances++;
+    for (const tag of tags) for (const name of [tag.toLowerCase(), ...namesBelow(tag)]) known.tags.add(name);
+    if (node !== '') this.#servicesByNode.set(node, (this.#servicesByNode.get(node) ?? new Set<string>()).add(service));
+  }
+
+  #addUses({ nowMs, records }: ClusterUsage, remote: string | undefined, counts: (use: Use) => boolean): void {
+    for (const record of records) {
+      for (const use of [...record.uses, ...record.missing].filter(counts)) {
+        const sightings = this.#sightings.get(use.name) ?? [];
+        this.#sightings.set(use.name, sightings);
+        sightings.push(sightingOf(use, record, remote, nowMs));
+      }
+    }
+  }
+
+  /** For other datacenters, only the host knows. A name that once existed counts while it is in use. */
+  #isMissing({ isInUse, record, remote, use }: Sighting): boolean {
+    if (remote !== undefined) return false;
+    const wasMissing = record.missing.includes(use);
+    if (use.datacenter !== undefined || use.fallbacks !== undefined) return wasMissing && !this.#exists(use);
+    return (wasMissing || isInUse) && !this.#exists(wasMissing ? use : { name: use.name });
+  }
+
+  #exists({ datacenter, name, tag }: Pick<Use, 'datacenter' | 'name' | 'tag'>): boolean {
+    const tags = datacenter === undefined ? this.#services.get(name)?.tags : undefined;
+    return tags !== undefined && (tag === undefined || tag.split(',').every((each) => tags.has(each)));
+  }
+
+  #nearest({ service, tag }: Pick<MissingName, 'service' | 'tag'>): string | undefined {
+    const known = this.#services.get(service);
+    if (known === undefined) {
+      const [label] = nearestNames(service, this.#services.keys(), 1);
+      return label && this.#services.get(label)!.name;
+    }
+    const [nearest] = nearestNames(tag ?? '', known.tags, 1);
+    return nearest && `${nearest}.${known.name}`;
+  }
+}
+
+/** Hosts that start together do not start in the same moment. */
+const startSlackMs = 600_000;
+
+function sightingOf(use: Use, record: HostUsage, remote: string | undefined, nowMs: number): Sighting {
+  const latestMs = use.isOngoing ? Math.min(nowMs, coveredUntilMs(record)) : use.lastMs;
+  return { use, record, remote, lastMs: use.lastMs, latestMs, isInUse: use.isOngoing === true && record.isCurrent };
+}
+
+function latest(all: readonly Recency[]): Recency {
+  return {
+    lastMs: all.reduce((last, { lastMs }) => Math.max(last, lastMs), 0),
+    isInUse: all.some(({ isInUse }) => isInUse),
+  };
+}
+
+/** Ordered by their keys. */
+function groups<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]][] {
+  const byKey = new Map<string, [T, ...T[]]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (byKey.get(key)?.push(item) === undefined) byKey.set(key, [item]);
+  }
+  return [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group);
+}
+
+function distinct<T extends string>(texts: readonly T[]): T[] {
+  return [...new Set(texts)].sort();
+}

@@ -1,0 +1,74 @@
+// Reads what all hosts of one datacenter have reported, and which hosts run without reporting.
+
+import type { KeyValue } from '../../common/api/generated/messages.ts';
+import { eachKey, type ReadPage } from '../../common/client/pages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { readerOfKey, readersPrefix } from '../catalog/reader-presence.ts';
+import { leasesPrefix } from '../model/keeper-keys.ts';
+import { agentHolder, parseLeaseRecord } from '../model/lease-record.ts';
+import { isSyncNode } from '../model/sync-records.ts';
+import { callersPrefix, type Reporter, reporterKey, reporterOf } from '../model/usage-keys.ts';
+import { coveredUntilMs, parseUsageRecord, type UsageRecord } from '../model/usage-record.ts';
+
+/** A record may have 100 kB. */
+const pageKeys = 200;
+
+export interface HostUsage extends UsageRecord, Reporter {
+  /** Its process runs and keeps the record up to date, so its ongoing uses are going on now. */
+  readonly isCurrent: boolean;
+}
+
+export interface ClusterUsage {
+  readonly records: readonly HostUsage[];
+  /** The nodes with a process that answers clients and does not report. Sorted. */
+  readonly unreported: readonly string[];
+  readonly nowMs: number;
+}
+
+export async function readClusterUsage(read: ReadPage, nowMs: number, prefix?: string): Promise<ClusterUsage> {
+  const each = (below: string, keysOnly: boolean, visit: (kv: KeyValue) => void): Promise<number> =>
+    eachKey(read, { ...prefixRange(below), keysOnly, ...(keysOnly ? {} : { limit: pageKeys }) }, visit);
+  const running: Reporter[] = [];
+  const stored: (UsageRecord & Reporter)[] = [];
+  await Promise.all([
+    each(readersPrefix(prefix), true, ({ key }) => running.push(readerOfKey(key, prefix))),
+    each(leasesPrefix(prefix), false, ({ value }) => {
+      const { holder, node = '' } = parseLeaseRecord(value) ?? {};
+      if (holder === agentHolder && !isSyncNode(node)) running.push({ node, role: 'agent' });
+    }),
+    each(callersPrefix(prefix), false, ({ key, value }) => {
+      const record = parseUsageRecord(value);
+      if (record !== undefined) stored.push({ ...record, ...reporterOf(key, callersPrefix(prefix)) });
+    }),
+  ]);
+  return clusterUsage(stored, running, nowMs);
+}
+
+function clusterUsage(
+  stored: readonly (UsageRecord & Reporter)[],
+  running: readonly Reporter[],
+  nowMs: number,
+): ClusterUsage {
+  // The lease of an agent does not say whether it runs alone or as a part of `rollcall host`.
+  const keysOf = ({ node, role }: Reporter): string[] =>
+    (role === 'agent' ? [role, 'host'] : [role]).map((each) => reporterKey({ node, role: each }));
+  const live = new Set(running.flatMap(keysOf));
+  const records = stored.map((record) => ({
+    ...record,
+    isCurrent: !record.isStopped && coveredUntilMs(record) >= nowMs && live.has(reporterKey(record)),
+  }));
+  const current = new Set(records.filter(({ isCurrent }) => isCurrent).map(reporterKey));
+  const unreported = running.filter((reporter) => !keysOf(reporter).some((key) => current.has(key)));
+  return { records, unreported: [...new Set(unreported.map(({ node }) => node))].sort(), nowMs };
+}
+
+/** By the label of each service: the nodes whose proxies use it now. */
+export function proxyingHosts({ records }: ClusterUsage): ReadonlyMap<string, ReadonlySet<string>> {
+  const hosts = new Map<string, Set<string>>();
+  for (const { isCurrent, node, uses } of records) {
+    for (const { how, isOngoing, name } of isCurrent ? uses : []) {
+      if (how === 'proxy' && isOngoing) hosts.set(name, (hosts.get(name) ?? new Set<string>()).add(node));
+    }
+  }
+  return hosts;
+}

@@ -1,0 +1,146 @@
+// Asks all proxies for the traffic of one service, and receives their reports. The request is a key
+// under a lease, so the reports end soon after the one who looks has gone.
+
+import { EventEventType, PutRequest } from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
+import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { silentLogger } from '../../common/log.ts';
+import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import { type Look, lookPeriodMsMin, parseTrafficReport, type TrafficReport } from '../model/proxy-reports.ts';
+import { looksPrefix, reporterKey, reporterOf, trafficPrefix } from '../model/usage-keys.ts';
+import { type Traffic, TrafficSum } from './traffic-sum.ts';
+
+const ttlSeconds = 10;
+const timeoutMs = 3_000;
+const retryMs = 2_000;
+/** All proxies together write at most 200 reports a second for one service. */
+const periodMsPerHost = 5;
+const recentMsMin = 10_000;
+const recentReportsMax = 20_000;
+
+export interface TrafficLookOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The label of the service. */
+  readonly label: string;
+  /** How many hosts are expected to report. */
+  readonly hosts: number;
+}
+
+interface Received {
+  readonly reporter: string;
+  readonly report: TrafficReport;
+  readonly atMs: number;
+}
+
+export class TrafficLook {
+  /** How often each proxy reports. */
+  readonly periodMs: number;
+  /** The time that `recent` covers. */
+  readonly recentMs: number;
+  /** Why no reports can arrive at the moment. */
+  problem: { readonly text: string; readonly isDenied: boolean } | undefined;
+  readonly #options: TrafficLookOptions;
+  readonly #lease: LeaseKeeper;
+  readonly #whole: TrafficSum;
+  /** The oldest come first. */
+  readonly #recent: Received[] = [];
+  #watcher: Watcher;
+  #retry: Timer | undefined;
+  #isClosed = false;
+
+  /** Starts at once. */
+  constructor(options: TrafficLookOptions) {
+    const { clock, hosts, label, random, service } = options;
+    this.#options = options;
+    this.periodMs = Math.max(lookPeriodMsMin, hosts * periodMsPerHost);
+    this.recentMs = Math.max(recentMsMin, 2 * this.periodMs);
+    this.#whole = new TrafficSum(label);
+    this.#watcher = this.#watch();
+    this.#lease = createLeaseKeeper(service, {
+      clock,
+      random,
+      ttlSeconds,
+      log: silentLogger,
+      onGranted: (lease) => void this.#ask(lease),
+      onLost: () => this.#fail(new Error('the cluster does not answer')),
+    });
+  }
+
+  get recent(): Traffic {
+    this.#forgetOld();
+    const sum = new TrafficSum(this.#options.label);
+    for (const { report, reporter } of this.#recent) sum.add(reporter, report);
+    return sum.traffic;
+  }
+
+  /** Since the look began. */
+  get whole(): Traffic {
+    return this.#whole.traffic;
+  }
+
+  /** Never rejects. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#retry?.cancel();
+    this.#watcher.close();
+    await this.#lease.revoke(timeoutMs).catch(() => {}); // otherwise, it expires
+  }
+
+  /** Only new reports count: a stored one may be of a proxy that has died. */
+  #watch(): Watcher {
+    const { clock, label, random, service } = this.#options;
+    return createWatcher(service, {
+      clock,
+      random,
+      ...prefixRange(trafficPrefix()),
+      onEvents: (events) => {
+        for (const { kv, type } of events) {
+          const report = type === EventEventType.PUT ? parseTrafficReport(kv!.value) : undefined;
+          if (!report?.services.includes(label)) continue;
+          const reporter = reporterKey(reporterOf(kv!.key, trafficPrefix()));
+          this.#whole.add(reporter, report);
+          this.#recent.push({ reporter, report, atMs: clock.monotonicMs() });
+        }
+        this.#forgetOld();
+      },
+      onCompacted: () => {
+        this.#watcher = this.#watch();
+      },
+      onRefused: (error) => this.#fail(error),
+    });
+  }
+
+  async #ask(lease: bigint): Promise<void> {
+    const { clock, label, service } = this.#options;
+    const look: Look = { service: label, periodMs: this.periodMs };
+    const [key, value] = [Buffer.from(looksPrefix() + lease.toString(16)), Buffer.from(JSON.stringify(look))];
+    this.#retry?.cancel();
+    try {
+      await service.put(PutRequest.create({ key, value, lease }), outgoingCall({ timeoutMs }));
+      this.problem = undefined;
+    } catch (error) {
+      this.#fail(error);
+      if (this.#isClosed || isDenied(error) || lease !== this.#lease.leaseId) return;
+      this.#retry = clock.after(retryMs, () => void this.#ask(lease));
+    }
+  }
+
+  #fail(error: unknown): void {
+    const advice = `; this user needs to read ${trafficPrefix()}* and to write ${looksPrefix()}*`;
+    this.problem = { text: messageOf(error) + (isDenied(error) ? advice : ''), isDenied: isDenied(error) };
+  }
+
+  #forgetOld(): void {
+    const sinceMs = this.#options.clock.monotonicMs() - this.recentMs;
+    const fresh = this.#recent.findIndex(({ atMs }) => atMs >= sinceMs);
+    this.#recent.splice(0, fresh < 0 ? Infinity : Math.max(fresh, this.#recent.length - recentReportsMax));
+  }
+}

@@ -1,0 +1,106 @@
+// Sums up the complaints of all proxies, for each instance. Pure.
+//
+// Worked example: four hosts send requests to `web`, and three report that 26 of 50 requests to web-2
+// got status 500 -> "3 of 4 hosts see errors: 52 % 5xx".
+
+import type { KeyValue } from '../../common/api/generated/messages.ts';
+import { readerOfKey } from '../catalog/reader-presence.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import {
+  type Complaint,
+  complaintsIn,
+  type FaultKind,
+  type ReportedInstance,
+  reportedKey,
+} from '../model/proxy-reports.ts';
+import { parseFields } from '../model/stored-json.ts';
+
+const namedHostsMax = 10;
+
+const kindTexts: Readonly<Record<FaultKind, string>> = {
+  status: '5xx',
+  grpc: 'gRPC errors',
+  unreachable: 'failed connections',
+  timeout: 'timeouts',
+  broken: 'broken connections',
+  frozen: 'no response',
+};
+
+export interface HostComplaints {
+  readonly node: string;
+  readonly complaints: readonly Complaint[];
+}
+
+/** An instance that fails for some hosts. `requests` and `failed` are theirs. */
+export interface Trouble extends ReportedInstance {
+  readonly kind: FaultKind;
+  readonly sinceMs: number;
+  /** How many hosts see errors, avoid it, and send requests to its service. */
+  readonly seenBy: number;
+  readonly avoidedBy: number;
+  readonly usedBy: number;
+  /** The first of the hosts that see errors. */
+  readonly hosts: readonly string[];
+  /** `3 of 4 hosts see errors: 52 % 5xx` */
+  readonly text: string;
+}
+
+/** `kv`: the record of a DNS responder or proxy. Undefined if it has no complaints. */
+export function hostComplaints({ key, value }: KeyValue, prefix?: string): HostComplaints | undefined {
+  const complaints = value.includes('"complaints"') ? complaintsIn(parseFields(value).complaints) : [];
+  return complaints.length === 0 ? undefined : { node: readerOfKey(key, prefix).node, complaints };
+}
+
+/** `proxying`: see `proxyingHosts`. Ordered by service and slot. */
+export function troublesOf(
+  reports: Iterable<HostComplaints>,
+  proxying: ReadonlyMap<string, ReadonlySet<string>>,
+): Trouble[] {
+  // A host has one voice, however many records it writes.
+  const byInstance = new Map<string, Map<string, Complaint>>();
+  for (const { complaints, node } of reports) {
+    for (const complaint of complaints) {
+      const key = reportedKey(complaint);
+      byInstance.set(key, (byInstance.get(key) ?? new Map<string, Complaint>()).set(node, complaint));
+    }
+  }
+  return [...byInstance].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, byHost]) => troubleOf(byHost, proxying));
+}
+
+function troubleOf(
+  byHost: ReadonlyMap<string, Complaint>,
+  proxying: ReadonlyMap<string, ReadonlySet<string>>,
+): Trouble {
+  const [all, hosts] = [[...byHost.values()], [...byHost.keys()].sort()];
+  const sum = (of: (complaint: Complaint) => number): number => all.reduce((total, each) => total + of(each), 0);
+  const votes = (wanted: FaultKind): number => sum(({ failed, kind }) => (kind === wanted ? failed + 1 : 0));
+  const { datacenter, id, node, service, slot } = all[0]!;
+  const users = proxying.get(labelOfService(service)) ?? new Set();
+  const figures = {
+    requests: sum(({ requests }) => requests),
+    failed: sum(({ failed }) => failed),
+    kind: [...new Set(all.map(({ kind }) => kind))].sort((a, b) => votes(b) - votes(a))[0]!,
+    sinceMs: all.reduce((first, { sinceMs }) => Math.min(first, sinceMs), Infinity),
+    seenBy: hosts.length,
+    avoidedBy: sum(({ isAvoided }) => Number(isAvoided)),
+    usedBy: users.size + hosts.filter((host) => !users.has(host)).length,
+  };
+  return {
+    service,
+    slot,
+    id,
+    node,
+    datacenter,
+    ...figures,
+    hosts: hosts.slice(0, namedHostsMax),
+    text: textOf(figures),
+  };
+}
+
+function textOf(trouble: Pick<Trouble, 'avoidedBy' | 'failed' | 'kind' | 'requests' | 'seenBy' | 'usedBy'>): string {
+  const { avoidedBy, failed, kind, requests, seenBy, usedBy } = trouble;
+  const who = `${seenBy} of ${usedBy} ${usedBy === 1 ? 'host' : 'hosts'} ${seenBy === 1 ? 'sees' : 'see'} errors`;
+  const share = kind === 'frozen' || failed === 0 ? '' : `${Math.round((100 * failed) / requests)} % `;
+  const avoided = avoidedBy === 0 ? '' : `; ${avoidedBy} ${avoidedBy === 1 ? 'avoids' : 'avoid'} it`;
+  return `${who}: ${share}${kindTexts[kind]}${avoided}`;
+}
