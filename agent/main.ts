@@ -215,6 +215,7 @@ async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
     hostAddress: opened.hostAddress,
     files: data.files,
     node: identity.node,
+    usage: registry.usage,
   };
   const containers = startContainers(engineSocket, values, parts);
   registry.include(opened.begin(containers).written);

@@ -12,6 +12,7 @@ import { inTurns } from '../common/serve/pipelined-requests.ts';
 import type { Declaration } from '../common/serve/routes.ts';
 import { UnreadSockets } from '../common/wire/unread-output.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
+import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { addAclRoutes } from './acl/acl-routes.ts';
 import type { Agent } from './agent.ts';
 import { agentDashboard, commandAccess } from './agent-dashboard.ts';
@@ -20,6 +21,8 @@ import { agentRequestListener } from './api/agent-routes.ts';
 import { ApiAccess } from './api/api-access.ts';
 import { IgnoredFields } from './api/ignored-fields.ts';
 import { requestBytesMax } from './api/json-body.ts';
+import { ReadUses } from './api/read-uses.ts';
+import { addUsageRoutes } from './api/usage-routes.ts';
 import { ExternalNodes } from './external/external-nodes.ts';
 import { Transactions } from './external/transactions.ts';
 import { ConsulKv } from './kv/consul-kv.ts';
@@ -63,13 +66,23 @@ export function openApi(parts: ApiParts): AgentApi {
   const kv = new ConsulKv({ service: client, clock, random, log, node, checks: () => ownChecks(agent) });
   agent.publisher.onChange = () => kv.keeper.checksChanged();
   const dashboard = agentDashboard({ ...parts, node, cluster: client, access, commandAccess: commandAccess(values) });
+  const uses = registry.usage && new ReadUses(registry.usage, access);
   const ignored = new IgnoredFields(log);
   const routes = agentRequestListener({
     access,
     acls,
     addManagement(router) {
       if (acls) addAclRoutes(router, { ...parts, acls, bodies, node, polls: agent.polls, service: client });
-      addQueryRoutes(router, { ...parts, bodies, node, polls: agent.polls, service: client, sessions: kv.sessions });
+      addQueryRoutes(router, {
+        ...parts,
+        bodies,
+        node,
+        polls: agent.polls,
+        service: client,
+        sessions: kv.sessions,
+        uses,
+      });
+      addUsageRoutes(router, { registry, usage: new UsageCache({ clock, service: client }) });
     },
     bodies,
     clock,
@@ -78,6 +91,7 @@ export function openApi(parts: ApiParts): AgentApi {
     kv,
     log,
     registry,
+    uses,
     control: agent,
     upstream: parts.upstream,
     isStarting: parts.isStarting,

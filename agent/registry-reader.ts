@@ -20,6 +20,7 @@ export class RegistryReader implements RegistryView {
   readonly #clock: Clock;
   readonly catalog: Catalog;
   readonly resolver: Resolver;
+  readonly usage: HostRegistry['usage'];
   readonly #registry: HostRegistry;
   /** Requests that wait for the next change of the catalog. */
   readonly #waiting = new Set<() => void>();
@@ -30,6 +31,7 @@ export class RegistryReader implements RegistryView {
     this.#clock = clock;
     this.#registry = registry;
     this.resolver = registry.resolver;
+    this.usage = registry.usage;
     this.catalog = registry.resolver.status.catalog;
     registry.onChange(() => {
       for (const done of this.#waiting) done();

@@ -54,6 +54,7 @@ export interface KeptAnswer {
   readonly isTruncated: boolean;
   /** See `Answer`. */
   readonly isStale: boolean;
+  readonly use?: Answer['use'];
 }
 
 /** A cached answer and its source. */
@@ -157,7 +158,7 @@ export class AnswerCache {
       client: clientMark(clientName(recipient.address, this.#host)),
     });
     const content = new RotatingMessage(message, movable, this.#random);
-    const kept = { content, octets: message.length, isTruncated, isStale: answer.isStale === true };
+    const kept = { content, octets: message.length, isTruncated, isStale: answer.isStale === true, use: answer.use };
     if (answer.dependsOn === undefined) return kept;
     const nowMs = this.#clock.monotonicMs();
     const entry = this.#entryOf(key, answer.dependsOn, nowMs);

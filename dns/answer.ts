@@ -3,6 +3,7 @@
 // may have room for only 20 of 5,000.
 
 import type { InstanceEntry, Versioned } from '../registry/catalog/selection.ts';
+import type { UseMark } from '../registry/usage/use-mark.ts';
 import type { Name } from './name.ts';
 import type { ExtendedError, Rcode } from './protocol.ts';
 import type { AnswerRecord, ResourceRecord } from './record.ts';
@@ -33,6 +34,8 @@ export interface Answer {
   readonly dependsOn: Versioned | undefined;
   /** It is from the last known state of another datacenter. */
   readonly isStale?: boolean;
+  /** Counts the clients that get it. */
+  readonly use?: UseMark | undefined;
 }
 
 /** An error of ours, or a question that we do not answer: only a code, no records. */
@@ -41,6 +44,7 @@ export interface Refusal {
   readonly extendedError: ExtendedError | undefined;
   /** What the answer needs is being read. Ask again when this resolves; after false, without waiting. */
   readonly until?: Promise<boolean>;
+  readonly use?: UseMark | undefined;
 }
 
 export function isEmpty(records: AnswerRecords): boolean {

@@ -122,6 +122,7 @@ export async function serve(
     bootstrap,
     hosts,
     resolver,
+    usage: registry.usage,
     get freshness(): Freshness {
       return status.freshness;
     },

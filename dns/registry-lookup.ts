@@ -11,10 +11,14 @@ import type { Need, Obstacle } from '../registry/catalog/source.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import type { Node } from '../registry/model/node.ts';
 import { type Execution, executionOf } from '../registry/queries/execution.ts';
-import type { Pending, Query, Unavailable } from '../registry/resolve/resolution.ts';
+import type { Known, Pending, Query, Unavailable } from '../registry/resolve/resolution.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
-import type { Selector } from '../registry/resolve/selector.ts';
+import { atPort, type Selector } from '../registry/resolve/selector.ts';
+import type { Asked } from '../registry/usage/demands.ts';
+import type { HostUsage } from '../registry/usage/host-usage.ts';
+import type { UseMark } from '../registry/usage/use-mark.ts';
 import type { DnsRights, Limits } from './dns-rights.ts';
+import { isSearched } from './search-names.ts';
 
 const withoutRules: Unavailable = {
   kind: 'unavailable',
@@ -32,6 +36,9 @@ export class RegistryLookup {
   readonly #datacenter: string | undefined;
   readonly #rights: Pick<DnsRights, 'current'> | undefined;
   readonly #limits: Limits | 'unknown' | undefined;
+  /** The reading of the name that the client most likely means, and how well it fits. */
+  #meant: { readonly asked: Asked; readonly fit: number } | undefined;
+  #isFinished = false;
 
   /** `datacenter`: the one that the name has, if any. */
   constructor(
@@ -47,9 +54,9 @@ export class RegistryLookup {
     this.mayWait = mayWait;
   }
 
-  /** The instances of a service that the name stands for. */
-  select(service: string, selector: Selector, datacenter = this.#datacenter): Selection {
-    return this.#ask({ service, selector, datacenter }, this.#limits);
+  /** The instances of a service that the name stands for. `port`: the label of a named port. */
+  select(service: string, selector: Selector, port?: string, datacenter = this.#datacenter): Selection {
+    return this.#ask({ service, selector: atPort(selector, port), datacenter }, this.#limits, selector.tag);
   }
 
   /** Undefined if the name means no prepared query. */
@@ -57,12 +64,15 @@ export class RegistryLookup {
     const [catalog, datacenter] = [this.list('routing'), this.#datacenter ?? this.#resolver.home.datacenter];
     const execution = catalog && executionOf(this.#resolver, { catalog, datacenter, name });
     if (execution === undefined) return undefined;
-    return { execution, selection: this.#ask(execution.question, this.#rights?.current(execution.query.Token)) };
+    return {
+      execution,
+      selection: this.#ask(execution.question, this.#rights?.current(execution.query.Token), undefined),
+    };
   }
 
   /** Like `select`, but without zones and failover. */
-  selectHere(service: string, selector: Selector): Selection {
-    return this.select(service, selector, this.#datacenter ?? this.#resolver.home.datacenter);
+  selectHere(service: string, selector: Selector, port?: string): Selection {
+    return this.select(service, selector, port, this.#datacenter ?? this.#resolver.home.datacenter);
   }
 
   list(need: Need): Catalog | undefined {
@@ -84,10 +94,39 @@ export class RegistryLookup {
     return this.#limits.rights.decide(need).isAllowed || this.#passes(need) ? node : undefined;
   }
 
-  #ask(query: Query & { readonly selector: Selector }, limits: Limits | 'unknown' | undefined): Selection {
+  /** Further lookups are about the names above that of the query. */
+  finish(): void {
+    this.mayWait = false;
+    this.#isFinished = true;
+  }
+
+  /** What counts the clients that ask this. Undefined if it is about no service, or will be asked again. */
+  useIn(usage: HostUsage): UseMark | undefined {
+    if (this.#meant === undefined || this.until !== undefined) return undefined;
+    const demands = usage.demands(this.#meant.asked);
+    const { missing } = demands;
+    return missing !== undefined && isSearched(missing.name, missing.tag) ? undefined : usage.mark(demands);
+  }
+
+  #consider(query: Query, resolution: Known | Unavailable, tag: string | undefined): void {
+    const { tiers } = resolution;
+    const fit =
+      Number(tiers.some(({ whole }) => whole.size > 0)) + Number(tiers.some(({ selection }) => selection.size > 0));
+    if (this.#isFinished || fit <= (this.#meant?.fit ?? -1)) return;
+    // Resolvers that minimize their queries ask for the names above a tag.
+    const isTag = tag !== undefined && !/^(\.|_$|_tcp$|_udp$)/.test(tag);
+    this.#meant = { asked: { how: 'dns', query, resolution, tag: isTag ? tag : undefined }, fit };
+  }
+
+  #ask(
+    query: Query & { readonly selector: Selector },
+    limits: Limits | 'unknown' | undefined,
+    tag: string | undefined,
+  ): Selection {
     const isLimited = typeof limits === 'object' && limits.isEnforced;
     const seen = isLimited ? { ...query, selector: seenWith(query.selector, limits.rights) } : query;
     const resolution = limits === 'unknown' ? withoutRules : this.#resolver.resolve(seen, this.mayWait);
+    if (resolution.kind !== 'pending') this.#consider(query, resolution, tag);
     if (resolution.kind === 'pending' || resolution.kind === 'unavailable') {
       this.#note(resolution);
       return emptySelection;

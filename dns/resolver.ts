@@ -5,6 +5,7 @@
 import type { Versioned } from '../registry/catalog/selection.ts';
 import type { Freshness, Obstacle } from '../registry/catalog/source.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
+import type { HostUsage } from '../registry/usage/host-usage.ts';
 import { type Answer, type AnswerRecords, isEmpty, type Question, type Refusal } from './answer.ts';
 import { datacenterIn } from './consul-names.ts';
 import type { DnsRights } from './dns-rights.ts';
@@ -20,6 +21,7 @@ import { negativeSoa, zoneOf } from './zone.ts';
 export interface ZoneView extends Pick<Sources, 'bootstrap' | 'hosts' | 'zone'> {
   readonly resolver: Resolver;
   readonly rights?: Pick<DnsRights, 'current'> | undefined;
+  readonly usage?: HostUsage | undefined;
   /** That of our own datacenter. */
   readonly freshness: Freshness;
 }
@@ -69,7 +71,17 @@ export function resolve(view: ZoneView, question: Question, mayWait = true): Ans
   }
   const result = insideDomain({ ...sources, catalog: registry.list('routing') ?? catalog }, question, labels);
   const isStale = registry.isStale || (remote !== undefined && resolver.remotes.get(remote)?.freshness === 'stale');
-  return isStale && 'answers' in result ? { ...result, isStale } : result;
+  const use = view.usage && registry.useIn(view.usage);
+  return 'answers' in result
+    ? {
+        rcode: result.rcode,
+        answers: result.answers,
+        authority: result.authority,
+        dependsOn: result.dependsOn,
+        isStale,
+        use,
+      }
+    : { ...result, use };
 }
 
 /** Some resolvers ask for `_tcp` before `_etcd-server._tcp`. */
@@ -90,7 +102,7 @@ function insideDomain(sources: Sources, question: Question, labels: readonly str
   const { obstacle, until } = registry;
   if (until !== undefined) return { ...refusal(Rcode.SERVFAIL, ExtendedError.NOT_READY), until };
   if (obstacle !== undefined) return refusal(Rcode.SERVFAIL, errorOf(obstacle));
-  registry.mayWait = false;
+  registry.finish();
   return result ?? absent(sources, labels);
 }
 

@@ -179,6 +179,7 @@ export class Responder {
       const mayWait = waits < waitsMax && this.#waiting < waitingMax;
       const made = this.#cache.add(query.key, question, recipient, () => resolve(view, question, mayWait));
       if ('rcode' in made) {
+        made.use?.set(client.address);
         return made.until === undefined
           ? this.#decline(query, client, made)
           : this.#wait(query, client, made.until, waits);
@@ -187,6 +188,7 @@ export class Responder {
     } else {
       this.#stats.cacheHits++;
     }
+    kept.use?.set(client.address);
     this.#count(kept, kept.isStale ? 'stale' : freshness);
     return this.#personalize(
       query,

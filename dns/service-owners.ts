@@ -13,7 +13,7 @@
 
 import { partOf, type Selection } from '../registry/catalog/selection.ts';
 import { transportOf } from '../registry/catalog/service-entry.ts';
-import { atPort, byId, byTagName, type Selector, wholeService } from '../registry/resolve/selector.ts';
+import { byId, byTagName, type Selector, wholeService } from '../registry/resolve/selector.ts';
 import type { AnswerRecords } from './answer.ts';
 import { browseOwner } from './browse-owners.ts';
 import type { Name } from './name.ts';
@@ -52,12 +52,12 @@ export function instanceOwner(sources: Sources, name: Name, labels: readonly str
   const [id, service] = labels.length === 1 ? [undefined, labels[0]!] : labels;
   if (service === undefined) return emptyOwner(sources.catalog);
   if (labels.length > 2) return undefined;
-  if (id === undefined) return ownerAbove(sources.registry.selectHere(service, atPort(wholeService, sources.port)));
+  if (id === undefined) return ownerAbove(sources.registry.selectHere(service, wholeService, sources.port));
   return instancesOwner(sources, name, select(sources, service, byId(id)), true);
 }
 
 function select({ port, registry }: Sources, service: string, selector: Selector): Selection {
-  return registry.select(service, atPort(selector, port));
+  return registry.select(service, selector, port);
 }
 
 function byTransport(transport: string): Selector {

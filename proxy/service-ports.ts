@@ -48,7 +48,7 @@ export async function openServicePorts(
   const fixed = readRoutes(values.route);
   if (!hasServicePorts(values)) return undefined;
   const accessLog = values.accessLog === '' ? undefined : await AccessLog.open(values.accessLog, log);
-  const services = followServices(registry, environment);
+  const services = followServices(registry, environment, metrics);
   const keep = (routes: readonly Route[]): void => {
     for (const { service, datacenter } of routes) registry.keep(service, datacenter);
   };

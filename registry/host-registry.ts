@@ -20,9 +20,14 @@ import {
 import type { RemoteLinkOptions } from './follow/remote-link.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import type { Probes } from './keeper/probe-queue.ts';
+import type { Complaint } from './model/proxy-reports.ts';
+import { reporterNamed } from './model/usage-keys.ts';
 import { Resolver } from './resolve/resolver.ts';
 import { remoteAccess } from './sites/remote-access.ts';
 import { homeOf } from './sites/site-options.ts';
+import type { HostUsage } from './usage/host-usage.ts';
+import { TrafficReporter } from './usage/traffic-reporter.ts';
+import { UsageReporter } from './usage/usage-reporter.ts';
 
 export interface HostRegistryOptions extends RoleEnvironment {
   readonly service: Service & CopySource;
@@ -42,6 +47,7 @@ export interface Answering {
   /** How long its clients may go on using an answer. */
   readonly ttlSeconds?: number;
   readonly openTraffic?: () => readonly OpenTraffic[];
+  readonly complaints?: () => readonly Complaint[];
 }
 
 export class HostRegistry {
@@ -50,7 +56,10 @@ export class HostRegistry {
   readonly datacenters: Datacenters;
   /** Resolves with whether there may be a saved copy. */
   readonly hasCopy: Promise<boolean>;
+  /** Undefined with `--report-usage=false`. */
+  readonly usage: HostUsage | undefined;
   readonly #options: HostRegistryOptions;
+  readonly #reporter: UsageReporter | undefined;
   readonly #keeper: Keeper;
   readonly #presence: ReaderPresence;
   readonly #own: OwnInstances;
@@ -91,6 +100,11 @@ export class HostRegistry {
     this.#keeper = createKeeper({ ...options, prefix }, options.probes);
     const storage = options.values.dataDir === '' ? ({ lacksDataDir: true } as const) : {};
     this.#presence = new ReaderPresence({ ...options, prefix, state: () => ({ ...this.#readerState(), ...storage }) });
+    const reporter = reporterNamed(options.name);
+    this.#reporter = values.reportUsage
+      ? new UsageReporter({ ...options, prefix, reporter, datacenter: name })
+      : undefined;
+    this.usage = this.#reporter?.usage;
   }
 
   /** How many values could not be read so far. */
@@ -134,6 +148,23 @@ export class HostRegistry {
     else this.#presence.changed();
   }
 
+  /** A role's `complaints` have changed. */
+  complain(): void {
+    this.#presence.changed();
+  }
+
+  /** Starts writing what `usage` counts. */
+  reportUsage(): void {
+    this.#reporter?.start();
+  }
+
+  /** The caller closes it. Undefined with `--report-usage=false`. */
+  reportTraffic(): TrafficReporter | undefined {
+    const { name, values } = this.#options;
+    const prefix = withSlash(values.prefix);
+    return this.usage && new TrafficReporter({ ...this.#options, prefix, reporter: reporterNamed(name) });
+  }
+
   /** For operators: see `ReaderRecord.lacksToken`. */
   setLacksToken(lacksToken: boolean): void {
     if (lacksToken === this.#lacksToken) return;
@@ -172,7 +203,8 @@ export class HostRegistry {
    * seconds, so roles go on answering meanwhile.
    */
   async leave(): Promise<void> {
-    this.#leaving ??= Promise.all([this.datacenters.saveLast(), this.#keeper.close(), this.#presence.close()]);
+    const parts = [this.#keeper, this.#presence, this.#reporter];
+    this.#leaving ??= Promise.all([this.datacenters.saveLast(), ...parts.map((part) => part?.close())]);
     await this.#leaving;
   }
 
@@ -220,8 +252,10 @@ export class HostRegistry {
   #readerState(): ReaderState {
     const open = this.#answering.flatMap(({ openTraffic }) => openTraffic?.() ?? []);
     const openIn = (name: string | undefined) => openField(open.filter(({ datacenter }) => datacenter === name));
+    const complaints = this.#answering.flatMap((role) => role.complaints?.() ?? []);
     return {
       ...this.home.position,
+      ...(complaints.length > 0 && { complaints }),
       ...openIn(undefined),
       ...(this.#lacksToken && { lacksToken: true }),
       ttlSeconds: Math.max(0, ...this.#answering.map(({ ttlSeconds = 0 }) => ttlSeconds)),

@@ -124,6 +124,7 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
     for (const role of prepared) running.push(await role.start(parts));
     if (usesRegistry) {
       registry.campaign();
+      registry.reportUsage();
       const isKeeper = (): boolean => registry.isKeeper;
       closers.own(new MemberAnnouncements({ ...options, service: client, prefix, news, isKeeper }));
     }

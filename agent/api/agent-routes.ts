@@ -38,6 +38,7 @@ import { addKvRoutes } from './kv-routes.ts';
 import type { LongPolls } from './long-polls.ts';
 import { answerNotOffered } from './not-offered.ts';
 import { answerOtherMethods } from './other-methods.ts';
+import type { ReadUses } from './read-uses.ts';
 import { asRefusal, Refusal } from './refusal.ts';
 import { addRunRoutes } from './run-routes.ts';
 import { addServiceRoutes } from './service-routes.ts';
@@ -92,6 +93,7 @@ export interface AgentRoutesOptions {
   /** When a repeated answer is sent. Default: at once. */
   readonly scheduleHotAnswer?: (send: () => void) => void;
   readonly registry: RegistrySource;
+  readonly uses?: ReadUses | undefined;
   readonly cluster: ClusterStatus;
   readonly external: ExternalRoutesOptions['external'];
   readonly kv: ConsulKv;
@@ -184,8 +186,12 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
     (!access.hasAcls || access.callerOf(request, '').seesAll(services));
   const listener = (request: IncomingMessage, response: ServerResponse): void => {
     const answer = hot.find(request);
-    if (answer !== undefined && isAllowed(request, response, answer)) scheduleHotAnswer(() => answer.send(response));
-    else void route(request, response);
+    if (answer === undefined || !isAllowed(request, response, answer)) {
+      void route(request, response);
+      return;
+    }
+    answer.use?.count(request);
+    scheduleHotAnswer(() => answer.send(response));
   };
   return Object.assign(listener, { declarations: [...forwarded.declarations, ...router.declarations] });
 }

@@ -17,6 +17,7 @@ import { type LongPoll, unsureWaitMs } from './long-polls.ts';
 import { datacenterIn, otherDatacenter } from './other-datacenters.ts';
 import { type ReadQuery, readOption, readQuery } from './read-query.ts';
 import { type Asked, type ReadSource, type ReadState, type RegistrySource, sourceOf } from './read-sources.ts';
+import type { ReadUse, ReadUses } from './read-uses.ts';
 import { Refusal } from './refusal.ts';
 import { checkFilter } from './sample-rows.ts';
 
@@ -32,6 +33,7 @@ export interface CatalogPolls {
  * way, which tells a host that follows only some services that this one is still in use.
  */
 const hotMsMax = 60_000;
+const countedTagsMax = 3;
 
 export interface CatalogRoutesOptions {
   /** The node of this agent. */
@@ -40,6 +42,7 @@ export interface CatalogRoutesOptions {
   readonly registry: RegistrySource;
   readonly polls: CatalogPolls;
   readonly hot: HotAnswers;
+  readonly uses?: ReadUses | undefined;
   /** The host is moving from Consul, so clients may bring an index of that. */
   readonly hasForeignIndexes?: boolean;
   readonly clock: Clock;
@@ -47,7 +50,7 @@ export interface CatalogRoutesOptions {
 
 export function addCatalogRoutes(
   router: Routes,
-  { clock, hasForeignIndexes, hot, ownNode, datacenter, registry, polls }: CatalogRoutesOptions,
+  { clock, hasForeignIndexes, hot, ownNode, datacenter, registry, polls, uses }: CatalogRoutesOptions,
 ): void {
   const waiting = new WaitingReads(polls);
   const caches = new WeakMap<Catalog, AnswerCache>();
@@ -70,6 +73,8 @@ export function addCatalogRoutes(
         usesPolicy({ read, query }, other) ? undefined : (other ?? datacenter),
       );
       await source.prepare();
+      const use = uses && useOf({ read, name, query }, source, { resolver: registry.resolver, uses });
+      use?.count(context.req);
       const isUnsure = hasForeignIndexes === true && query.index > source.index();
       if (query.index > 0) {
         const waitMs = isUnsure ? Math.min(query.waitMs, unsureWaitMs) : query.waitMs;
@@ -133,6 +138,7 @@ export function addCatalogRoutes(
         hot.add(context.req.url ?? '', catalog, {
           answer,
           services,
+          use,
           headers: { ...headers, ...common },
           unchangedTest() {
             const [test, untilMs] = [unchangedTest(catalog, read, name), clock.monotonicMs() + hotMsMax];
@@ -169,6 +175,22 @@ export function addCatalogRoutes(
     const visible = callerOf(context).visible(context, all, ({ name }) => toRead('node', name));
     context.body = visible.map((node) => agentMember(node, datacenter));
   });
+}
+
+/** Undefined for a read of nodes. */
+function useOf(
+  { query, read }: Asked,
+  source: ReadSource,
+  { resolver, uses }: { readonly resolver: RegistrySource['resolver']; readonly uses: ReadUses },
+): ReadUse | undefined {
+  const { question } = source;
+  if (question === undefined) {
+    const isList = read.path === 'catalog/services' || read.path === 'health/state';
+    return isList ? uses.ofList([...source.state().catalog.services()].length) : undefined;
+  }
+  const tag = [...new Set(query.tags)].sort().slice(0, countedTagsMax).join();
+  const shape = JSON.stringify([read.path, query.passing, query.consistency, tag]);
+  return uses.ofService({ query: question, resolution: resolver.resolve(question, false), tag }, shape);
 }
 
 /** For clients that allow cached answers (`?cached`). Every answer comes from our catalog. */

@@ -5,6 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { type CachedAnswer, cachedOctetsMax, compressedOctetsMin } from './answer-cache.ts';
+import type { ReadUse } from './read-uses.ts';
 
 /** Further URLs are not kept. */
 const urlsMax = 1000;
@@ -22,11 +23,13 @@ type Headers = Readonly<Record<string, string>>;
 export class HotAnswer {
   /** The names of all services in it; undefined if it may have any. */
   readonly services: readonly string[] | undefined;
+  readonly use: ReadUse | undefined;
   readonly #headers: Headers;
   readonly #body: Buffer;
 
-  constructor(headers: Headers, body: Buffer, services?: readonly string[]) {
+  constructor(headers: Headers, body: Buffer, { services, use }: Pick<Sent, 'services' | 'use'> = {}) {
     this.services = services;
+    this.use = use;
     this.#headers = { ...headers, 'Content-Length': String(body.length) };
     this.#body = body;
   }
@@ -52,6 +55,7 @@ interface Sent {
   /** All that depend on the catalog or the URL. */
   readonly headers: Headers;
   readonly services?: readonly string[] | undefined;
+  readonly use?: ReadUse | undefined;
   /** Makes the test for later versions of the catalog. Without one, any change ends the answer. */
   readonly unchangedTest?: () => (() => boolean) | undefined;
 }
@@ -70,7 +74,7 @@ export class HotAnswers {
   }
 
   /** Keeps what is being sent. */
-  add(url: string, catalog: Catalog, { answer, headers, services, unchangedTest }: Sent): void {
+  add(url: string, catalog: Catalog, { answer, headers, services, unchangedTest, use }: Sent): void {
     if (isParticular.test(url) || url.length > urlLengthMax) return;
     const known = this.#catalog === catalog ? this.#valid(url) : undefined;
     if (known !== undefined) {
@@ -88,7 +92,7 @@ export class HotAnswers {
     }
     if (isFull()) return;
     this.#octets += answer.plain.length;
-    const plain = new HotAnswer(headers, answer.plain, services);
+    const plain = new HotAnswer(headers, answer.plain, { services, use });
     const variants: Variants = {
       source: answer,
       plain,
@@ -102,7 +106,7 @@ export class HotAnswers {
       return;
     }
     void answer.whenCompressed.then((octets) => {
-      variants.gzip = new HotAnswer({ ...headers, 'Content-Encoding': 'gzip' }, octets, services);
+      variants.gzip = new HotAnswer({ ...headers, 'Content-Encoding': 'gzip' }, octets, { services, use });
     });
   }
 

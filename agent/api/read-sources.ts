@@ -43,6 +43,8 @@ export interface ReadSource {
   subscribe(listener: () => void): () => void;
   /** Its indexes are revisions of the catalog, so clients may bring those of other agents. */
   readonly hasRevisions: boolean;
+  /** Absent unless the read is about one service. */
+  readonly question?: Query;
 }
 
 export interface Asked {
@@ -85,6 +87,7 @@ function serviceSource(registry: RegistrySource, { name, read }: Asked, query: Q
   let catalog: Catalog;
   return {
     hasRevisions: datacenter !== undefined,
+    question: query,
     async prepare() {
       await registry.ownChanges(
         (datacenter ?? resolver.home.datacenter) === resolver.home.datacenter ? { service } : 'routing',

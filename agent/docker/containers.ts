@@ -49,6 +49,8 @@ export interface ContainersOptions {
   readonly memory?: ContainerMemory;
   /** Receives the services of all containers. Unchanged definitions are the same objects. */
   readonly onServices: (services: readonly ContainerService[]) => void;
+  /** Receives the service of each address that only containers of this one service have. */
+  readonly onAddresses?: (services: ReadonlyMap<string, string>) => void;
   /** Receives what an operator should correct: one line each, no line twice. */
   readonly onProblems?: (problems: readonly string[]) => void;
 }
@@ -272,7 +274,7 @@ export class Containers {
 
   #publish(): void {
     if (this.#closed) return;
-    const { log, memory, onProblems, onServices } = this.#options;
+    const { log, memory, onAddresses, onProblems, onServices } = this.#options;
     const services = new Map<string, ContainerService>();
     const problems = new Set<string>();
     // Containers that fight for an id get the same result after a restart of the agent.
@@ -296,6 +298,17 @@ export class Containers {
     this.#problems = problems;
     memory?.save(known.filter(({ isVisible }) => isVisible).map(({ container }) => container));
     onServices([...services.values()]);
+    onAddresses?.(servicesByAddress(known));
     onProblems?.([...(this.#outage === undefined ? [] : [`container engine: ${this.#outage}`]), ...problems]);
   }
+}
+
+function servicesByAddress(known: readonly Known[]): Map<string, string> {
+  const names = new Map<string, Set<string>>();
+  for (const { container, services } of known) {
+    const own = services.map(({ definition }) => definition.service);
+    names.set(container.address, new Set([...(names.get(container.address) ?? []), ...own]));
+  }
+  const unique = [...names].filter(([address, { size }]) => address !== '' && size === 1);
+  return new Map(unique.map(([address, [service]]) => [address, service!]));
 }

@@ -5,6 +5,7 @@ import { parseUnixUrl } from '../../common/config/unix-url.ts';
 import type { HostAddress } from '../../common/host/host-address.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
+import type { HostUsage } from '../../registry/usage/host-usage.ts';
 import type { DataFiles } from '../store/data-files.ts';
 import { openContainerMemory } from './container-memory.ts';
 import { type ContainerService, Containers } from './containers.ts';
@@ -54,6 +55,7 @@ export interface ContainerParts extends Pick<RoleEnvironment, 'clock' | 'log'> {
   readonly node: string;
   readonly hostAddress: HostAddress;
   readonly files: DataFiles | undefined;
+  readonly usage?: Pick<HostUsage, 'containers'> | undefined;
   readonly agent: {
     setContainers(services: readonly ContainerService[]): void;
     readonly publisher: { setProblems(subject: 'containers', problems: readonly string[]): void };
@@ -64,7 +66,7 @@ export interface ContainerParts extends Pick<RoleEnvironment, 'clock' | 'log'> {
 export async function startContainers(
   socket: string | undefined,
   { dockerExplicit: explicit, dockerInternal: internal }: Values,
-  { agent, clock, files, hostAddress, log, node }: ContainerParts,
+  { agent, clock, files, hostAddress, log, node, usage }: ContainerParts,
 ): Promise<Containers | undefined> {
   if (socket === undefined) return undefined;
   const memory = files === undefined ? {} : { memory: await openContainerMemory(files, log) };
@@ -75,6 +77,12 @@ export async function startContainers(
     clock,
     log,
     onServices: (services) => agent.setContainers(services),
+    onAddresses(services) {
+      if (usage === undefined) return;
+      usage.containers = new Map(
+        [...services].map(([address, service]) => [address, { service, evidence: 'container' }]),
+      );
+    },
     onProblems: (problems) => agent.publisher.setProblems('containers', problems),
   });
   hostAddress.onChange(() => containers.hostMoved());

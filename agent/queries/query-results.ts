@@ -17,6 +17,7 @@ import { answerTo, catalogReads } from '../api/catalog-reads.ts';
 import { datacenterIn, refusalFor } from '../api/other-datacenters.ts';
 import { first, readOption, readQuery } from '../api/read-query.ts';
 import { readNodes } from '../api/read-sources.ts';
+import type { ReadUses } from '../api/read-uses.ts';
 import { Refusal } from '../api/refusal.ts';
 import type { RegistryReader } from '../registry-reader.ts';
 import { queryNotFound } from './query-changes.ts';
@@ -69,6 +70,13 @@ export class AskedQuery implements Watched {
     const execution = this.#found();
     if (execution === undefined) throw queryNotFound();
     return execution;
+  }
+
+  /** Counts this request as a use of the query's service. */
+  countIn(uses: ReadUses): void {
+    const query = this.#found()?.question;
+    if (query === undefined) return;
+    uses.ofService({ query, resolution: this.#resolver.resolve(query, false) }, 'query').count(this.#context.req);
   }
 
   state(): string {

@@ -15,6 +15,7 @@ import { cacheHeaders } from '../api/catalog-routes.ts';
 import { readJsonBody } from '../api/json-body.ts';
 import { answerJson, setContact } from '../api/kv-answers.ts';
 import { readQuery } from '../api/read-query.ts';
+import type { ReadUses } from '../api/read-uses.ts';
 import { Refusal } from '../api/refusal.ts';
 import { answerDone } from '../api/text-answers.ts';
 import { QueryChanges, type QueryChangesOptions, queryNotFound } from './query-changes.ts';
@@ -28,6 +29,7 @@ export interface QueryRoutesOptions
     Omit<QueryChangesOptions, 'store' | 'isManager'> {
   readonly acls: HostAcls | undefined;
   readonly bodies: BodyReader;
+  readonly uses?: ReadUses | undefined;
 }
 
 export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): void {
@@ -60,6 +62,7 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
   router.get('/v1/query/*name/execute', reads('per row'), async (context) => {
     const asked = new AskedQuery(registry, context.params.name!, context);
     await asked.readInstances();
+    if (options.uses !== undefined) asked.countIn(options.uses);
     if (readQuery(context.query).index > 0) {
       await waits.whileKnown(context, asked);
       await asked.readInstances();

@@ -60,7 +60,12 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#request = request;
     this.body = request.body;
     const preferred = request.peer.logins?.get(url.authority.host);
-    this.#attempts = new Attempts(context, this, { target, limits: context.limits, preferred });
+    this.#attempts = new Attempts(context, this, {
+      target,
+      limits: context.limits,
+      preferred,
+      address: request.peer.address,
+    });
   }
 
   start(): void {

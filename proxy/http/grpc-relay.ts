@@ -50,7 +50,7 @@ export class GrpcRelay implements Work, StreamReceiver {
     this.#target = target;
     this.#messages = new ClientBytes(call.client);
     const limits = { ...context.limits, hedgeMs: 0, responseMs: 0, idleMs: 0 };
-    this.#attempts = new Attempts(context, this, { target, limits });
+    this.#attempts = new Attempts(context, this, { target, limits, address: call.peer.address });
   }
 
   start(hasEnded: boolean): this {
@@ -155,7 +155,7 @@ export class GrpcRelay implements Work, StreamReceiver {
     const end = (fields: readonly HeaderField[]): void => {
       this.#status = fields.find(({ name }) => name === 'grpc-status')?.value;
       if (this.#httpStatus >= 500) leg.judged(`status ${this.#httpStatus}`);
-      else leg.judged(serverErrors.includes(this.#status ?? '') ? `gRPC status ${this.#status}` : undefined);
+      else leg.judged(serverErrors.includes(this.#status ?? '') ? `gRPC status ${this.#status}` : undefined, 'grpc');
       this.#attempts.finish();
     };
     return {

@@ -6,6 +6,8 @@ import type { LogFields, Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import type { FaultKind } from '../../registry/model/proxy-reports.ts';
+import type { Outcome } from '../../registry/usage/traffic-reporter.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import type { Place } from './open-instance.ts';
 import type { Rotation } from './rotation.ts';
@@ -20,6 +22,8 @@ const runLengths = { timeout: 3, broken: 3, error: 5 } as const;
 export interface AttemptEnvironment {
   /** Probes an instance: resolves when it is not, or no longer, frozen. */
   readonly thawed?: ((place: Place) => Promise<void>) | undefined;
+  /** For operators. It has no effect on the choice of instances. */
+  readonly onOutcome?: ((service: ServiceLoad, load: InstanceLoad, outcome: Outcome) => void) | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -48,6 +52,7 @@ export class Attempt {
   #isRequest = false;
   #isGood = false;
   #isOver = false;
+  #outcome: 'unknown' | 'good' | 'bad' = 'unknown';
 
   constructor(environment: AttemptEnvironment, choice: Choice) {
     const { service, load, host, nowMs } = choice;
@@ -83,14 +88,16 @@ export class Attempt {
   /** An answer has begun that is no error. */
   succeeded(): void {
     this.#isGood = true;
+    this.#count(undefined, true);
     this.#recover();
   }
 
-  /** `cause` is for operators: `connection refused`. */
-  failed(fault: Fault, cause: string): void {
+  /** `cause` is for operators: `connection refused`. `kind` says more about an `error`. */
+  failed(fault: Fault, cause: string, kind: FaultKind = fault === 'error' ? 'status' : fault): void {
     const { clock, random, log } = this.#environment;
     const { service, load, nowMs: beganMs } = this.#choice;
     this.#isGood = false;
+    this.#count(kind, kind === 'status' || kind === 'grpc');
     if (fault !== 'error') {
       load.failed++;
       service.failed++;
@@ -130,6 +137,11 @@ export class Attempt {
     } else if (load.isNewlyFrozen(clock.monotonicMs())) {
       log.warn('an instance is frozen: using the others', this.#fields());
       this.#record('no reaction to a probe');
+      this.#environment.onOutcome?.(this.#choice.service, load, {
+        isFirst: false,
+        fault: 'frozen',
+        latencyMs: undefined,
+      });
     }
   }
 
@@ -149,6 +161,23 @@ export class Attempt {
     this.load.heardAtMs = this.#environment.clock.monotonicMs();
     this.load.bytesReceived += bytes;
     this.#choice.service.bytesReceived += bytes;
+  }
+
+  /** An attempt counts once, and fails once at most. */
+  #count(fault: FaultKind | undefined, isResponse: boolean): void {
+    const { clock, onOutcome } = this.#environment;
+    const { load, nowMs: beganMs, service } = this.#choice;
+    const isFirst = this.#outcome === 'unknown';
+    if (!isFirst && (fault === undefined || this.#outcome === 'bad')) return;
+    this.#outcome = fault === undefined ? 'good' : 'bad';
+    const latencyMs = isFirst && isResponse ? clock.monotonicMs() - beganMs : undefined;
+    if (isFirst) load.outcomes++;
+    if (fault !== undefined) load.faults++;
+    if (latencyMs !== undefined) {
+      load.responses++;
+      load.waitedMs += latencyMs;
+    }
+    onOutcome?.(service, load, { isFirst, fault, latencyMs });
   }
 
   /** Errors that all instances have are caused by the requests, or by something they share. */

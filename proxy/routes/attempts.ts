@@ -8,6 +8,7 @@
 import { formatHostPort } from '../../common/config/host-port.ts';
 import { formatDuration } from '../../common/config/units.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { UseMark } from '../../registry/usage/use-mark.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
 import type { Absence, Balancer, Destination } from './balancer.ts';
 import { doubtMs, type InstanceLoad } from './instance-load.ts';
@@ -79,6 +80,8 @@ export interface Plan {
   readonly limits: Limits;
   /** The instance that this client should stay with. */
   readonly preferred?: InstanceLoad | undefined;
+  /** The address of the client. */
+  readonly address?: string | undefined;
 }
 
 export class Attempts implements LegOwner {
@@ -101,6 +104,7 @@ export class Attempts implements LegOwner {
   /** How the latest delivery failed. */
   #failure: Failure | undefined;
   #unmatchedMs = 0;
+  #use: UseMark | undefined;
   #timer: Timer | undefined;
   #isOver = false;
 
@@ -115,6 +119,8 @@ export class Attempts implements LegOwner {
     const { target } = this.#plan;
     const begin = (): void => {
       if (this.#isOver) return;
+      this.#use = 'service' in target ? this.#context.balancer.useOf(target) : undefined;
+      this.#use?.set(this.#plan.address);
       this.#scheduleTick();
       if (!this.#openNext()) this.#giveUp('');
     };
@@ -222,6 +228,8 @@ export class Attempts implements LegOwner {
     }
     const tickMs = Math.max(tickMsMin, Math.ceil(shortestMs / 4));
     this.#timer = this.#context.clock.after(tickMs, () => {
+      // A connection that stays open is a use that lasts.
+      this.#use?.set(this.#plan.address);
       for (const leg of this.#legs) if (this.#legs.includes(leg)) this.#tick(leg, tickMs);
       if (!this.#isOver) this.#scheduleTick();
     });

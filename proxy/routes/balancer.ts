@@ -10,6 +10,8 @@ import { isAtPort } from '../../registry/model/port-views.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import { type Known, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
+import type { HostUsage } from '../../registry/usage/host-usage.ts';
+import type { UseMark } from '../../registry/usage/use-mark.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
 import { type Absence, absenceOf, type Destination, locate } from './destination.ts';
 import type { InstanceLoad } from './instance-load.ts';
@@ -22,6 +24,7 @@ export interface BalancerOptions extends AttemptEnvironment {
   readonly resolver: Resolver;
   /** The IP addresses of a host name; undefined while they are not known. */
   readonly resolve: (host: string) => readonly string[] | undefined;
+  readonly usage?: HostUsage | undefined;
 }
 
 /** Services without connections are forgotten once this many more have been used. */
@@ -32,6 +35,8 @@ export class Balancer {
   readonly #options: BalancerOptions;
   /** By the label of the service; in another datacenter, followed by a dot and its name. */
   readonly #services = new Map<string, ServiceLoad>();
+  /** Each is valid for one version of the resolver. */
+  readonly #uses = new WeakMap<Destination, { readonly mark: UseMark; readonly version: number }>();
   #sweepAt = sweepSlack;
 
   constructor(options: BalancerOptions) {
@@ -42,6 +47,22 @@ export class Balancer {
   pending(destination: Destination): Promise<unknown> | undefined {
     const ask = (mayWait: boolean) => locate(this.#options.resolver, destination, mayWait).resolution ?? noQuery;
     return ask(true).kind === 'pending' ? settled(ask) : undefined;
+  }
+
+  /** What counts a client of this destination. Undefined if nothing does. */
+  useOf(destination: Destination): UseMark | undefined {
+    const { resolver, usage } = this.#options;
+    if (usage === undefined) return undefined;
+    const known = this.#uses.get(destination);
+    if (known?.version === resolver.version) return known.mark;
+    const { query, resolution } = locate(resolver, destination, false);
+    if (query === undefined || resolution === undefined || resolution.kind === 'pending') return undefined;
+    const { caller: service, tag = query.selector?.tag } = destination;
+    const caller = service === undefined ? undefined : ({ service, evidence: 'route' } as const);
+    const demands = usage.demands({ how: 'proxy', query, resolution, tag, caller });
+    const mark = usage.mark(demands);
+    if (demands.missing === undefined) this.#uses.set(destination, { mark, version: resolver.version });
+    return mark;
   }
 
   /**

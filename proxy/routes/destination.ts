@@ -21,6 +21,8 @@ export interface Destination {
   readonly portName?: string | undefined;
   /** Only this datacenter, whatever the policy says. In lower case. */
   readonly datacenter?: string | undefined;
+  /** The service that a route says its clients are. */
+  readonly caller?: string | undefined;
 }
 
 /** Why there is no instance for a client. */
@@ -44,17 +46,23 @@ const queries = new WeakMap<Destination, Query>();
 export interface Located {
   /** Undefined if there is no such prepared query. */
   readonly resolution: Resolution | undefined;
+  /** What was resolved. Undefined while a prepared query is unknown. */
+  readonly query?: Query | undefined;
   /** The node whose instances are preferred, in lower case. */
   readonly near?: string | undefined;
 }
 
 export function locate(resolver: Resolver, destination: Destination, mayWait: boolean): Located {
-  if (!destination.isQuery) return { resolution: resolver.resolve(queryOf(destination), mayWait) };
+  if (!destination.isQuery) {
+    const query = queryOf(destination);
+    return { query, resolution: resolver.resolve(query, mayWait) };
+  }
   const { datacenter = resolver.home.datacenter, service: name } = destination;
   const listing = resolver.list('routing', datacenter, mayWait);
   if (listing.kind !== 'found') return { resolution: listing };
   const execution = executionOf(resolver, { catalog: listing.catalog, datacenter, name });
-  return { resolution: execution && resolver.resolve(execution.question, mayWait), near: execution?.near };
+  const query = execution?.question;
+  return { query, resolution: query && resolver.resolve(query, mayWait), near: execution?.near };
 }
 
 function queryOf(destination: Destination): Query {

@@ -26,6 +26,12 @@ export class InstanceLoad {
   total = 0;
   /** Failed attempts since then. */
   failed = 0;
+  /** Attempts whose outcome is known, and how many of them ended with any fault, also with an error status. */
+  outcomes = 0;
+  faults = 0;
+  /** Responses, and the time until they began. */
+  responses = 0;
+  waitedMs = 0;
   bytesSent = 0;
   bytesReceived = 0;
   /** Errors since the last exchange that went well. */
@@ -46,6 +52,11 @@ export class InstanceLoad {
 
   constructor(instance: Instance) {
     this.instance = instance;
+  }
+
+  /** It has failed again after a pause, and has not worked since. */
+  get hasFailedTrial(): boolean {
+    return this.#pauses > 1;
   }
 
   /** How much longer its pause lasts; 0 if it has none. */

@@ -2,6 +2,7 @@
 // reports here what happens on it. The leg passes that on to the balancer, and to the loop that
 // decides what follows (attempts.ts).
 
+import type { FaultKind } from '../../registry/model/proxy-reports.ts';
 import type { Attempt } from './attempt.ts';
 import type { Place } from './open-instance.ts';
 
@@ -70,9 +71,9 @@ export class Leg {
   }
 
   /** Reports the outcome. `error`: why the answer counts against the instance, if it does. */
-  judged(error: string | undefined): void {
+  judged(error: string | undefined, kind?: FaultKind): void {
     if (error === undefined) this.attempt?.succeeded();
-    else this.attempt?.failed('error', error);
+    else this.attempt?.failed('error', error, kind);
   }
 
   /** Does nothing if the leg has ended. */

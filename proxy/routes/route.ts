@@ -58,6 +58,10 @@ const setters: Readonly<Record<string, Setter>> = {
     settings.datacenter = value.toLowerCase();
     return labelProblem('datacenter', value) === undefined ? undefined : 'the name of a datacenter';
   },
+  caller: (settings, value) => {
+    settings.caller = value;
+    return /^[\w.-]{1,255}$/.test(value) ? undefined : 'the name of a service';
+  },
   'proxy-protocol': (settings, value) => {
     settings.proxyProtocol = 'v2';
     return value === 'v2' ? undefined : 'v2, the only supported version';

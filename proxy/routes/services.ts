@@ -2,13 +2,17 @@
 // catalog of this process. If the cluster is away, the last known state is used.
 
 import { lookUpHost } from '../../common/host/look-up-host.ts';
+import type { MetricsRegistry } from '../../common/operations/metrics.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { HostAddresses } from '../../registry/catalog/host-addresses.ts';
 import type { HostRegistry } from '../../registry/host-registry.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import { Balancer } from './balancer.ts';
+import { Complaints } from './complaints.ts';
 import { FrozenProbes } from './frozen-probes.ts';
+import { registerInstanceMetrics } from './instance-metrics.ts';
 
 export interface Services {
   readonly balancer: Balancer;
@@ -18,14 +22,28 @@ export interface Services {
 }
 
 /** Starts reading the registry, and does not wait for it. */
-export function followServices(registry: HostRegistry, { clock, random, log }: RoleEnvironment): Services {
-  const { resolver } = registry;
+export function followServices(
+  registry: HostRegistry,
+  { clock, random, log }: RoleEnvironment,
+  metrics?: MetricsRegistry,
+): Services {
+  const { resolver, usage } = registry;
   const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log });
   const unfollow = registry.onChange(() => hosts.follow(resolver.hostNames));
   hosts.follow(resolver.hostNames);
   const probes = new FrozenProbes(clock);
-  const balancer = new Balancer({
+  const isAvailable = (instance: Instance): boolean => /^(passing|warning)$/.test(balancer.statusOf(instance) ?? '');
+  const complaints = usage && new Complaints({ clock, random, isAvailable, onChange: () => registry.complain() });
+  const traffic = registry.reportTraffic();
+  const observe = metrics && registerInstanceMetrics(metrics, () => balancer.services());
+  const balancer: Balancer = new Balancer({
     resolver,
+    usage,
+    onOutcome(service, load, outcome) {
+      if (outcome.latencyMs !== undefined) observe?.(service, outcome.latencyMs);
+      if (outcome.fault !== undefined) complaints?.failed(load, outcome);
+      traffic?.count(load.instance, outcome);
+    },
     thawed: (place) => probes.thawed(place),
     resolve: (host) => hosts.addresses(host.toLowerCase()),
     clock,
@@ -33,12 +51,12 @@ export function followServices(registry: HostRegistry, { clock, random, log }: R
     random: seededRandom(random.below(2 ** 31)),
     log,
   });
-  registry.answer({ openTraffic: () => balancer.leftOpen() });
+  registry.answer({ openTraffic: () => balancer.leftOpen(), complaints: () => complaints?.reported ?? [] });
   return {
     balancer,
     loaded: (timeoutMs) => loaded(registry, timeoutMs, clock),
     close() {
-      probes.close();
+      for (const part of [probes, complaints, traffic]) part?.close();
       unfollow();
       hosts.close();
     },

@@ -37,7 +37,7 @@ export class Tunnel implements Work {
 
   constructor(context: AttemptsContext, parts: TunnelParts) {
     this.#parts = parts;
-    this.#attempts = new Attempts(context, this, parts);
+    this.#attempts = new Attempts(context, this, { ...parts, address: parts.client.remoteAddress });
     this.#firstBytes = parts.limits.hedgeMs > 0 ? new ClientBytes(parts.client) : undefined;
   }
 
@@ -81,7 +81,7 @@ export class Tunnel implements Work {
       if (leg.isHeard) return;
       // Without a byte, an end is an answer only if the client has ended as well.
       const isAnswer = client.readableEnded;
-      if (this.#isJoined || isAnswer) leg.judged(isAnswer ? undefined : noAnswer);
+      if (this.#isJoined || isAnswer) leg.judged(isAnswer ? undefined : noAnswer, 'broken');
       if (this.#isJoined) return;
       if (isAnswer) this.#join(leg, instance);
       else leg.lost('broken', noAnswer);

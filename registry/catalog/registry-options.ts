@@ -36,6 +36,12 @@ export const followOptions = defineOptions({
     section,
     help: 'services to follow before their first use, so that they are known during an outage',
   },
+  'report-usage': {
+    kind: 'boolean',
+    default: true,
+    section,
+    help: 'tell the cluster which services clients use here, and which instances fail for the proxy',
+  },
 });
 
 export const registryOptions = defineOptions({

@@ -9,9 +9,11 @@ import type { ClusterUsage, HostUsage } from './cluster-usage.ts';
 
 /** When something was last asked for. */
 export interface Recency {
-  /** Wall-clock ms. It may have been asked for later if it is in use, or if its host has failed. */
+  /** Wall-clock ms. */
   readonly lastMs: number;
-  /** It was asked for in the last 20 minutes, and its host still runs. */
+  /** The host has not reported the end of this use: it goes on, or the host has failed. */
+  readonly mayBeLater: boolean;
+  /** It was asked for within `inUseMs`, and its host still runs. */
   readonly isInUse: boolean;
 }
 
@@ -33,6 +35,8 @@ export interface Caller extends Recency {
 export interface MissingName extends Recency {
   readonly service: string;
   readonly tag?: string | undefined;
+  /** Only if the client names another one. */
+  readonly datacenter?: string | undefined;
   /** In the same form: `web`, or `v2.web` if only the tag is wrong. */
   readonly nearest?: string | undefined;
   readonly how: readonly Way[];
@@ -86,6 +90,8 @@ interface Sighting extends Recency {
 
 /** Finding the nearest name compares a name with all others. */
 const suggestedMax = 200;
+/** Hosts that start together do not start in the same moment. */
+const startSlackMs = 600_000;
 
 export class UsageIndex {
   readonly #facts: UsageFacts;
@@ -142,9 +148,10 @@ export class UsageIndex {
     const nodes = new Set([...this.#servicesByNode.keys(), ...records.map(({ node }) => node)].map(labelOfService));
     const sightings = [...this.#sightings.values()].flat().filter((each) => this.#isMissing(each));
     const real = sightings.filter(({ use }) => use.how !== 'dns' || !nodes.has(use.name));
-    const names = groups(real, ({ use }) => `${use.name}\n${use.tag}`).map((all) => ({
+    const names = groups(real, ({ use }) => [use.name, use.tag, use.datacenter].join('\n')).map((all) => ({
       service: all[0].use.name,
       tag: all[0].use.tag,
+      datacenter: all[0].use.datacenter,
       how: distinct(all.map(({ use }) => use.how)),
       hosts: distinct(all.map(({ record }) => record.node)),
       ...latest(all),
@@ -157,7 +164,7 @@ export class UsageIndex {
   /** The services that nobody can have asked for since this time, as far as hosts report. */
   unused(sinceMs: number): UnusedService[] {
     const unused = [...this.#services].flatMap(([label, { name, instances }]) => {
-      const all = (this.#sightings.get(label) ?? []).filter(({ remote, use }) => remote || !use.datacenter);
+      const all = (this.#sightings.get(label) ?? []).filter(mayReachUs);
       if (all.some(({ isInUse, latestMs }) => isInUse || latestMs >= sinceMs)) return [];
       return { service: name, instances, lastMs: latest(all).lastMs || undefined };
     });
@@ -240,17 +247,21 @@ export class UsageIndex {
   }
 }
 
-/** Hosts that start together do not start in the same moment. */
-const startSlackMs = 600_000;
-
 function sightingOf(use: Use, record: HostUsage, remote: string | undefined, nowMs: number): Sighting {
   const latestMs = use.isOngoing ? Math.min(nowMs, coveredUntilMs(record)) : use.lastMs;
-  return { use, record, remote, lastMs: use.lastMs, latestMs, isInUse: use.isOngoing === true && record.isCurrent };
+  const mayBeLater = use.isOngoing === true;
+  return { use, record, remote, lastMs: use.lastMs, latestMs, mayBeLater, isInUse: mayBeLater && record.isCurrent };
+}
+
+/** False for a host of ours that asks only for other datacenters. */
+function mayReachUs({ record, remote, use }: Sighting): boolean {
+  return remote !== undefined || use.datacenter === undefined || use.fallbacks?.includes(record.datacenter) === true;
 }
 
 function latest(all: readonly Recency[]): Recency {
   return {
     lastMs: all.reduce((last, { lastMs }) => Math.max(last, lastMs), 0),
+    mayBeLater: all.some(({ mayBeLater }) => mayBeLater),
     isInUse: all.some(({ isInUse }) => isInUse),
   };
 }

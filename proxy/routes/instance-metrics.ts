@@ -1,0 +1,66 @@
+// The metrics with which Prometheus can compare the instances of a service, and how fast each service
+// responds.
+
+import {
+  exponentialBuckets,
+  type Histogram,
+  type MetricsRegistry,
+  seriesMax,
+} from '../../common/operations/metrics.ts';
+import type { InstanceLoad } from './instance-load.ts';
+import type { ServiceLoad } from './service-load.ts';
+
+type Select = (load: InstanceLoad) => number;
+
+const instanceMetrics: readonly (readonly [string, string, Select])[] = [
+  ['requests_total', 'Requests and connections to an instance whose outcome is known.', ({ outcomes }) => outcomes],
+  [
+    'errors_total',
+    'Requests and connections to an instance that failed, also with status 5xx.',
+    ({ faults }) => faults,
+  ],
+  ['responses_total', 'Responses of an instance.', ({ responses }) => responses],
+  ['response_seconds_total', 'Time until the responses of an instance began.', ({ waitedMs }) => waitedMs / 1000],
+];
+
+/** Returns what must be called with the latency of each response. Only the first thousand instances have series. */
+export function registerInstanceMetrics(
+  registry: MetricsRegistry,
+  services: () => Iterable<ServiceLoad>,
+): (service: ServiceLoad, latencyMs: number) => void {
+  // Prometheus has its own label `instance`.
+  const labels = ['service', 'id', 'node'];
+  for (const [name, help, select] of instanceMetrics) {
+    const read = () => seriesOf(services(), select);
+    registry.readsSeries({ name: `rollcall_proxy_instance_${name}`, help, type: 'counter', labels, read });
+  }
+  const latencies = registry.histogram({
+    name: 'rollcall_proxy_service_response_seconds',
+    help: 'Time until the response of a service began.',
+    labels: ['service'],
+    buckets: exponentialBuckets(0.001, 2, 15),
+  });
+  const known = new WeakMap<ServiceLoad, Histogram>();
+  return (service, latencyMs) => {
+    let histogram = known.get(service);
+    if (histogram === undefined) {
+      histogram = latencies.with(service.service);
+      known.set(service, histogram);
+    }
+    histogram.observe(latencyMs / 1000);
+  };
+}
+
+/** An instance has a load for each of its ports. */
+function seriesOf(services: Iterable<ServiceLoad>, select: Select): Iterable<readonly [string[], number]> {
+  const series = new Map<string, [string[], number]>();
+  for (const service of services) {
+    for (const load of service.loads()) {
+      const labels = [service.service, load.instance.id, load.instance.node];
+      const known = series.get(labels.join('/'));
+      if (known !== undefined) known[1] += select(load);
+      else if (load.outcomes > 0 && series.size < seriesMax) series.set(labels.join('/'), [labels, select(load)]);
+    }
+  }
+  return series.values();
+}

@@ -1,0 +1,209 @@
+// Decides when this process writes what its clients ask for. A new use is written at once, within a
+// budget; steady use is written again only to show that the record is still kept.
+
+import * as m from '../../common/api/generated/messages.ts';
+import type { Service } from '../../common/api/generated/service.ts';
+import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { atMost } from '../../common/runtime/at-most.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { TokenBucket } from '../../common/wire/http2/token-bucket.ts';
+import { put } from '../keeper/term-writes.ts';
+import { callersPrefix, type Reporter, reporterKey } from '../model/usage-keys.ts';
+import {
+  coveredUntilMs,
+  demandKey,
+  inUseMs,
+  parseUsageRecord,
+  type UsageRecord,
+  type Use,
+  usageRenewalMs,
+} from '../model/usage-record.ts';
+import { type Counted, HostUsage } from './host-usage.ts';
+import { idleMs } from './use-table.ts';
+
+const sweepMs = 5_000;
+/** A program that starts asks for several services. */
+const gatherMs = 400;
+const newUses = { burst: 5, perSecond: 1 / 20 } as const;
+/** For names that do not exist, and for uses that come back after a pause. */
+const otherNews = { burst: 8, perSecond: 1 / 120 } as const;
+/** That a use has ended waits for this long after the last write. */
+const endedMs = inUseMs - idleMs - sweepMs;
+/** A shorter time without a report is a restart. */
+const gapMs = 3_600_000;
+const timeoutMs = 5_000;
+const lastWriteMs = 1_000;
+const retryPauses = { minMs: 4_000, maxMs: 120_000 } as const;
+
+export interface UsageReporterOptions extends Pick<RoleEnvironment, 'clock' | 'log' | 'random'> {
+  readonly service: Pick<Service, 'txn'>;
+  readonly prefix: string;
+  readonly reporter: Reporter;
+  readonly datacenter: string;
+}
+
+interface Written {
+  /** The keys of the ongoing uses. */
+  readonly ongoing: ReadonlySet<string>;
+  /** The keys of real uses that were ongoing in this process, and are still in the record. */
+  readonly announced: ReadonlySet<string>;
+  /** On the monotonic clock. */
+  readonly atMs: number;
+  readonly renewAfterMs: number;
+}
+
+export class UsageReporter {
+  readonly usage: HostUsage;
+  readonly #options: UsageReporterOptions;
+  readonly #key: string;
+  readonly #budgets: Readonly<Record<'newUses' | 'otherNews', TokenBucket>>;
+  readonly #backoff: Backoff;
+  #sinceMs: number;
+  /** That of the stored record, as far as this process knows. */
+  #modRevision = 0;
+  #written: Written | undefined;
+  #writing: Promise<void> | undefined;
+  #retryAtMs = 0;
+  #timer: Timer | undefined;
+  #gathering: Timer | undefined;
+  #hasWarned = false;
+
+  constructor(options: UsageReporterOptions) {
+    const { clock, datacenter, prefix, random, reporter } = options;
+    const nowMs = clock.monotonicMs();
+    this.#options = options;
+    this.#key = callersPrefix(prefix) + reporterKey(reporter);
+    this.#budgets = { newUses: new TokenBucket(newUses, nowMs), otherNews: new TokenBucket(otherNews, nowMs) };
+    this.#backoff = createBackoff({ ...retryPauses, random });
+    this.#sinceMs = clock.wallMs();
+    this.usage = new HostUsage({ datacenter, onNews: () => this.#gather() });
+  }
+
+  start(): void {
+    this.#timer = this.#options.clock.every(sweepMs, () => this.#review());
+    this.#gather();
+  }
+
+  /** Writes when each use was last seen. Never rejects. */
+  async close(): Promise<void> {
+    if (this.#timer === undefined) return;
+    this.#timer.cancel();
+    this.#timer = undefined;
+    this.#gathering?.cancel();
+    const last = async (): Promise<void> => {
+      await this.#writing;
+      await this.#write(lastWriteMs, true);
+    };
+    await atMost(this.#options.clock, lastWriteMs, last());
+  }
+
+  #gather(): void {
+    const { clock, random } = this.#options;
+    if (this.#timer === undefined) return;
+    this.#gathering ??= clock.after(gatherMs * (1 + random.next()), () => {
+      this.#gathering = undefined;
+      this.#review();
+    });
+  }
+
+  #review(): void {
+    const { clock } = this.#options;
+    const counted = this.usage.sweep(clock.wallMs());
+    if (this.#writing !== undefined || clock.monotonicMs() < this.#retryAtMs || !this.#isDue(counted)) return;
+    this.#writing = this.#write(timeoutMs).finally(() => {
+      this.#writing = undefined;
+    });
+  }
+
+  #isDue(counted: Counted): boolean {
+    const written = this.#written;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (written === undefined || this.#backoff.failures > 0 || nowMs - written.atMs >= written.renewAfterMs)
+      return true;
+    const real = keysOf(counted.uses);
+    const isNew = ongoingKeys(counted.uses).some((key) => !written.announced.has(key));
+    // Its client has turned out to read everything.
+    const isWithdrawn = [...written.announced].some((key) => !real.has(key));
+    if (isNew || isWithdrawn) return this.#budgets.newUses.take(nowMs);
+    const ongoing = allOngoing(counted);
+    if ([...ongoing].some((key) => !written.ongoing.has(key))) return this.#budgets.otherNews.take(nowMs);
+    return ongoing.size < written.ongoing.size && nowMs - written.atMs >= endedMs;
+  }
+
+  /** Never rejects. */
+  async #write(withinMs: number, isLast = false): Promise<void> {
+    const { clock, log } = this.#options;
+    try {
+      if (!(await this.#replace(withinMs, isLast)) && !(await this.#replace(withinMs, isLast))) {
+        throw new Error('another process writes the same key');
+      }
+      this.#backoff.reset();
+    } catch (error) {
+      this.#retryAtMs = clock.monotonicMs() + this.#backoff.nextMs();
+      const isNews = isDenied(error) && !this.#hasWarned;
+      this.#hasWarned ||= isNews;
+      // Other parts of this process warn that the cluster is unavailable.
+      if (isNews)
+        log.info('this process may not report which services it uses: run "rollcall auth setup" for it again');
+      else log.debug('cannot report which services this process uses', { error: messageOf(error) });
+    }
+  }
+
+  /** Resolves with false if another process has written the record, whose uses are then taken over. */
+  async #replace(withinMs: number, isLast: boolean): Promise<boolean> {
+    const { clock, datacenter, random, service } = this.#options;
+    const writtenMs = clock.wallMs();
+    const counted = this.usage.sweep(writtenMs);
+    const record = { datacenter, sinceMs: this.#sinceMs, writtenMs, ...(isLast ? stopped(counted) : counted) };
+    const [key, modRevision] = [Buffer.from(this.#key), this.#modRevision];
+    const request = m.TxnRequest.create({
+      compare: [m.Compare.create({ key, target: m.CompareCompareTarget.MOD, modRevision })],
+      success: [put(key, JSON.stringify(record satisfies UsageRecord))],
+      failure: [m.RequestOp.create({ requestRange: m.RangeRequest.create({ key }) })],
+    });
+    const { header, responses, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: withinMs }));
+    if (!succeeded) {
+      this.#takeOver(responses[0]?.responseRange?.kvs[0]);
+      return false;
+    }
+    const earlier = [...keysOf(counted.uses)].filter((each) => this.#written?.announced.has(each));
+    this.#modRevision = header?.revision ?? 0;
+    this.#written = {
+      ongoing: allOngoing(counted),
+      announced: new Set([...earlier, ...ongoingKeys(counted.uses)]),
+      atMs: clock.monotonicMs(),
+      renewAfterMs: usageRenewalMs * (0.7 + 0.2 * random.next()),
+    };
+    return true;
+  }
+
+  #takeOver(kv: m.KeyValue | undefined): void {
+    const stored = kv && parseUsageRecord(kv.value);
+    this.#modRevision = kv?.modRevision ?? 0;
+    if (stored === undefined) return;
+    this.usage.addPast(stored, this.#options.clock.wallMs());
+    if (this.#sinceMs - coveredUntilMs(stored) <= gapMs) this.#sinceMs = Math.min(this.#sinceMs, stored.sinceMs);
+  }
+}
+
+function keysOf(uses: readonly Use[]): Set<string> {
+  return new Set(uses.map(demandKey));
+}
+
+function ongoingKeys(uses: readonly Use[]): string[] {
+  return uses.filter(({ isOngoing }) => isOngoing).map(demandKey);
+}
+
+function allOngoing(counted: Counted): Set<string> {
+  const parts = ['uses', 'missing', 'scanners'] as const;
+  return new Set(parts.flatMap((part) => ongoingKeys(counted[part]).map((key) => `${part} ${key}`)));
+}
+
+function stopped({ missing, overflowMs, scanners, uses }: Counted): Counted & Pick<UsageRecord, 'isStopped'> {
+  const ended = (all: readonly Use[]): Use[] => all.map((use) => ({ ...use, isOngoing: undefined }));
+  return { isStopped: true, overflowMs, uses: ended(uses), missing: ended(missing), scanners: ended(scanners) };
+}
