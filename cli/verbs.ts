@@ -10,6 +10,7 @@ import { corednsAdd, corednsRemove } from './coredns/coredns.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
 import { joinTokenPrepare } from './join/prepare-tokens.ts';
+import { serviceCallers } from './service/callers.ts';
 import { serviceDeregister } from './service/deregister.ts';
 import { nodeDrain, serviceDrain } from './service/drain.ts';
 import { explain } from './service/explain.ts';
@@ -21,6 +22,7 @@ import { serviceRegister } from './service/register.ts';
 import { serviceRelease } from './service/release.ts';
 import { serviceResolve } from './service/resolve.ts';
 import { serviceShow } from './service/show.ts';
+import { serviceTraffic } from './service/traffic.ts';
 import { serviceWait } from './service/wait.ts';
 import { serviceWatch } from './service/watch.ts';
 import { datacenterAdd, datacenterList, datacenterRemove } from './sites/datacenter.ts';
@@ -73,6 +75,8 @@ export const registryVerbs: readonly Verb[] = [
   nodeDrain,
   nodeForget,
   nodeList,
+  serviceCallers,
+  serviceTraffic,
   serviceHistory,
   serviceWatch,
   servicePolicy,

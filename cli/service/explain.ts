@@ -26,6 +26,8 @@ import { readServiceNames } from './registry-read.ts';
 import { judgedServices } from './service-rows.ts';
 import { syncNotes } from './sync-notes.ts';
 import { readSyncs } from './sync-read.ts';
+import { troubledName, troubleText } from './trouble-text.ts';
+import { readTroubles } from './usage-read.ts';
 
 export const explain = defineVerb({
   name: 'explain',
@@ -69,13 +71,17 @@ async function explainOne(session: Session, service: string, id: string | undefi
   const explained = explanation.instances.map(({ instance }) => instance);
   const { probed } = await probePorts(explained, probesMax);
   const refusing = new Set(probed.filter(({ isListening }) => !isListening).map(({ instance }) => instance));
+  const troubles = (await readTroubles(session, explained)).filter(
+    (trouble) =>
+      labelOfService(trouble.service) === labelOfService(service) && (id === undefined || !trouble.datacenter),
+  );
   if (printer.format === 'json') {
     const placement = policy && placementJson(placed, explanation);
     const slots = [...refusing].map(({ slot }) => slot);
-    out.write(`${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement })}\n`);
+    out.write(`${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, troubles })}\n`);
   } else if (isFound) {
     if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation)}\n`);
-    out.write(explanationText(explanation, { id, nowMs, refusing }));
+    out.write(explanationText(explanation, { id, nowMs, refusing, troubles }));
   }
   for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);
   for (const { key, problem } of unreadable) out.complain(`unreadable, so not answered: ${key}: ${problem}`);
@@ -109,17 +115,26 @@ async function explainAll(session: Session): Promise<number> {
   const { instances, unreadable } = await readAllLayouts(session);
   const nowMs = clock.wallMs();
   const entries = await readJournalIfPossible(session, nowMs - goneForMs);
-  const services = judgedServices(instances, entries, nowMs);
+  const troubles = await readTroubles(
+    session,
+    instances.map(({ instance }) => instance),
+  );
+  const services = judgedServices(instances, entries, nowMs).map((judged) => {
+    const trouble = troubles.find(({ service }) => labelOfService(service) === labelOfService(judged.service));
+    if (trouble === undefined) return judged;
+    const problem = [judged.problem, `${troubledName(trouble)}: ${troubleText(trouble)}`].filter(Boolean).join('; ');
+    return { ...judged, problem, hasErrors: true };
+  });
   const wrong = services.filter(({ problem }) => problem !== undefined);
   const more = '"rollcall explain NAME" says more';
-  if (printer.format === 'json') out.write(`${JSON.stringify({ services: wrong, unreadable })}\n`);
+  if (printer.format === 'json') out.write(`${JSON.stringify({ services: wrong, unreadable, troubles })}\n`);
   else if (services.length === 0) out.write('no service is registered\n');
   else if (wrong.length === 0) out.write('all instances of all services are answered and well\n');
   else {
-    const rows = wrong.map(({ service, condition, note, passing, total, problem = '' }) => [
+    const rows = wrong.map(({ service, condition, note, passing, total, problem = '', ...rest }) => [
       service,
       // The others are enough, so nothing is wrong.
-      condition === 'ok' ? `ok, ${note}` : condition,
+      condition !== 'ok' ? condition : 'hasErrors' in rest ? 'errors' : `ok, ${note}`,
       `${passing}/${total}`,
       problem,
     ]);

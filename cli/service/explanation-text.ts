@@ -6,12 +6,14 @@ import type { ExplainedInstance, Explanation } from '../../registry/journal/expl
 import type { Instance } from '../../registry/model/instance.ts';
 import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { type ChainLink, linkNames } from '../../registry/model/verdict.ts';
+import type { Trouble } from '../../registry/usage/troubles.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
 import { columns } from './columns.ts';
 import { entryHeader, entryRow } from './entry-text.ts';
 import { goneAdvice } from './gone-advice.ts';
 import { placeOf } from './place.ts';
 import { refusalAdvice } from './port-probes.ts';
+import { troubleAdvice, troubledName, troubleText } from './trouble-text.ts';
 
 /** The record of the instance has the whole output. */
 const evidenceCharsMax = 500;
@@ -25,6 +27,8 @@ export interface TextOptions {
   readonly nowMs: number;
   /** Instances that are answered, but refuse connections from this host. */
   readonly refusing: ReadonlySet<Instance>;
+  /** Its instances that fail for proxies. */
+  readonly troubles?: readonly Trouble[];
 }
 
 export function explanationText({ service, instances, gone }: Explanation, options: TextOptions): string {
@@ -36,7 +40,11 @@ export function explanationText({ service, instances, gone }: Explanation, optio
   const advice = [...new Set(gone.map(({ end }) => goneAdvice(end)))].filter((text) => text !== '');
   const ended = [columns(entryHeader, rows), ...advice.map((text) => `what to do: ${printableLine(text)}\n`)].join('');
   const none = total === 0 ? 'no instance is registered' : `${answered} of ${total} answered`;
-  const blocks = known.map((text) => `\n${text}`).join('');
+  const far = (options.troubles ?? []).filter(({ datacenter }) => datacenter !== undefined);
+  const others = far.map((trouble) =>
+    [printableLine(troubledName(trouble)), ...troubleLines(trouble, options.nowMs), ''].join('\n'),
+  );
+  const blocks = [...known, ...others].map((text) => `\n${text}`).join('');
   return `${printableLine(service)}: ${none}\n${blocks}${rows.length === 0 ? '' : `\ngone in the last day:\n${ended}`}`;
 }
 
@@ -51,7 +59,7 @@ function goneText(end: JournalEntry): string {
   return advice === '' ? text : `${text}  what to do: ${printableLine(advice)}\n`;
 }
 
-function instanceText(explained: ExplainedInstance, { nowMs, refusing }: TextOptions): string {
+function instanceText(explained: ExplainedInstance, { nowMs, refusing, troubles }: TextOptions): string {
   const { instance, node, verdict, lastChange, sinceMs } = explained;
   const { chain, isServing } = verdict;
   const origin = instance.origin === undefined ? '' : `, from ${instance.origin}`;
@@ -62,6 +70,8 @@ function instanceText(explained: ExplainedInstance, { nowMs, refusing }: TextOpt
   if (refusing.has(instance)) {
     lines.push('  BUT it refuses connections from this host', `  what to do: ${refusalAdvice(instance)}`);
   }
+  const trouble = troubles?.find(({ datacenter, slot }) => datacenter === undefined && slot === instance.slot);
+  if (trouble !== undefined) lines.push(...troubleLines(trouble, nowMs));
   if (!isServing && lastChange !== undefined) {
     const { actor, atMs, cause } = lastChange;
     const by = actor === '' ? '' : ` by ${actor}`;
@@ -70,6 +80,15 @@ function instanceText(explained: ExplainedInstance, { nowMs, refusing }: TextOpt
     lines.push(`  last change: ${timeText(atMs)}${printableLine(`${by}${isShown ? '' : `: ${cause}`}`)}`);
   }
   return lines.map((line) => `${line}\n`).join('');
+}
+
+function troubleLines(trouble: Trouble, nowMs: number): string[] {
+  const { hosts, seenBy, sinceMs } = trouble;
+  const more = seenBy > hosts.length ? ` and ${seenBy - hosts.length} more` : '';
+  const seen = `seen by ${hosts.join(', ')}${more}${sinceText(sinceMs, nowMs)}`;
+  return [troubleText(trouble), seen, `what to do: ${troubleAdvice(trouble)}`].map(
+    (line) => `  ${printableLine(line)}`,
+  );
 }
 
 /** Nothing if the time is unknown, or in the future because a clock is wrong. */

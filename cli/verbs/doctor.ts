@@ -48,6 +48,7 @@ import {
 } from '../doctor/registry-findings.ts';
 import { siteFindings } from '../doctor/site-findings.ts';
 import { syncFindings } from '../doctor/sync-findings.ts';
+import { trafficFindings } from '../doctor/traffic-findings.ts';
 import {
   backupFindings,
   type MemberReport,
@@ -64,6 +65,7 @@ import { probePorts } from '../service/port-probes.ts';
 import { type ListedInstance, readRegistry } from '../service/registry-read.ts';
 import { judgedServices } from '../service/service-rows.ts';
 import { readSyncs } from '../service/sync-read.ts';
+import { readTroubles, readUsageIfAllowed } from '../service/usage-read.ts';
 import type { Session } from '../session.ts';
 import type { MachineAdvice } from '../settings-hint.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
@@ -226,6 +228,7 @@ async function registryFindings(
       ...releaseFindings([...members, ...hostReleases(leases)]),
       ...unreadableFindings(unreadable),
       ...(await lossFindings(session, instances)),
+      ...trafficFindings(await readTroubles(session, all)),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
       ...syncFindings(syncs, all),
@@ -241,7 +244,7 @@ async function registryFindings(
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),
       ...portFindings(await probePorts(serving, probesMax)),
-      ...(await resolverCheck(serving, domain)),
+      ...(await resolverCheck(session, serving, domain)),
     ];
   } catch (error) {
     const advice =
@@ -273,9 +276,12 @@ async function keeperFindings(session: Session): Promise<Finding[]> {
   return keeperFinding(kvs[0]?.value, await journalEnd(session).catch(() => undefined), session.clock.wallMs());
 }
 
-/** Looks up one service, as every program on this host would. */
-async function resolverCheck(serving: readonly Instance[], domain: string): Promise<Finding[]> {
-  const [example] = serving.filter(({ address }) => /^[\d.]+$|:/.test(address));
+/** Looks up one service, as every program on this host would. That counts as a use, so it prefers one that is in use. */
+async function resolverCheck(session: Session, serving: readonly Instance[], domain: string): Promise<Finding[]> {
+  const { records = [] } = (await readUsageIfAllowed(session)) ?? {};
+  const used = new Set(records.flatMap(({ uses }) => uses.flatMap(({ isOngoing, name }) => (isOngoing ? name : []))));
+  const examples = serving.filter(({ address }) => /^[\d.]+$|:/.test(address));
+  const example = examples.find(({ service }) => used.has(dnsLabel(service, serviceOctetsMax))) ?? examples[0];
   if (example === undefined) return [];
   const name = `${dnsLabel(example.service, serviceOctetsMax)}.service.${domain}`;
   const expected = serving.filter(({ service }) => service === example.service).map(({ address }) => address);

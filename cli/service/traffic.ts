@@ -1,0 +1,145 @@
+// `service traffic`: the requests, errors and latency of each instance, summed over all proxies. They
+// report only while this runs.
+
+import { formatDuration } from '../../common/config/units.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import { reportedKey } from '../../registry/model/proxy-reports.ts';
+import { proxyingHosts } from '../../registry/usage/cluster-usage.ts';
+import { TrafficLook } from '../../registry/usage/traffic-look.ts';
+import type { Traffic, TrafficRow } from '../../registry/usage/traffic-sum.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import { timeText } from '../format/wall-time.ts';
+import type { Session } from '../session.ts';
+import { defineVerb } from '../verb.ts';
+import { readAllLayouts } from './all-layouts.ts';
+import { serviceNameOf } from './arguments.ts';
+import { similarServices } from './known-names.ts';
+import { printService } from './output.ts';
+import { readUsage } from './usage-read.ts';
+
+/** For the look to reach the proxies, and their reports to come back. */
+const delayMs = 500;
+const pollMs = 100;
+
+export const serviceTraffic = defineVerb({
+  name: 'service traffic',
+  usage: 'NAME [flags]',
+  summary: 'shows requests a second, errors and latency for each instance of a service, as all proxies see them',
+  details: 'Prints the last ten seconds again and again, until it is interrupted. Only proxied traffic is seen.',
+  options: {
+    duration: {
+      kind: 'duration',
+      default: '0s',
+      minMs: 0,
+      maxMs: 86_400_000,
+      section: 'Flags',
+      help: 'print one table for this time, and end',
+    },
+  },
+  async run({ args, values, session }) {
+    const service = serviceNameOf(args, 'service traffic');
+    const { client, clock, random } = session;
+    const label = labelOfService(service);
+    const hosts = proxyingHosts(await readUsage(session)).get(label)?.size ?? 0;
+    let instances = await instancesOf(session, service);
+    if (instances.length === 0 && hosts === 0) {
+      throw new ExitError(
+        exitCodes.error,
+        `service "${service}" has no instance${await similarServices(session, service)}`,
+      );
+    }
+    const look = new TrafficLook({ service: client, clock, random, label, hosts });
+    const beganMs = clock.monotonicMs();
+    let isInterrupted = false;
+    session.onInterrupt(() => {
+      isInterrupted = true;
+    });
+    const wait = async (ms: number): Promise<void> => {
+      const untilMs = clock.monotonicMs() + ms;
+      while (!isInterrupted && !look.problem?.isDenied && clock.monotonicMs() < untilMs) {
+        await new Promise<void>((resolve) => clock.after(pollMs, resolve));
+      }
+    };
+    try {
+      const isOnce = values.duration > 0;
+      await wait(Math.max(values.duration, look.periodMs) + delayMs);
+      while (isOnce || !isInterrupted) {
+        const { problem } = look;
+        if (problem !== undefined && (isOnce || problem.isDenied)) throw new ExitError(exitCodes.error, problem.text);
+        const spanMs = Math.min(clock.monotonicMs() - beganMs, isOnce ? Infinity : look.recentMs);
+        if (problem !== undefined) session.out.complain(`Warning: ${problem.text}`);
+        else print(session, { service, spanMs, instances, traffic: isOnce ? look.whole : look.recent });
+        if (isOnce) break;
+        await wait(look.periodMs);
+        // While the cluster is away, the look says so.
+        instances = await instancesOf(session, service).catch(() => instances);
+      }
+    } finally {
+      await look.close();
+    }
+    return 0;
+  },
+});
+
+async function instancesOf(session: Session, service: string): Promise<readonly Instance[]> {
+  const { instances } = await readAllLayouts(session, service);
+  if (instances.length > 0) return instances.map(({ instance }) => instance);
+  // As in DNS, the spelling of a name does not matter.
+  const all = (await readAllLayouts(session)).instances.map(({ instance }) => instance);
+  return all.filter((instance) => labelOfService(instance.service) === labelOfService(service));
+}
+
+interface Table {
+  readonly service: string;
+  readonly spanMs: number;
+  readonly instances: readonly Instance[];
+  readonly traffic: Traffic;
+}
+
+function print(session: Session, { instances, service, spanMs, traffic }: Table): void {
+  const { clock, out, printer } = session;
+  const rows = rowsOf(instances, traffic);
+  const seconds = Math.max(1, Math.floor(spanMs / 1000));
+  const source = traffic.hosts === 1 ? '1 host' : `${traffic.hosts} hosts`;
+  const summary = traffic.hosts === 0 ? 'no proxy reports traffic' : `summed over ${source}`;
+  if (printer.format !== 'json')
+    out.write(`${timeText(clock.wallMs())}, last ${formatDuration(seconds * 1000)}, ${summary}\n`);
+  printService(session, {
+    header: ['INSTANCE', 'NODE', 'TAGS', 'STATUS', 'REQ/S', 'ERRORS', 'P50', 'P99', 'HOSTS'],
+    rows: rows.map((row) => [
+      row.id,
+      (row.node || '-') + (row.datacenter === undefined ? '' : ` (${row.datacenter})`),
+      row.tags.join(',') || '-',
+      row.status ?? '-',
+      row.perSecond.toFixed(row.perSecond < 100 ? 1 : 0),
+      row.requests === 0 ? '-' : `${((100 * row.failed) / row.requests).toFixed(1)} %`,
+      latencyText(row.p50Ms),
+      latencyText(row.p99Ms),
+      String(row.hosts),
+    ]),
+    json: { service, atMs: clock.wallMs(), spanMs: seconds * 1000, hosts: traffic.hosts, instances: rows },
+  });
+  if (printer.format !== 'json') out.write('\n');
+}
+
+type Row = TrafficRow & Pick<Instance, 'tags'> & { readonly status?: Instance['status'] };
+
+/** The registered instances, also those without traffic, and then those that are only in the reports. */
+function rowsOf(instances: readonly Instance[], traffic: Traffic): Row[] {
+  const rows = new Map<string, Row>();
+  for (const { id, node, service, slot, status, tags } of instances) {
+    const row = { service, slot, id, node, tags, status, requests: 0, failed: 0, perSecond: 0, hosts: 0 };
+    rows.set(reportedKey(row), row);
+  }
+  for (const row of traffic.instances) {
+    const known = rows.get(reportedKey(row));
+    rows.set(reportedKey(row), { tags: [], ...known, ...row });
+  }
+  return [...rows.values()];
+}
+
+function latencyText(ms: number | undefined): string {
+  if (ms === undefined) return '-';
+  return ms < 1000 ? `${Number(ms.toPrecision(2))}ms` : `${Number((ms / 1000).toPrecision(2))}s`;
+}
