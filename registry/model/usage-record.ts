@@ -10,7 +10,7 @@ export const usageRenewalMs = 6 * hourMs;
 export const inUseMs = 20 * 60_000;
 /** Older uses are forgotten, and so are the records of hosts that have gone. It covers monthly jobs. */
 export const usageAgeMaxMs = 35 * 24 * hourMs;
-export const usesMax = 1_000;
+export const usesMax = 2_000;
 export const missingMax = 64;
 export const scannersMax = 16;
 const fallbacksMax = 32;

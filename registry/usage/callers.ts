@@ -1,10 +1,10 @@
 // What the reports of hosts say: who uses a service, which names are missing, and which services
 // nobody asks for. Whether a name exists is decided here, by the registry of now. Pure.
 
-import { nearestNames } from '../../common/config/nearest.ts';
+import { editDistance, nearestNames } from '../../common/config/nearest.ts';
 import { labelOfService, namesBelow } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
-import { coveredUntilMs, type Identity, type Use, usageAgeMaxMs, type Way } from '../model/usage-record.ts';
+import { coveredUntilMs, type Identity, inUseMs, type Use, usageAgeMaxMs, type Way } from '../model/usage-record.ts';
 import type { ClusterUsage, HostUsage } from './cluster-usage.ts';
 
 /** When something was last asked for. */
@@ -197,7 +197,9 @@ export class UsageIndex {
       knownSinceMs: Number.isFinite(knownSinceMs) ? knownSinceMs : undefined,
       reportingHosts: hostsWith(({ isCurrent }) => isCurrent).length,
       notReporting: hostsWith(
-        ({ overflowMs = 0 }) => overflowMs >= fromMs,
+        // An overflow that goes on is no reason to write the record again.
+        ({ isCurrent, overflowMs = 0, writtenMs }) =>
+          overflowMs >= fromMs || (isCurrent && overflowMs >= writtenMs - inUseMs),
         ({ unreported }) => unreported,
       ),
       reportingLater: hostsWith((record) => record.isCurrent && record.sinceMs > fromMs + startSlackMs),
@@ -239,12 +241,19 @@ export class UsageIndex {
   #nearest({ service, tag }: Pick<MissingName, 'service' | 'tag'>): string | undefined {
     const known = this.#services.get(service);
     if (known === undefined) {
-      const [label] = nearestNames(service, this.#services.keys(), 1);
+      const label = closeName(service, this.#services.keys());
       return label && this.#services.get(label)!.name;
     }
-    const [nearest] = nearestNames(tag ?? '', known.tags, 1);
+    const nearest = closeName(tag ?? '', known.tags);
     return nearest && `${nearest}.${known.name}`;
   }
+}
+
+/** Nobody has typed these names just now, so `web` must not be offered for `db`. */
+function closeName(name: string, names: Iterable<string>): string | undefined {
+  return nearestNames(name, names, 3).find(
+    (near) => near.includes(name) || name.includes(near) || editDistance(name, near) <= Math.ceil(name.length / 3),
+  );
 }
 
 function sightingOf(use: Use, record: HostUsage, remote: string | undefined, nowMs: number): Sighting {

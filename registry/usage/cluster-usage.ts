@@ -10,7 +10,7 @@ import { isSyncNode } from '../model/sync-records.ts';
 import { callersPrefix, type Reporter, reporterKey, reporterOf } from '../model/usage-keys.ts';
 import { coveredUntilMs, parseUsageRecord, type UsageRecord } from '../model/usage-record.ts';
 
-/** A record may have 100 kB. */
+/** Most records have 1 kB, but one may have hundreds. */
 const pageKeys = 200;
 
 export interface HostUsage extends UsageRecord, Reporter {

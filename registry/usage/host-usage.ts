@@ -13,7 +13,7 @@ import {
 import { ApiPrograms, type Program } from './api-programs.ts';
 import { type Asked, type Demands, demandsOf } from './demands.ts';
 import { UseMark } from './use-mark.ts';
-import { type Tally, UseTable, usesOf } from './use-table.ts';
+import { type Tally, type UseFlag, UseTable, usesOf } from './use-table.ts';
 
 /** Each sweep leaves this share of a table free for what is new. */
 const freeShare = 0.25;
@@ -31,11 +31,12 @@ export interface HostUsageOptions {
 export class HostUsage {
   containers: ReadonlyMap<string, Identity> = new Map();
   readonly #options: HostUsageOptions;
-  readonly #uses = new UseTable(usesMax / (1 - freeShare));
+  readonly #uses = new UseTable(usesMax);
   readonly #missing = new UseTable(missingMax);
   readonly #scanners = new UseTable(2 * scannersMax);
   readonly #programs = new ApiPrograms();
-  #hasOverflow = false;
+  /** Stands for all uses that have found no room since the last sweep. */
+  #overflow: UseFlag = { isSeen: false, isOngoing: true };
   #overflowMs = 0;
 
   constructor(options: HostUsageOptions) {
@@ -85,18 +86,22 @@ export class HostUsage {
   /** Notes the time of what was asked for since the last call. */
   sweep(nowMs: number): Counted {
     const idle = this.#programs.sweep(nowMs);
-    for (const { demand, lastMs } of idle.uses) if (!this.#uses.addPast(demand, lastMs)) this.#hasOverflow = true;
+    const lost = idle.uses.filter(({ demand, lastMs }) => !this.#uses.addPast(demand, lastMs));
     for (const { demand, lastMs } of idle.listings) this.#scanners.addPast(demand, lastMs);
     // A flood has filled it, so nearly all new names are random.
     if (this.#missing.isFull) this.#missing.remove(({ lastMs }) => lastMs === 0);
     for (const table of [this.#uses, this.#missing, this.#scanners]) table.sweep(nowMs);
     this.#missing.remove(({ lastMs }) => nowMs - lastMs > missingAgeMaxMs);
-    this.#missing.trim(missingMax * (1 - freeShare), (a, b) => rankOf(b) - rankOf(a) || recentFirst(a, b));
-    this.#scanners.trim(scannersMax, recentFirst);
+    // A name that a program keeps asking for is not random, so it goes last.
+    this.#missing.trim(missingMax * (1 - freeShare), ({ isOngoing, isRepeated }) => !(isOngoing && isRepeated));
+    this.#missing.trim(missingMax * (1 - freeShare), () => true);
+    this.#scanners.trim(scannersMax, () => true);
+    lost.push(...this.#uses.trim(usesMax * (1 - freeShare), ({ isOngoing }) => !isOngoing));
     const uses = usesOf([...this.#uses.tallies(), ...this.#programs.uses()]);
-    this.#uses.trim(usesMax, recentFirst);
-    this.#overflowMs = Math.max(this.#overflowMs, this.#hasOverflow ? nowMs : (uses[usesMax]?.lastMs ?? 0));
-    this.#hasOverflow = false;
+    const lostMs = [...lost, ...uses.slice(usesMax)].reduce((last, { lastMs }) => Math.max(last, lastMs), 0);
+    this.#overflowMs = Math.max(this.#overflowMs, this.#overflow.isSeen ? nowMs : lostMs);
+    this.#overflow.isOngoing = false;
+    this.#overflow = { isSeen: false, isOngoing: true };
     return {
       overflowMs: this.#overflowMs || undefined,
       uses: uses.slice(0, usesMax),
@@ -105,10 +110,8 @@ export class HostUsage {
     };
   }
 
-  #note(demand: Demand): Tally | undefined {
-    const tally = this.#uses.note(demand);
-    if (tally === undefined) this.#hasOverflow = true;
-    return this.#tell(tally);
+  #note(demand: Demand): UseFlag {
+    return this.#tell(this.#uses.note(demand)) ?? Object.assign(this.#overflow, { isSeen: true });
   }
 
   #noteMissing(demand: Demand): Tally | undefined {
@@ -124,13 +127,4 @@ export class HostUsage {
 /** A token or a route says more than an address. */
 function from(container: Identity | undefined, demand: Demand): Demand {
   return container === undefined || demand.caller !== undefined ? demand : { ...demand, caller: container };
-}
-
-/** A name that a program keeps asking for is not random. */
-function rankOf({ isOngoing, isRepeated }: Tally): number {
-  return Number(isRepeated && isOngoing);
-}
-
-function recentFirst(a: Tally, b: Tally): number {
-  return b.lastMs - a.lastMs;
 }

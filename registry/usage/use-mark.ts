@@ -1,7 +1,7 @@
 // What a cached answer keeps, so that sending it again counts as a use and costs next to nothing.
 
 import type { Identity } from '../model/usage-record.ts';
-import type { Tally } from './use-table.ts';
+import type { UseFlag } from './use-table.ts';
 
 export interface MarkSource {
   /** The services of the containers on this host, by their addresses. */
@@ -12,13 +12,13 @@ const mappedPrefix = '::ffff:';
 
 export class UseMark {
   readonly #source: MarkSource;
-  readonly #note: (container: Identity | undefined) => Tally | undefined;
-  #tally: Tally | undefined;
+  readonly #note: (container: Identity | undefined) => UseFlag | undefined;
+  #flag: UseFlag | undefined;
   /** By the service of the container. */
-  #ofContainers: Map<string, Tally | undefined> | undefined;
+  #ofContainers: Map<string, UseFlag | undefined> | undefined;
 
   /** `note` puts the use into its table. It is called again only when the use was idle. */
-  constructor(source: MarkSource, note: (container: Identity | undefined) => Tally | undefined) {
+  constructor(source: MarkSource, note: (container: Identity | undefined) => UseFlag | undefined) {
     this.#source = source;
     this.#note = note;
   }
@@ -27,11 +27,11 @@ export class UseMark {
   set(address: string | undefined): void {
     const { containers } = this.#source;
     const container = containers.size === 0 || address === undefined ? undefined : containers.get(plain(address));
-    const tally = container === undefined ? this.#tally : this.#ofContainers?.get(container.service);
-    if (tally?.isOngoing) {
-      tally.isSeen = true;
+    const flag = container === undefined ? this.#flag : this.#ofContainers?.get(container.service);
+    if (flag?.isOngoing) {
+      flag.isSeen = true;
     } else if (container === undefined) {
-      this.#tally = this.#note(undefined);
+      this.#flag = this.#note(undefined);
     } else {
       this.#ofContainers ??= new Map();
       this.#ofContainers.set(container.service, this.#note(container));

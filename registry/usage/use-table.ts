@@ -6,12 +6,17 @@ import { type Demand, demandKey, type Use, usageAgeMaxMs } from '../model/usage-
 /** Longer than a blocking query waits, and than a DNS thread keeps an answer without asking. */
 export const idleMs = 12 * 60_000;
 
-export interface Tally {
-  readonly demand: Demand;
+/** What a request needs of a tally. */
+export interface UseFlag {
   /** Asked for since the last sweep. Setting it is all that an ongoing use needs. */
   isSeen: boolean;
   /** False once it is idle, or has left its table. */
   isOngoing: boolean;
+}
+
+export interface Tally extends UseFlag {
+  readonly demand: Demand;
+  readonly key: string;
   /** 0 until the first sweep. */
   lastMs: number;
   /** More than one sweep has found it asked for. */
@@ -71,28 +76,28 @@ export class UseTable {
     return removed;
   }
 
-  /** Removes all but the first `size` in this order, and returns them. */
-  trim(size: number, order: (a: Tally, b: Tally) => number): Tally[] {
+  /** Shrinks it towards `size` by removing the oldest tallies that may go, and returns them. */
+  trim(size: number, mayGo: (tally: Tally) => boolean): Tally[] {
     if (this.size <= size) return [];
-    const rest = new Set([...this.#tallies.values()].sort(order).slice(size));
-    return this.remove((tally) => rest.has(tally));
+    const oldest = [...this.#tallies.values()].filter(mayGo).sort((a, b) => a.lastMs - b.lastMs);
+    const removed = new Set(oldest.slice(0, this.size - size));
+    return this.remove((tally) => removed.has(tally));
   }
 
   #tallyOf({ caller, datacenter, fallbacks, how, name, tag }: Demand): Tally | undefined {
     const demand = { name, how, tag, datacenter, fallbacks, caller };
     const key = demandKey(demand);
     if (!this.#tallies.has(key) && !this.isFull) {
-      this.#tallies.set(key, { demand, isSeen: false, isOngoing: false, lastMs: 0, isRepeated: false });
+      this.#tallies.set(key, { demand, key, isSeen: false, isOngoing: false, lastMs: 0, isRepeated: false });
     }
     return this.#tallies.get(key);
   }
 }
 
-/** One use for each demand, the most recent first. */
+/** One use for each demand. The ongoing ones come first, in an order that does not change; then the most recent. */
 export function usesOf(tallies: Iterable<Tally>): Use[] {
   const uses = new Map<string, Use>();
-  for (const { demand, isOngoing, lastMs } of tallies) {
-    const key = demandKey(demand);
+  for (const { demand, isOngoing, key, lastMs } of tallies) {
     const known = uses.get(key);
     uses.set(key, {
       ...demand,
@@ -100,5 +105,6 @@ export function usesOf(tallies: Iterable<Tally>): Use[] {
       isOngoing: isOngoing || known?.isOngoing,
     });
   }
-  return [...uses.values()].sort((a, b) => b.lastMs - a.lastMs);
+  const rank = ({ isOngoing, lastMs }: Use): number => (isOngoing ? Number.MAX_SAFE_INTEGER : lastMs);
+  return [...uses.values()].sort((a, b) => rank(b) - rank(a));
 }

@@ -1,13 +1,13 @@
 // Programs that people point at a Consul agent follow the services of ours: Prometheus, Traefik,
 // consul-template and fabio. Each is started as its users start it.
 
-import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { type ConsulAgent, startConsulAgent } from '../harness/consul-agent.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePort, freePorts } from '../harness/free-ports.ts';
+import { withConsulPrometheus } from '../harness/prometheus.ts';
 import { type Running, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
 import { missingTools, testUnless } from '../harness/tools.ts';
 
@@ -58,15 +58,7 @@ async function expectToFollow(agent: ConsulAgent, { output }: Running, followed:
   await follows('127.0.0.1:8001');
 }
 
-/** Debian's Prometheus is built without the discovery through Consul. */
-function prometheusProblem(): string | undefined {
-  const missing = missingTools('prometheus');
-  if (missing !== undefined) return missing;
-  const path = spawnSync('sh', ['-c', 'command -v prometheus'], { encoding: 'utf8' }).stdout.trim();
-  return readFileSync(path).includes('discovery/consul') ? undefined : 'this prometheus has no consul_sd_configs';
-}
-
-testUnless(prometheusProblem())('Prometheus finds its targets through consul_sd_configs', async (t) => {
+withConsulPrometheus('Prometheus finds its targets through consul_sd_configs', async (t) => {
   const agent = await startConsulAgent(t);
   const port = await freePort();
   const config = file(

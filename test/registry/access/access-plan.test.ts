@@ -32,6 +32,9 @@ test('an agent gets its node record, and its own instances of each service', (t)
     `grant permission ${role} 2 write /rollcall/registry/drained/web/host-a~*`,
     `grant permission ${role} 2 write /rollcall/acl-use/denied/host-a~*`,
     `grant permission ${role} 2 write /rollcall/acl-use/tokens/*`,
+    `grant permission ${role} 2 write /rollcall/usage/callers/host-a~*`,
+    `grant permission ${role} 2 write /rollcall/usage/traffic/host-a~*`,
+    `grant permission ${role} 2 write /rollcall/usage/looks/*`,
     `add user ${role}`,
     `grant role ${role} ${role}`,
   ]);

@@ -7,6 +7,7 @@ import {
   journalEntry,
   journalEvents,
   journalKinds,
+  namesInstance,
 } from '../../../registry/model/journal-entry.ts';
 import fc from '../../harness/fast-check.ts';
 
@@ -30,7 +31,7 @@ test('every entry survives storing', (t) => {
   fc.assert(
     fc.property(fc.array(entry, { maxLength: 5 }), fc.nat(), (fields, through) => {
       const entries: JournalEntry[] = fields.map((each) =>
-        journalEntry({ ...each, slot: each.kind === 'instance' ? `slot of ${each.name}` : '' }),
+        journalEntry({ ...each, slot: namesInstance(each.kind) ? `slot of ${each.name}` : '' }),
       );
       t.deepEqual(parseBatch(Buffer.from(formatBatch({ through, entries }))), { through, entries });
     }),

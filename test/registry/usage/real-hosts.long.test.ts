@@ -1,0 +1,165 @@
+// Callers, errors and traffic with real processes: on etcd with least rights, under ACLs, with containers,
+// and beside a real Prometheus.
+
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer, get, type RequestListener } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import test, { type ExecutionContext } from 'ava';
+import { startFakeEngine } from '../../agent/docker/fake-engine.ts';
+import { Etcd } from '../../harness/etcd.ts';
+import { eventually } from '../../harness/eventually.ts';
+import { freePort } from '../../harness/free-ports.ts';
+import { withConsulPrometheus } from '../../harness/prometheus.ts';
+import { memoryDirectory, spawnProgram } from '../../harness/rollcall.ts';
+import { withEtcd } from '../../harness/tools.ts';
+import { holderRows, modeRow, putRows, tokenRow } from '../acl/records.ts';
+import { commands, startCore, startHost, startWeb } from '../sites/real-sites.ts';
+
+async function serve(t: ExecutionContext, listener: RequestListener): Promise<number> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  t.teardown(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  return (server.address() as AddressInfo).port;
+}
+
+type Commands = ReturnType<typeof commands>;
+
+const outputWith = (cli: Commands, line: string, pattern: RegExp) =>
+  eventually(`${line} to show ${pattern}`, async () => {
+    const { stdout } = await cli.run(line);
+    return pattern.test(stdout) ? stdout : undefined;
+  });
+
+withEtcd('a broken canary is found on etcd, by hosts with least rights', async (t) => {
+  const { endpoint } = await Etcd.launch(t);
+  const directory = join(memoryDirectory(t), 'users');
+  const open = commands(t, endpoint);
+  await open.ok(`auth setup --dir ${directory}`);
+  for (const node of ['a', 'b']) await open.ok(`auth setup --dir ${directory} --agent ${node} --services web`);
+  await open.ok(`auth setup --dir ${directory} --keeper a`);
+  await open.ok('auth enable');
+  const user = (name: string) => [`--user=${name}`, `--password-file=${join(directory, name)}`];
+  const [reader, ofB] = [
+    commands(t, endpoint, ...user('rollcall-reader')),
+    commands(t, endpoint, ...user('rollcall-agent-b')),
+  ];
+  const delivered: unknown[] = [];
+  const hook = await serve(t, async (request, response) => {
+    delivered.push(...((await json(request)) as { entries: unknown[] }).entries);
+    response.end();
+  });
+  const hooks = [`--webhook=http://127.0.0.1:${hook}/`, '--webhook-on=errors'];
+  const a = await startHost(t, endpoint, '--node=a', ...hooks, ...user('rollcall-agent-a'));
+  const b = await startHost(t, endpoint, '--node=b', ...user('rollcall-agent-b'));
+  let count = 0;
+  const canary = await serve(t, (_, response) => response.writeHead(count++ % 3 === 0 ? 500 : 200).end());
+  await a.api('/v1/agent/service/register', { Name: 'web', ID: 'web-1', Port: await startWeb(t, 'ok') });
+  await b.api('/v1/agent/service/register', { Name: 'web', ID: 'web-2', Port: canary, Tags: ['canary'] });
+  const load = setInterval(() => [a, b].map((host) => host.through('web.service').catch(() => {})), 25);
+  t.teardown(() => clearInterval(load));
+
+  const seen = /passing, but 2 of 2 hosts see errors: \d+ % 5xx/;
+  t.regex(await outputWith(reader, 'explain web', seen), /web-2 at [^\n]+\n[^\n]+\n {2}passing, but/);
+  t.regex(await reader.ok('explain'), /\nweb +errors +2\/2 +web-2 on b: passing, but/);
+  t.regex((await reader.run('doctor')).stdout, /\nwarning {2}traffic: web\/web-2 on b is passing, but/);
+  await outputWith(reader, 'service history web', /errors +web\/web-2 +b +- +\d of 2 hosts see/);
+  await eventually('the webhook', () => delivered.length > 0);
+  t.like(delivered, [{ event: 'errors', kind: 'traffic', service: 'web', name: 'web-2' }]);
+  t.regex(await reader.ok('service callers web'), /\na +web +- +proxy +any +dc1 .+\nb +web +- +proxy/);
+
+  const traffic = await eventually('traffic of both hosts', async () => {
+    const table = JSON.parse(await ofB.ok('service traffic web --duration 3s -w json'));
+    return table.hosts === 2 && table.instances[1].failed > 0 ? table : undefined;
+  });
+  t.like(traffic.instances, [
+    { id: 'web-1', failed: 0, hosts: 2 },
+    { id: 'web-2', tags: ['canary'] },
+  ]);
+  t.true(traffic.instances[0].perSecond > 0 && traffic.instances[0].p99Ms >= traffic.instances[0].p50Ms);
+  await reader.refused('service traffic web', /permission denied.*write \/rollcall\/usage\/looks\//);
+  for (const key of ['callers/a~host', 'traffic/a~host']) await ofB.refused(`put /rollcall/usage/${key} x`, /denied/);
+});
+
+test('tokens, routes and containers name a caller, and ACLs filter what the API shows', async (t) => {
+  const core = await startCore(t);
+  const cli = commands(t, core);
+  const engine = await startFakeEngine(t);
+  engine.set({ name: 'cart', ports: { '80/tcp': '0.0.0.0:8080' }, env: ['SERVICE_NAME=cart'], address: '127.0.0.9' });
+  const identity = { serviceIdentities: [{ name: 'billing', datacenters: [] }] };
+  const narrow = holderRows('narrow', 'read service db', 'read service billing', 'read node *');
+  const rights = [...narrow, ...holderRows('nodeless', 'read service *'), tokenRow('billing', identity)];
+  await putRows(core, [...rights, modeRow('enforce')]);
+  await cli.ok(`put /rollcall/services/db/db-1 127.0.0.1:${await startWeb(t, 'ok')}`);
+  const route = await freePort();
+  const flags = [`--docker=unix://${engine.path}`, `--proxy-route=${route}=db?caller=reports`];
+  const host = await startHost(t, core, '--node=a', ...flags);
+  const read = (path: string, token: string) => fetch(host.url + path, { headers: { 'X-Consul-Token': token } });
+
+  await read('/v1/health/service/db', 'billing');
+  const socket = connect(route, '127.0.0.1');
+  t.teardown(() => socket.destroy());
+  const [response] = await once(get(`${host.url}/v1/catalog/service/db`, { localAddress: '127.0.0.9' }), 'response');
+  response.resume();
+  await outputWith(
+    cli,
+    'service callers db',
+    /cart +billing \(token\) +api.+cart \(container\) +api.+reports \(route\) +proxy/s,
+  );
+
+  const shown = await (await read('/v1/rollcall/callers/db', 'narrow')).json();
+  t.deepEqual(
+    (shown as { caller?: { service: string }; hostServices: string[] }[]).map((row) => [
+      row.caller?.service,
+      row.hostServices,
+    ]),
+    [
+      ['billing', []],
+      [undefined, []],
+      [undefined, []],
+    ],
+  );
+  t.deepEqual(await (await read('/v1/rollcall/callers/db', 'nodeless')).json(), []);
+  t.is((await read('/v1/rollcall/callers/cart', 'narrow')).status, 403);
+});
+
+withConsulPrometheus('Prometheus makes no service used, and the commands say what they know', async (t) => {
+  const core = await startCore(t);
+  const cli = commands(t, core);
+  t.regex(await cli.ok('service callers --unused 7d'), /No host has reported yet/);
+  const port = await startWeb(t, '');
+  for (const name of ['web', 'db', 'old']) await cli.ok(`put /rollcall/services/${name}/one 127.0.0.1:${port}`);
+  const host = await startHost(t, core, '--node=a');
+  await startHost(t, core, '--node=quiet', '--report-usage=false');
+  const directory = memoryDirectory(t);
+  const scrape = { job_name: 'all', consul_sd_configs: [{ server: new URL(host.url).host }] };
+  writeFileSync(join(directory, 'config.yml'), JSON.stringify({ scrape_configs: [scrape] }));
+  const address = `127.0.0.1:${await freePort()}`;
+  const flags = [`--config.file=${directory}/config.yml`, `--storage.tsdb.path=${directory}`];
+  spawnProgram(t, ['prometheus', ...flags, `--web.listen-address=${address}`]);
+  await eventually('three targets', async () => {
+    const metrics = await fetch(`http://${address}/metrics`).then(
+      (response) => response.text(),
+      () => '',
+    );
+    return /^prometheus_sd_discovered_targets\{config="all".*\} 3$/m.test(metrics);
+  });
+  await host.api('/v1/health/service/web?passing');
+  await host.ports('db.service');
+  await host.ports('wbe.service');
+  await host.api(`/v1/health/service/web?tag=${encodeURIComponent('\x1b[2J')}`);
+
+  const missing = await outputWith(cli, 'service callers --missing', /\[2j/);
+  t.regex(missing, /\nwbe +web +dns +a /);
+  t.false(missing.includes('\x1b'));
+  const unused = await cli.ok('service callers --unused 7d');
+  t.regex(unused, /^SERVICE +INSTANCES +LAST\nold +1 +no use is known\n\n1 host reports.+less than the time/);
+  t.regex(unused, /do not report, or not everything: quiet\.\n.+whole registry.+ on a\.\n/);
+  t.like(JSON.parse(await cli.ok('service callers old -w json')), { callers: [], notReporting: ['quiet'] });
+  await cli.refused('service callers odl', /does not exist.*did you mean old/);
+  await cli.refused('service callers web --missing', /needs one of these/);
+  await cli.refused('service callers --unused soon', /is not a time/);
+  await cli.refused('service traffic odl', /has no instance; did you mean old/);
+});
