@@ -1,7 +1,7 @@
 // The alerts and the Grafana dashboard: their rules do what they say, and every metric that they
 // use exists.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { registerAgentMetrics, registerProbeMetrics } from '../../agent/agent-metrics.ts';
@@ -11,16 +11,18 @@ import { registerDnsMetrics } from '../../dns/dns-metrics.ts';
 import { createStats } from '../../dns/stats.ts';
 import { createHttpMetrics } from '../../proxy/http/http-metrics.ts';
 import { createProxyMetrics } from '../../proxy/proxy-metrics.ts';
+import { registerInstanceMetrics } from '../../proxy/routes/instance-metrics.ts';
 import { registerServiceMetrics } from '../../proxy/routes/status-report.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { registerRegistryMetrics } from '../../registry/resolve/registry-metrics.ts';
 import { registerSiteMetrics } from '../../registry/resolve/site-metrics.ts';
 import { ServerMetrics } from '../../server/metrics/server-metrics.ts';
 import { registerSyncMetrics } from '../../sync/sync-metrics.ts';
-import { execute } from '../harness/rollcall.ts';
+import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
 const deploy = join(import.meta.dirname, '../../../deploy');
+const dashboards = readdirSync(join(deploy, 'grafana')).map((file) => `grafana/${file}`);
 
 withTools('promtool')('the alerts fire when they should, and not otherwise', async (t) => {
   const { code, stdout, stderr } = await execute('promtool', [
@@ -36,6 +38,7 @@ function metricNames(): ReadonlySet<string> {
   const { registry } = createProxyMetrics(() => []);
   createHttpMetrics(registry);
   registerServiceMetrics(registry, { services: () => [] } as unknown as Parameters<typeof registerServiceMetrics>[1]);
+  registerInstanceMetrics(registry, () => []);
   const dns = new MetricsRegistry();
   registerDnsMetrics(dns, createStats, () => 'live');
   registerRegistryMetrics(dns, { catalog: new Catalog([]), lostForMs: 0 });
@@ -55,14 +58,25 @@ function metricNames(): ReadonlySet<string> {
 
 test('every metric in the alerts and the dashboard exists', (t) => {
   const known = metricNames();
-  for (const file of ['prometheus/rollcall.rules.yml', 'grafana/rollcall.json']) {
+  for (const file of ['prometheus/rollcall.rules.yml', ...dashboards]) {
     const used = new Set(readFileSync(join(deploy, file), 'utf8').match(/\brollcall_[a-z_]+\b/g));
-    t.true(used.size > 5, file);
+    t.true(used.size > 4, file);
     t.deepEqual(
-      [...used].filter((name) => !known.has(name)),
+      [...used].filter((name) => !known.has(name.replace(/_bucket$/, ''))),
       [],
       file,
     );
   }
-  t.true(readdirSync(join(deploy, 'grafana')).length > 0);
+  t.true(dashboards.length > 0);
+});
+
+withTools('promtool')('Prometheus can read every query of the dashboards', async (t) => {
+  const panels = dashboards.flatMap((file) => JSON.parse(readFileSync(join(deploy, file), 'utf8')).panels);
+  const rules = panels
+    .flatMap(({ targets = [] }) => targets)
+    .map(({ expr }, index) => ({ record: `query${index}`, expr: expr.replaceAll('$__rate_interval', '1m') }));
+  const file = join(temporaryDirectory(t), 'rules.json');
+  writeFileSync(file, JSON.stringify({ groups: [{ name: 'dashboards', rules }] }));
+  const { code, stdout, stderr } = await execute('promtool', ['check', 'rules', file]);
+  t.is(code, 0, stdout + stderr);
 });
