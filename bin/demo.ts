@@ -1,14 +1,17 @@
 // `npm run demo`: a tour with real processes. Starts everything on its own ports, registers two
-// HTTP servers (one with a file, one with `rollcall run`), looks them up in DNS, kills one, fails
-// over to a second datacenter, and prints what happens and how long it takes. Cleans up afterwards.
+// HTTP servers (one with a file, one with `rollcall run`), looks them up in DNS, finds a broken
+// canary, kills a server, and fails over to a second datacenter. It prints what happens and how long
+// that takes, and cleans up afterwards.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { get } from 'node:http';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { printableText } from '../common/printable-text.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 
@@ -19,10 +22,13 @@ const name = '_web._tcp.service.rollcall.internal';
 /** A real HTTP server in one line, so that the tour needs only Node. */
 const serverCode = `require('node:http').createServer((q, a) => a.end('hello from ' + process.env.PORT + '\\n')).listen(process.env.PORT, '127.0.0.1')`;
 
+/** It passes its check, and fails every second request of its clients. */
+const canaryCode = `let n = 0; require('node:http').createServer((q, a) => a.writeHead(q.url !== '/healthz' && n++ % 2 ? 500 : 200).end()).listen(process.env.PORT, '127.0.0.1')`;
+
 const children: ChildProcess[] = [];
 
-function say(text = ''): void {
-  console.log(printableText(text));
+function say(line = ''): void {
+  console.log(printableText(line));
 }
 
 function start(command: string, args: readonly string[], env: Record<string, string> = {}): ChildProcess {
@@ -34,7 +40,7 @@ function start(command: string, args: readonly string[], env: Record<string, str
 
 /** Starts `rollcall dev` and waits for the ready line of each of its four roles. */
 async function startDev(directory: string, config: string, ports: readonly number[]): Promise<void> {
-  const [client, peer, http, dns, proxy] = ports;
+  const [client, peer, http, dns, proxy, services] = ports;
   const child = start(process.execPath, [
     rollcall,
     'dev',
@@ -45,6 +51,7 @@ async function startDev(directory: string, config: string, ports: readonly numbe
     `--http-port=${http}`,
     `--dns-port=${dns}`,
     `--proxy-port=${proxy}`,
+    `--services-port=${services}`,
   ]);
   let ready = 0;
   createInterface({ input: child.stdout! }).on('line', (line) => {
@@ -85,14 +92,45 @@ async function command(args: readonly string[]): Promise<void> {
   await new Promise((resolve) => child.once('close', resolve));
 }
 
+async function output(args: readonly string[]): Promise<string> {
+  return text(start(process.execPath, [rollcall, ...args]).stdout!);
+}
+
+async function findCanary(
+  config: string,
+  endpoint: string,
+  ports: Readonly<Record<'canary' | 'services', number>>,
+): Promise<void> {
+  const file = join(config, 'canary.yaml');
+  const check = `checks:\n  - http: http://127.0.0.1:${ports.canary}/healthz\n    interval: 1s\n`;
+  start(process.execPath, ['-e', canaryCode], { PORT: String(ports.canary) });
+  writeFileSync(
+    file,
+    `service: web\nid: web-canary\ntags: [canary]\naddress: 127.0.0.1\nport: ${ports.canary}\n${check}`,
+  );
+  const request = { host: '127.0.0.1', port: ports.services, headers: { host: 'web.service.rollcall.internal' } };
+  const load = setInterval(() => get(request, (response) => response.resume()).on('error', () => {}), 20);
+  try {
+    const explain = ['explain', `--endpoints=${endpoint}`];
+    const foundMs = await until('the canary is found', async () => (await output(explain)).includes('errors'));
+    say(`  its check passes, but the proxy has reported it after ${(foundMs / 1000).toFixed(1)} s`);
+    await command(explain);
+    await command(['service', 'traffic', 'web', '--duration=4s', `--endpoints=${endpoint}`]);
+    await command(['service', 'callers', 'web', `--endpoints=${endpoint}`]);
+  } finally {
+    clearInterval(load);
+  }
+  rmSync(file);
+}
+
 async function tour(directory: string): Promise<void> {
-  const [client, peer, http, dns, proxy, one, two] = await freePorts(7);
+  const [client, peer, http, dns, proxy, services, one, two, canary] = await freePorts(9);
   const config = join(directory, 'services');
   mkdirSync(config);
   const has = (port: number) => async () => (await instances(dns!)).some((record) => record.port === port);
 
   say('1. A core node, an agent, a DNS responder and a proxy, in one process:');
-  await startDev(directory, config, [client!, peer!, http!, dns!, proxy!]);
+  await startDev(directory, config, [client!, peer!, http!, dns!, proxy!, services!]);
 
   say(`\n2. An HTTP server on port ${one}; a file tells the agent about it, and the agent checks it every second:`);
   const first = start(process.execPath, ['-e', serverCode], { PORT: String(one) });
@@ -131,18 +169,22 @@ async function tour(directory: string): Promise<void> {
   say('\n5. What the registry says, through the proxy:');
   await command(['service', 'show', 'web', `--endpoints=http://127.0.0.1:${proxy}`]);
 
-  say('\n6. kill -9 to the first server; its check notices:');
+  say('\n6. A canary that fails half of its requests, and a client that uses the proxy:');
+  await findCanary(config, endpoint, { canary: canary!, services: services! });
+  await until('the canary has left DNS', async () => !(await has(canary!)()));
+
+  say('\n7. kill -9 to the first server; its check notices:');
   first.kill('SIGKILL');
   say(`  gone from DNS after ${Math.round(await until('web-1 has left DNS', async () => !(await has(one!)())))} ms`);
   await showInstances(dns!);
 
-  say('\n7. A second datacenter with an instance of its own, and a policy that names it:');
+  say('\n8. A second datacenter with an instance of its own, and a policy that names it:');
   const far = await startSecondDatacenter(directory);
   await command(['datacenter', 'add', 'dc2', `--urls=${far.url}`, `--endpoints=${endpoint}`]);
   await command(['service', 'policy', 'set', 'web', '--failover=dc2', `--endpoints=${endpoint}`]);
   await showInstances(dns!);
 
-  say('\n8. SIGTERM to the wrapper; it deregisters the last instance here, and the name fails over:');
+  say('\n9. SIGTERM to the wrapper; it deregisters the last instance here, and the name fails over:');
   wrapper.kill('SIGTERM');
   say(`  answered from dc2 after ${Math.round(await until('web-3 is in DNS', has(far.port)))} ms`);
   await showInstances(dns!);
