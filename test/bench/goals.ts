@@ -91,6 +91,14 @@ export const goals: Readonly<Record<string, Goals>> = {
     'instances written while idle': { kind: 'within', figure: 0 },
   },
   acls: { 'with ACLs, as a multiple': { kind: 'within', figure: 1.1 } },
+  usage: {
+    'new callers to service callers': { kind: 'within', figure: 30 },
+    'failing instance to explain': { kind: 'within', figure: 15 },
+    'failing instance to history': { kind: 'within', figure: 15 },
+    'DNS: with reports, as a multiple': { kind: 'within', figure: 1.03 },
+    'DNS with 25 % unknown names: with reports, as a multiple': { kind: 'within', figure: 1.03 },
+    'HTTP port: with reports, as a multiple': { kind: 'within', figure: 1.03 },
+  },
   memory: {
     '100000 keys: resident': atMost(1.2),
     '1000000 keys: resident': atMost(1.2),

@@ -24,6 +24,7 @@ import { sites } from './suites/sites.ts';
 import { sizes } from './suites/sizes.ts';
 import { steady } from './suites/steady.ts';
 import { storeOfOne, storeOfThree } from './suites/store.ts';
+import { usage } from './suites/usage.ts';
 import { watch } from './suites/watch.ts';
 
 export const suites: readonly Suite[] = [
@@ -47,6 +48,7 @@ export const suites: readonly Suite[] = [
   kubernetes,
   bridge,
   acls,
+  usage,
   health,
   agent,
   memory,

@@ -16,7 +16,7 @@ import { startCore, startRole } from '../roles.ts';
 import { costOf, type Run, recordRate, type Suite, units } from '../suite.ts';
 import { libraryHeaders, runVaried, type VariedRequest } from '../varied-http.ts';
 
-const services = Array.from({ length: 20 }, (_, index) => `web${index}`);
+export const services = Array.from({ length: 20 }, (_, index) => `web${index}`);
 const instancesEach = 3;
 const connections = 50;
 const prepared = 2_000;
@@ -79,7 +79,7 @@ export const httpRoute: Suite = {
 };
 
 /** Requests between the services of an application: the same ones for every product. */
-function appRequests(methods: readonly string[]): VariedRequest[] {
+export function appRequests(methods: readonly string[]): VariedRequest[] {
   const random = seededRandom(29);
   const pick = <T>(items: readonly T[]): T => items[random.below(items.length)]!;
   const text = (length: number): string => numberedValue(random.below(1e6), length).toString('hex', 0, length / 2);
@@ -106,20 +106,29 @@ async function oneAtATime({ quick, cleanup }: Run, url: string) {
   return runLoad(url, load, cleanup);
 }
 
+/** Resolves with their ports. */
+export async function startInstances({ cleanup }: Run): Promise<readonly number[]> {
+  const directory = memoryDirectory(cleanup);
+  const ports = await freePorts(instancesEach);
+  for (const bytes of bulkBytes) writeFileSync(join(directory, `bulk-${bytes}`), Buffer.alloc(bytes, 'b'));
+  writeFileSync(join(directory, 'instances.conf'), instancesConfig(directory, ports));
+  spawnProgram(cleanup, ['nginx', '-c', join(directory, 'instances.conf')]);
+  await eventually('the instances answer', () => answers(`http://127.0.0.1:${ports[0]}`));
+  return ports;
+}
+
 /** Starts the instances and the product that leads to them. */
 async function start(run: Run, protocol: 'tcp' | 'http'): Promise<Front> {
   const { product, cleanup } = run;
   const directory = memoryDirectory(cleanup);
-  const [port, listen, ...instances] = (await freePorts(2 + instancesEach)) as [number, number, ...number[]];
+  const instances = await startInstances(run);
+  const [port, listen] = (await freePorts(2)) as [number, number];
   const configured = (name: string, text: string): string => {
     const file = join(directory, name);
     writeFileSync(file, text);
     return file;
   };
-  for (const bytes of bulkBytes) writeFileSync(join(directory, `bulk-${bytes}`), Buffer.alloc(bytes, 'b'));
-  spawnProgram(cleanup, ['nginx', '-c', configured('instances.conf', instancesConfig(directory, instances))]);
   const instance = `http://127.0.0.1:${instances[0]}`;
-  await eventually('the instances answer', () => answers(instance));
   let pid: number;
   let checkChanges = (): void => {};
   if (product === limit) pid = await startRole(run, ['relay', String(port), String(instances[0])]);
