@@ -13,6 +13,7 @@ import type { History } from './history.ts';
 import { isUnchecked } from './instance-state.ts';
 import type { NodeRow, ServiceRow } from './messages.ts';
 import { serviceRow } from './service-row.ts';
+import type { Troubles } from './trouble-follower.ts';
 
 /** How long a node that fell silent is listed, unless it comes back. */
 const goneNodesForMs = 86_400_000;
@@ -22,6 +23,7 @@ export const renewalMs = 300_000;
 export interface BoardSources {
   readonly catalog: Catalog;
   readonly history: History;
+  readonly troubles: Troubles;
   readonly nowMs: number;
 }
 
@@ -57,7 +59,7 @@ export class Board {
 
   /** Takes over what has changed. Costs little for services that have not. */
   refresh(sources: BoardSources): void {
-    const { catalog, history, nowMs } = sources;
+    const { catalog, history, troubles, nowMs } = sources;
     const change = this.#change + 1;
     const before = this.#calmMs;
     this.#calmMs = new Map([...before].filter(([, calmMs]) => calmMs > nowMs));
@@ -67,7 +69,7 @@ export class Board {
       this.#services.replaceAll(knownServices(sources), change, {
         nameOf: ({ label }) => label,
         versionOf: ({ label, name, entry }) =>
-          `${catalog.routing.version}.${entry?.revision}.${entry?.version}.${history.versionOf(name)}.${age}${hasCalmed(label) ? ' calm' : ''}`,
+          `${catalog.routing.version}.${entry?.revision}.${entry?.version}.${history.versionOf(name)}.${age}${hasCalmed(label) ? ' calm' : ''} ${troubles.get(label)?.version}`,
         toJson: (service) => JSON.stringify(this.#rowOf(service, sources)),
       }),
       this.#nodes.replaceAll(knownNodes(catalog, history.goneNodes(nowMs - goneNodesForMs)), change, {
@@ -93,7 +95,7 @@ export class Board {
     );
   }
 
-  #rowOf({ label, name, entry }: KnownService, { catalog, history, nowMs }: BoardSources): ServiceRow {
+  #rowOf({ label, name, entry }: KnownService, { catalog, history, troubles, nowMs }: BoardSources): ServiceRow {
     const members = entry === undefined ? [] : [...asAnswered(entry, catalog.routing.policyOf(label)).members()];
     const instances = members.map(({ instance }) => instance);
     const unchecked = new Set(members.filter(isUnchecked).map(({ instance }) => instance.slot));
@@ -110,6 +112,7 @@ export class Board {
       expired,
       strip: coarseStrip(strip),
       flapsSince: flapping?.sinceMs,
+      troubles: troubles.get(label)?.bySlot,
     });
   }
 }

@@ -4,13 +4,15 @@
 import { type InstanceState, stateOfLetter } from './instance-state.ts';
 
 /**
- * From worst to best. `down`: no instance is answered, and nobody wanted that. `flapping`: it has
- * failed and recovered several times in the last minutes, so its present state says little.
+ * From worst to best. `down`: no instance is answered, and nobody wanted that. `errors`: an
+ * available instance fails for proxies, so clients notice it. `flapping`: it has failed and
+ * recovered several times in the last minutes, so its present state says little.
  * `missing`: some instances expired, and the others are well. `paused`: all are kept out on
  * purpose; if only some are, it is `ok`. `unchecked`: all are new. `absent`: it has no instances.
  */
 export const conditions = [
   'down',
+  'errors',
   'failing',
   'flapping',
   'warning',

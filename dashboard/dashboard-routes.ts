@@ -119,7 +119,8 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const name = catalog.service(label)?.name ?? label;
       const leases = await leasesOf(caller.service, name, caller.call());
       const entries = dashboard.journal.history.lastEntriesOf(name);
-      const details = serviceDetails({ catalog, entries, label, dns, leases, nowMs: clock.wallMs() });
+      const troubles = dashboard.troubles.current.get(label)?.bySlot;
+      const details = serviceDetails({ catalog, entries, label, dns, leases, troubles, nowMs: clock.wallMs() });
       if (details === undefined)
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
       return details;

@@ -9,6 +9,7 @@ import type { Random } from '../common/runtime/random.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
+import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { Board, renewalMs } from './board.ts';
 import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
 import type { ActionAccess } from './instance-actions.ts';
@@ -18,6 +19,7 @@ import type { Hello, SiteFacts, Timeline } from './messages.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
 import { timelineOf } from './past.ts';
 import { siteFacts } from './site-facts.ts';
+import { TroubleFollower, type Troubles } from './trouble-follower.ts';
 
 /** After a keeper has died, there is another one within this time. */
 const electionMaxMs = 10_000;
@@ -55,7 +57,7 @@ export interface DashboardOptions {
   readonly hello: Omit<Hello, 'mayWrite'>;
   readonly registry: RegistryView;
   readonly cluster: ClusterSource;
-  /** For the journal. */
+  /** For the journal, and for the reports of hosts. */
   readonly service: Service;
   readonly clock: Clock;
   readonly random: Random;
@@ -69,7 +71,9 @@ export class Dashboard implements PageSource {
   readonly #board = new Board();
   readonly #cluster: ClusterWatch;
   readonly #streams: PageStreams;
+  readonly #reports: UsageCache;
   readonly journal: JournalFollower;
+  readonly troubles: TroubleFollower;
   #unfollow = (): void => {};
   /** The change of the board with which the facts about the cluster came. */
   #clusterChange = 0;
@@ -79,6 +83,7 @@ export class Dashboard implements PageSource {
   #sitesChange = 0;
   #sitesDueMs = 0;
   #historyVersion = 0;
+  #shownTroubles: Troubles | undefined;
   #freshness: Freshness | undefined;
   /** The last time that parts of the board could grow old, in units of `renewalMs`. */
   #age = 0;
@@ -91,6 +96,8 @@ export class Dashboard implements PageSource {
     this.#options = options;
     this.#streams = new PageStreams({ source: this, clock: options.clock });
     this.journal = new JournalFollower(options);
+    this.#reports = new UsageCache(options);
+    this.troubles = new TroubleFollower({ ...options, usage: this.#reports });
     this.#cluster = new ClusterWatch(options.cluster, options.clock, () => {
       this.#clusterChange = this.#board.touch();
       this.#streams.changed();
@@ -134,22 +141,27 @@ export class Dashboard implements PageSource {
     if (isWatched) {
       this.#cluster.start();
       this.journal.start(() => this.#streams.changed());
+      this.troubles.start(() => this.#streams.changed());
     } else {
       this.#cluster.stop();
       this.journal.stop();
+      this.troubles.stop();
+      this.#reports.clear();
     }
   }
 
   refresh(): void {
     const { catalog, freshness } = this.registry;
     const { history } = this.journal;
+    const troubles = this.troubles.current;
     const nowMs = this.#options.clock.wallMs();
     const hasHistory = history.version !== this.#historyVersion;
     const age = Math.floor(nowMs / renewalMs);
     const isDue = age !== this.#age || this.#board.isDue(nowMs);
-    if (catalog.version !== this.#catalogVersion || hasHistory || isDue) {
-      this.#board.refresh({ catalog, history, nowMs });
+    if (catalog.version !== this.#catalogVersion || hasHistory || isDue || troubles !== this.#shownTroubles) {
+      this.#board.refresh({ catalog, history, troubles, nowMs });
     }
+    this.#shownTroubles = troubles;
     this.#age = age;
     if (freshness !== this.#freshness) this.#board.touch();
     if (hasHistory) {

@@ -19,6 +19,18 @@ export interface RowProblem {
   readonly since?: number;
 }
 
+/** What proxies report about an instance that is available. */
+export interface ProxyErrors {
+  /** `3 of 4 hosts see errors: 52 % 5xx` */
+  readonly text: string;
+  readonly since: number;
+}
+
+export interface RowErrors extends ProxyErrors {
+  /** The position of the instance in the lists of its row. */
+  readonly index: number;
+}
+
 /** From this time on, a service was in this condition. */
 export type ConditionChange = readonly [atMs: number, condition: Condition];
 
@@ -41,6 +53,8 @@ export interface ServiceRow {
   readonly strip?: readonly ConditionChange[];
   /** When it began to fail and recover again and again; absent if it does not. */
   readonly flapsSince?: number;
+  /** The available instances that fail for proxies; absent if there are none, and in the past. */
+  readonly errors?: readonly RowErrors[];
 }
 
 export interface NodeRow {
@@ -203,6 +217,7 @@ export interface InstanceDetails {
   readonly isPermanent: boolean;
   /** Why it is not answered, in one line; empty if it is. */
   readonly problem: string;
+  readonly errors?: ProxyErrors | undefined;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
   readonly weight: number;

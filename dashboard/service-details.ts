@@ -18,10 +18,12 @@ import { servicePrefix } from '../registry/model/key-layout.ts';
 import { portTexts } from '../registry/model/named-ports.ts';
 import { isMaintenance, nodeMaintenanceId, problemOf } from '../registry/model/verdict.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
+import type { Trouble } from '../registry/usage/troubles.ts';
 import { dnsAnswer } from './dns-answer.ts';
 import type { InstanceAction } from './instance-actions.ts';
-import { type InstanceState, isUnchecked, severityOf, stateOf } from './instance-state.ts';
+import { type InstanceState, instanceStates, isUnchecked, severityOf, stateOf } from './instance-state.ts';
 import type { InstanceDetails, ServiceDetails } from './messages.ts';
+import { errorsOf } from './service-row.ts';
 
 /** If there are more, the worst are shown. */
 const instancesMax = 200;
@@ -36,11 +38,13 @@ export interface DetailsQuestion {
   readonly nowMs: number;
   /** By the last part of their keys; absent where unknown. */
   readonly leases: ReadonlyMap<string, bigint>;
+  /** By slot: the instances that fail for proxies. */
+  readonly troubles?: ReadonlyMap<string, Trouble> | undefined;
 }
 
 /** Returns undefined if nothing is known about the service. */
 export function serviceDetails(question: DetailsQuestion): ServiceDetails | undefined {
-  const { catalog, dns, entries, label, leases, nowMs } = question;
+  const { catalog, dns, entries, label, leases, nowMs, troubles } = question;
   const entry = catalog.service(label);
   const answered = entry && asAnswered(entry, catalog.routing.policyOf(entry.label));
   const known = [...(answered?.members() ?? [])];
@@ -60,7 +64,8 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
   const unchecked = new Set(known.filter(isUnchecked).map(({ instance }) => instance));
   const stateIn = ({ instance }: ExplainedInstance): InstanceState =>
     unchecked.has(instance) ? 'unchecked' : stateOf(instance);
-  const severity = (explained: ExplainedInstance): number => severityOf(stateIn(explained));
+  const severity = (explained: ExplainedInstance): number =>
+    errorsOf(explained.instance, troubles) === undefined ? severityOf(stateIn(explained)) : instanceStates.length;
   const worstFirst = instances.toSorted((a, b) => severity(b) - severity(a) || (a.slot < b.slot ? -1 : 1));
   const foreign = foreignLayoutsOf(catalog, known);
   return {
@@ -69,6 +74,7 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
     instances: worstFirst.slice(0, instancesMax).map((explained) => ({
       ...instanceDetails(explained),
       state: stateIn(explained),
+      errors: errorsOf(explained.instance, troubles),
       isPermanent: leases.get(explained.slot) === 0n,
       ...(foreign.has(explained.instance) ? { foreignLayout: foreign.get(explained.instance)! } : {}),
     })),

@@ -4,8 +4,9 @@ import { type Instance, isServing } from '../registry/model/instance.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { nodeNameOf } from '../registry/model/node.ts';
 import { problemOf, verdictOf } from '../registry/model/verdict.ts';
+import type { Trouble } from '../registry/usage/troubles.ts';
 import { type InstanceState, letterOf, severityOf, stateOf } from './instance-state.ts';
-import type { ConditionChange, RowProblem, ServiceRow } from './messages.ts';
+import type { ConditionChange, ProxyErrors, RowProblem, ServiceRow } from './messages.ts';
 
 /** More instances of one service are only counted. The worst are among those shown. */
 export const instancesShownMax = 500;
@@ -20,6 +21,8 @@ export interface ServiceFacts {
   readonly expired: readonly JournalEntry[];
   readonly strip: readonly ConditionChange[];
   readonly flapsSince?: number | undefined;
+  /** By slot: the instances that fail for proxies. */
+  readonly troubles?: ReadonlyMap<string, Trouble> | undefined;
 }
 
 /** An instance as the overview needs it, whatever it was read from. */
@@ -31,6 +34,7 @@ export interface Judged {
   readonly isServing: boolean;
   readonly since: number | undefined;
   readonly problem: () => string;
+  readonly errors?: ProxyErrors | undefined;
 }
 
 export function serviceRow({
@@ -41,8 +45,11 @@ export function serviceRow({
   expired,
   strip,
   flapsSince,
+  troubles,
 }: ServiceFacts): ServiceRow {
-  const judged = instances.map((instance) => judgedInstance(instance, unchecked?.has(instance.slot) === true));
+  const judged = instances.map((instance) =>
+    judgedInstance(instance, unchecked?.has(instance.slot) === true, errorsOf(instance, troubles)),
+  );
   const row = judgedRow(label, name, [...judged, ...expired.map(judgedEntry)]);
   return {
     ...row,
@@ -52,12 +59,19 @@ export function serviceRow({
   };
 }
 
+/** Undefined for an instance that is not available: its checks say what is wrong with it. */
+export function errorsOf(instance: Instance, troubles: ServiceFacts['troubles']): ProxyErrors | undefined {
+  const trouble = troubles?.get(instance.slot);
+  return trouble !== undefined && isServing(instance) ? { text: trouble.text, since: trouble.sinceMs } : undefined;
+}
+
 /** The row without tags and history. */
 export function judgedRow(label: string, name: string, judged: readonly Judged[]): ServiceRow {
   const shown = shownOf(judged);
   const [first, ...others] = judged;
   const worst = others.reduce((known, next) => (isWorse(next, known) ? next : known), first);
   const changed = judged.reduce((latest, { since = 0 }) => Math.max(latest, since), 0);
+  const errors = shown.flatMap((each, index) => (each.errors === undefined ? [] : { ...each.errors, index }));
   return {
     label,
     name,
@@ -69,10 +83,11 @@ export function judgedRow(label: string, name: string, judged: readonly Judged[]
     tags: [],
     ...(changed === 0 ? {} : { changed }),
     ...(worst === undefined || worst.state === 'passing' ? {} : { problem: rowProblem(worst) }),
+    ...(errors.length === 0 ? {} : { errors }),
   };
 }
 
-function judgedInstance(instance: Instance, isUnchecked: boolean): Judged {
+function judgedInstance(instance: Instance, isUnchecked: boolean, errors: ProxyErrors | undefined): Judged {
   const { id, slot } = instance;
   const since = instance.hold?.sinceMs ?? instance.since;
   const problem = (): string => problemOf(verdictOf(instance, { isUnchecked })) ?? '';
@@ -81,6 +96,7 @@ function judgedInstance(instance: Instance, isUnchecked: boolean): Judged {
     slot,
     since,
     problem,
+    errors,
     node: nodeNameOf(instance),
     state: isUnchecked ? 'unchecked' : stateOf(instance),
     isServing: isServing(instance),
@@ -94,7 +110,8 @@ export function judgedEntry({ name, slot, node, atMs, cause }: JournalEntry): Ju
 
 /** In the order of their keys, so that a mark keeps its place when its state changes. */
 function shownOf(judged: readonly Judged[]): readonly Judged[] {
-  const worstFirst = (a: Judged, b: Judged): number => severityOf(b.state) - severityOf(a.state);
+  const worstFirst = (a: Judged, b: Judged): number =>
+    Number(b.errors !== undefined) - Number(a.errors !== undefined) || severityOf(b.state) - severityOf(a.state);
   const kept = judged.length <= instancesShownMax ? judged : judged.toSorted(worstFirst).slice(0, instancesShownMax);
   return kept.toSorted((a, b) => (a.slot < b.slot ? -1 : 1));
 }

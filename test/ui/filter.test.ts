@@ -43,5 +43,5 @@ test('while a value is being typed, nothing disappears, and a wrong word is name
   t.is(parseFilter('tag:').problem, '');
   t.deepEqual(found('port:80').length, 4);
   t.regex(parseFilter('port:80').problem, /"port:" is not a filter/);
-  t.regex(parseFilter('is:purple').problem, /^is: down, failing/);
+  t.regex(parseFilter('is:purple').problem, /^is: down, errors, failing/);
 });

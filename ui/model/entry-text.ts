@@ -1,12 +1,20 @@
 // Entries of the journal in words.
 
-import type { InstanceState } from '../../dashboard/instance-state.ts';
-import { isLost, isUnreadable, type JournalEntry, spanText, stateWord } from '../../registry/model/journal-entry.ts';
+import {
+  isLost,
+  isUnreadable,
+  type JournalEntry,
+  namesInstance,
+  spanText,
+  stateWord,
+} from '../../registry/model/journal-entry.ts';
+import type { Mark } from './mark-shapes.ts';
 import { exactText } from './time-text.ts';
 
 /** The shape and color of an entry: how good the news is. */
-export function entryState(entry: JournalEntry): InstanceState {
+export function entryState(entry: JournalEntry): Mark {
   const { event, after } = entry;
+  if (event === 'errors') return 'errors';
   if (after?.isMaintenance) return 'maintenance';
   if (isLost(entry)) return 'gone';
   const isWanted = event === 'deregistered' || event === 'draining' || (event === 'released' && after === undefined);
@@ -28,12 +36,13 @@ export function entryWord(entry: JournalEntry): string {
   const { event, after } = entry;
   if (after?.isMaintenance) return 'maintenance';
   if (isUnreadable(entry)) return 'unreadable';
+  if (event === 'errors-ended') return 'errors ended';
   if (event !== 'status') return event;
   return after === undefined ? 'changed' : stateWord(after);
 }
 
 export function entrySubject({ kind, service, name }: JournalEntry): string {
-  if (kind !== 'instance') return `${kind} ${name}`;
+  if (!namesInstance(kind)) return `${kind} ${name}`;
   return name.startsWith(service) ? name : `${service}/${name}`;
 }
 

@@ -15,8 +15,8 @@ type Test = (row: ServiceRow) => boolean;
 
 /** What `is:` accepts besides the names of the conditions. */
 const groups: Readonly<Record<string, readonly Condition[]>> = {
-  failing: ['down', 'failing', 'flapping', 'warning', 'missing'],
-  answered: ['failing', 'flapping', 'warning', 'missing', 'held', 'paused', 'ok'],
+  failing: ['down', 'errors', 'failing', 'flapping', 'warning', 'missing'],
+  answered: ['errors', 'failing', 'flapping', 'warning', 'missing', 'held', 'paused', 'ok'],
 };
 
 export function parseFilter(text: string): Filter {

@@ -5,6 +5,7 @@ import { type Condition, conditionRank, countStates } from '../../dashboard/cond
 import { letterOf } from '../../dashboard/instance-state.ts';
 import type { NodeRow, ServiceRow } from '../../dashboard/messages.ts';
 import { clusterProblems } from './cluster-problems.ts';
+import { errorsSentence } from './errors-text.ts';
 import type { Overview } from './overview.ts';
 import type { Place } from './place.ts';
 import { rowCondition } from './row-condition.ts';
@@ -198,6 +199,7 @@ function consequence(down: readonly string[]): string {
 
 const words: Readonly<Record<Condition, string>> = {
   down: '',
+  errors: '',
   failing: 'failing',
   flapping: '',
   warning: 'with a warning',
@@ -213,6 +215,7 @@ const words: Readonly<Record<Condition, string>> = {
 function serviceProblem(row: ServiceRow, condition: Condition, nowMs: number): Problem {
   const { label, name, problem, total, flapsSince = 0 } = row;
   const place = { view: 'services', item: label } as const;
+  if (condition === 'errors') return { place, name, text: errorsSentence(row), tone: 'bad' };
   if (condition === 'flapping') {
     return { place, name, text: `fails again and again since ${clockText(flapsSince, nowMs)}`, tone: 'warning' };
   }

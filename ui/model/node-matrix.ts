@@ -1,7 +1,8 @@
 // What runs on which node, from the rows of the services.
 
 import { conditionRank } from '../../dashboard/condition.ts';
-import { type InstanceState, letterOf, severityOf, stateOfLetter } from '../../dashboard/instance-state.ts';
+import { letterOf } from '../../dashboard/instance-state.ts';
+import { errorsLetter, type Mark, markLetters, markOfLetter, markSeverity } from './mark-shapes.ts';
 import type { Overview } from './overview.ts';
 import { rowCondition } from './row-condition.ts';
 import { worstFirst } from './steady-order.ts';
@@ -32,7 +33,9 @@ const columnsMax = 60;
 export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nodes'>): NodeMatrix {
   const found = new Map<string, { letters: string; cells: Map<string, string> }>();
   for (const name of nodes.keys()) found.set(name, { letters: '', cells: new Map() });
-  for (const { label, nodes: places, states } of services.values()) {
+  for (const row of services.values()) {
+    const { label, nodes: places } = row;
+    const states = markLetters(row);
     for (const [index, name] of places.entries()) {
       let node = found.get(name);
       if (node === undefined) {
@@ -73,16 +76,16 @@ export function nodeMatrix({ services, nodes }: Pick<Overview, 'services' | 'nod
 }
 
 /** The worst state of a cell, and how many have it: `1/2`, `2` if all do, empty for one instance. */
-export function cellOf(letters: string): { readonly worst: InstanceState; readonly count: string } {
-  const states = [...letters].map(stateOfLetter);
-  const worst = states.reduce((a, b) => (severityOf(a) > severityOf(b) ? a : b));
+export function cellOf(letters: string): { readonly worst: Mark; readonly count: string } {
+  const states = [...letters].map(markOfLetter);
+  const worst = states.reduce((a, b) => (markSeverity(a) > markSeverity(b) ? a : b));
   const concerned = states.filter((state) => state === worst).length;
   if (concerned < states.length) return { worst, count: `${concerned}/${states.length}` };
   return { worst, count: concerned === 1 ? '' : String(concerned) };
 }
 
 /** Those that are held are answered as well. */
-const answeredLetters: ReadonlySet<string> = new Set([letterOf('passing'), letterOf('held')]);
+const answeredLetters: ReadonlySet<string> = new Set([letterOf('passing'), letterOf('held'), errorsLetter]);
 
 /** How many nodes there are, also of those that only instances name. */
 export function countNodes({ services, nodes }: Pick<Overview, 'services' | 'nodes'>): number {
@@ -95,16 +98,18 @@ export interface NodeInstance {
   readonly label: string;
   readonly service: string;
   readonly id: string;
-  readonly state: InstanceState;
+  readonly state: Mark;
 }
 
 /** The instances on a node, worst first. */
 export function nodeInstances(services: Overview['services'], node: string): readonly NodeInstance[] {
   const found: NodeInstance[] = [];
-  for (const { label, name, ids, nodes, states } of services.values()) {
+  for (const row of services.values()) {
+    const { label, name, ids, nodes } = row;
+    const states = markLetters(row);
     for (const [index, place] of nodes.entries()) {
-      if (place === node) found.push({ label, service: name, id: ids[index]!, state: stateOfLetter(states[index]!) });
+      if (place === node) found.push({ label, service: name, id: ids[index]!, state: markOfLetter(states[index]!) });
     }
   }
-  return found.sort((a, b) => severityOf(b.state) - severityOf(a.state) || (a.label < b.label ? -1 : 1));
+  return found.sort((a, b) => markSeverity(b.state) - markSeverity(a.state) || (a.label < b.label ? -1 : 1));
 }

@@ -3,6 +3,22 @@
 
 import { type Condition, conditionOf } from '../../dashboard/condition.ts';
 import type { ServiceRow } from '../../dashboard/messages.ts';
+import type { Mark } from './mark-shapes.ts';
+
+/** The shape and the word for each condition. */
+export const conditionWords: Readonly<Record<Condition, readonly [Mark, string]>> = {
+  down: ['critical', 'down'],
+  errors: ['errors', 'errors'],
+  failing: ['critical', 'failing'],
+  flapping: ['warning', 'flapping'],
+  warning: ['warning', 'warning'],
+  missing: ['gone', 'missing'],
+  held: ['held', 'silent'],
+  paused: ['draining', 'paused'],
+  unchecked: ['unchecked', 'unchecked'],
+  ok: ['passing', 'ok'],
+  absent: ['gone', 'gone'],
+};
 
 const known = new WeakMap<ServiceRow, Condition>();
 
@@ -12,6 +28,7 @@ export function rowCondition(row: ServiceRow): Condition {
     condition = conditionOf(row.states, row.answered);
     const isPartlyAnswered = condition === 'failing' || condition === 'ok';
     if (row.flapsSince !== undefined && isPartlyAnswered) condition = 'flapping';
+    if (row.errors !== undefined) condition = 'errors';
     known.set(row, condition);
   }
   return condition;

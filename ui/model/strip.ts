@@ -3,6 +3,7 @@
 
 import { type Condition, conditionOf } from '../../dashboard/condition.ts';
 import type { ServiceRow } from '../../dashboard/messages.ts';
+import { spanText } from './time-text.ts';
 
 const hourMs = 3_600_000;
 export const stripWidth = 120;
@@ -12,6 +13,7 @@ const widthMin = 1.5;
 
 const heights: Readonly<Record<Condition, number>> = {
   down: 14,
+  errors: 11,
   failing: 11,
   flapping: 11,
   warning: 8,
@@ -31,8 +33,16 @@ export interface StripPart {
   readonly height: number;
 }
 
-export function stripParts({ states, strip }: Pick<ServiceRow, 'states' | 'strip'>, nowMs: number): StripPart[] {
-  const changes = strip ?? [[0, conditionOf(states)] as const];
+/** When the errors began that proxies see now. The strip does not have those that have ended. */
+function errorsSince({ errors }: Pick<ServiceRow, 'errors'>): number | undefined {
+  return errors && Math.min(...errors.map(({ since }) => since));
+}
+
+export function stripParts(row: Pick<ServiceRow, 'states' | 'strip' | 'errors'>, nowMs: number): StripPart[] {
+  const checked = row.strip ?? [[0, conditionOf(row.states)] as const];
+  const errorsMs = errorsSince(row);
+  const changes =
+    errorsMs === undefined ? checked : [...checked.filter(([atMs]) => atMs < errorsMs), [errorsMs, 'errors'] as const];
   const startMs = nowMs - hourMs;
   const xOf = (atMs: number): number => (stripWidth * Math.min(Math.max(atMs - startMs, 0), hourMs)) / hourMs;
   return changes.flatMap(([atMs, condition], index) => {
@@ -45,7 +55,10 @@ export function stripParts({ states, strip }: Pick<ServiceRow, 'states' | 'strip
 }
 
 /** `failing since 16:46`-like text is elsewhere; this sums up the trouble. */
-export function stripText({ strip }: Pick<ServiceRow, 'strip'>, nowMs: number): string {
+export function stripText(row: Pick<ServiceRow, 'strip' | 'errors'>, nowMs: number): string {
+  const { strip } = row;
+  const errorsMs = errorsSince(row);
+  if (errorsMs !== undefined) return `errors for ${spanText(nowMs - errorsMs)}`;
   if (strip === undefined) return 'no change in the last hour';
   let troubledMs = 0;
   for (const [index, [atMs, condition]] of strip.entries()) {

@@ -1,8 +1,7 @@
 // What happened, latest first, with who did it and why.
 
 import { signal, useSignalEffect } from '@preact/signals';
-import type { InstanceState } from '../../dashboard/instance-state.ts';
-import type { JournalEntry } from '../../registry/model/journal-entry.ts';
+import { type JournalEntry, namesInstance } from '../../registry/model/journal-entry.ts';
 import { Loader } from '../browser/loaded.ts';
 import { entryGroups } from '../model/entry-groups.ts';
 import { withoutFlapping } from '../model/entry-runs.ts';
@@ -70,8 +69,8 @@ function endOfMinute(atMs: number): number {
   return (Math.floor(atMs / 60_000) + 1) * 60_000 - 1;
 }
 
-function keyOf({ atMs, revision, kind, slot, name }: JournalEntry): string {
-  return `${atMs} ${revision} ${kind} ${slot || name}`;
+function keyOf({ atMs, revision, kind, service, slot, name }: JournalEntry): string {
+  return `${atMs} ${revision} ${kind} ${service} ${slot || name}`;
 }
 
 /** All services at that time; the details of a service stay open. */
@@ -88,7 +87,7 @@ interface EntryProps {
 
 export function Entry({ entry, others = [] }: EntryProps) {
   const { atMs, node, actor, kind } = entry;
-  const state: InstanceState = entryState(entry);
+  const state = entryState(entry);
   return (
     <li>
       <button type="button" class="moment" title="Show all services at this time" onClick={() => showAt(atMs)}>
@@ -106,7 +105,7 @@ export function Entry({ entry, others = [] }: EntryProps) {
             ))}
           </details>
         )}
-        {kind === 'instance' && node !== '' ? <small> on {line(node)}</small> : null}
+        {namesInstance(kind) && node !== '' ? <small> on {line(node)}</small> : null}
       </span>
       <span class="cause">{line(entryCause(entry, nowMs.value))}</span>{' '}
       <span class="actor">{actor === '' ? '' : `by ${line(actor)}`}</span>

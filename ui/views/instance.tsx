@@ -2,6 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import type { InstanceDetails } from '../../dashboard/messages.ts';
+import { errorsText } from '../model/errors-text.ts';
 import { possibilities } from '../model/instance-actions.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
@@ -20,13 +21,14 @@ interface InstanceProps {
 }
 
 export function Instance({ service, instance, startsOpen }: InstanceProps) {
-  const { id, node, state, since, problem, place, tags, weight, zone } = instance;
+  const { id, node, state, errors, problem, place, tags, weight, zone } = instance;
+  const since = errors?.since ?? instance.since;
   const [isOpen, setOpen] = useState(startsOpen);
   return (
     <li>
       <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
         <summary>
-          <StateWord state={state} />
+          <StateWord state={errors === undefined ? state : 'errors'} />
           <span class="id">
             <bdi>{line(id)}</bdi>
           </span>
@@ -51,6 +53,7 @@ export function Instance({ service, instance, startsOpen }: InstanceProps) {
             </bdi>
           </span>
           {problem === '' ? null : <span class="problem">{line(problem)}</span>}
+          {errors === undefined ? null : <span class="proxy-errors">{errorsText(state, errors)}</span>}
         </summary>
         {isOpen ? <Steps service={service} instance={instance} /> : null}
       </details>

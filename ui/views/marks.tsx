@@ -1,18 +1,20 @@
 // Instances as marks, and a single state as a shape with its word.
 
-import { countStates } from '../../dashboard/condition.ts';
-import { type InstanceState, severityOf } from '../../dashboard/instance-state.ts';
 import type { ServiceRow } from '../../dashboard/messages.ts';
-import { marksMax, marksOf, shapeOf } from '../model/mark-shapes.ts';
+import { countMarks, type Mark, markLetters, markSeverity, marksMax, marksOf, shapeOf } from '../model/mark-shapes.ts';
+
+type MarkedRow = Pick<ServiceRow, 'states' | 'total' | 'errors'>;
 
 /** `3 passing, 1 critical`, for those who cannot see the marks. */
-function summary(row: Pick<ServiceRow, 'states'>): string {
-  return [...countStates(row.states)].map(([state, count]) => `${count} ${state}`).join(', ');
+function summary(row: MarkedRow): string {
+  return [...countMarks(markLetters(row))]
+    .map(([state, count]) => `${count} ${state === 'errors' ? 'with errors' : state}`)
+    .join(', ');
 }
 
-export function InstanceMarks({ row }: { readonly row: Pick<ServiceRow, 'states' | 'total'> }) {
+export function InstanceMarks({ row }: { readonly row: MarkedRow }) {
   if (row.states.length > marksMax) return <StateCounts row={row} />;
-  const { width, height, paths } = marksOf(row.states);
+  const { width, height, paths } = marksOf(markLetters(row));
   return (
     <svg
       class="marks"
@@ -30,8 +32,8 @@ export function InstanceMarks({ row }: { readonly row: Pick<ServiceRow, 'states'
 }
 
 /** Too many instances for single marks: a mark and a number for each state, worst first. */
-function StateCounts({ row }: { readonly row: Pick<ServiceRow, 'states' | 'total'> }) {
-  const counts = [...countStates(row.states)].sort(([a], [b]) => severityOf(b) - severityOf(a));
+function StateCounts({ row }: { readonly row: MarkedRow }) {
+  const counts = [...countMarks(markLetters(row))].sort(([a], [b]) => markSeverity(b) - markSeverity(a));
   const more = row.total - row.states.length;
   return (
     <span class="counts" role="img" aria-label={summary(row)}>
@@ -43,7 +45,7 @@ function StateCounts({ row }: { readonly row: Pick<ServiceRow, 'states' | 'total
   );
 }
 
-export function StateWord({ state, word = state }: { readonly state: InstanceState; readonly word?: string }) {
+export function StateWord({ state, word = state }: { readonly state: Mark; readonly word?: string }) {
   return (
     <span class={`state ${state}`}>
       <svg aria-hidden="true" width="8" height="8" viewBox="0 0 8 8">

@@ -2,28 +2,14 @@
 // to four updates a second.
 
 import { useMemo } from 'preact/hooks';
-import { absenceNote, type Condition } from '../../dashboard/condition.ts';
-import type { InstanceState } from '../../dashboard/instance-state.ts';
+import { absenceNote } from '../../dashboard/condition.ts';
 import type { ServiceRow } from '../../dashboard/messages.ts';
 import { hashOf } from '../model/place.ts';
-import { rowCondition } from '../model/row-condition.ts';
+import { conditionWords, rowCondition } from '../model/row-condition.ts';
 import { line } from '../model/shown-text.ts';
 import { briefText } from '../model/time-text.ts';
 import { InstanceMarks, StateWord } from './marks.tsx';
 import { Strip } from './strip.tsx';
-
-const words: Readonly<Record<Condition, readonly [InstanceState, string]>> = {
-  down: ['critical', 'down'],
-  failing: ['critical', 'failing'],
-  flapping: ['warning', 'flapping'],
-  warning: ['warning', 'warning'],
-  missing: ['gone', 'missing'],
-  held: ['held', 'silent'],
-  paused: ['draining', 'paused'],
-  unchecked: ['unchecked', 'unchecked'],
-  ok: ['passing', 'ok'],
-  absent: ['gone', 'gone'],
-};
 
 interface ServiceLineProps {
   readonly index: number;
@@ -64,7 +50,7 @@ export function ServiceLine({ index, top, label, row, isSelected, minuteMs }: Se
 
 function cellsOf(row: ServiceRow, minuteMs: number | undefined) {
   const condition = rowCondition(row);
-  const [state, word] = words[condition];
+  const [state, word] = conditionWords[condition];
   const note = condition === 'ok' || condition === 'flapping' ? absenceNote(row.states) : '';
   return (
     <>
