@@ -71,6 +71,7 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
     mayWrite: access.refusal('write', message) === undefined,
     name: `somebody at ${message.socket.remoteAddress ?? 'this host'}`,
     call: () => outgoingCall({ timeoutMs }),
+    rights: () => ({ id: '', service: cluster }),
   });
   return {
     addRoutes: (router) => addDashboardRoutes(router, { ...options, dashboard, callerOf }),

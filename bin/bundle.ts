@@ -82,8 +82,8 @@ async function bundleProgram(): Promise<void> {
 }
 
 const pageNotice =
-  '/*! Contains Preact, (c) 2015-present Jason Miller, and Preact Signals, (c) 2022-present Preact Team, ' +
-  'under the MIT licence: https://opensource.org/license/mit */';
+  '/*! The dashboard contains Preact, (c) 2015-present Jason Miller, Preact Signals, (c) 2022-present Preact Team, ' +
+  'and dagre with graphlib, (c) 2012-2014 Chris Pettitt, under the MIT licence: https://opensource.org/license/mit */';
 
 /** The dashboard's page. dashboard/page-files.ts knows its files. */
 async function bundlePage(): Promise<void> {
@@ -92,13 +92,17 @@ async function bundlePage(): Promise<void> {
     entryPoints: ['main.tsx', 'style/page.css'].map((path) => ({ in: join(sources, path), out: 'page' })),
     outdir: join(program, page),
     bundle: true,
+    // The layout of the map is a file of its own.
+    splitting: true,
+    chunkNames: '[name]',
     minify: true,
     format: 'esm',
     platform: 'browser',
     target: 'es2022',
     jsx: 'automatic',
     jsxImportSource: 'preact',
-    // The libraries have no such comment of their own.
+    // The libraries have no such comment of their own, or one that only names another file.
+    legalComments: 'none',
     footer: { js: pageNotice },
     logLevel: 'warning',
   });

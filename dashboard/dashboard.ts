@@ -12,6 +12,7 @@ import type { Resolver } from '../registry/resolve/resolver.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { Board, renewalMs } from './board.ts';
 import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
+import { DashboardUsage } from './dashboard-usage.ts';
 import type { ActionAccess } from './instance-actions.ts';
 import { JournalFollower } from './journal-follower.ts';
 import type { KeyAccess } from './key-reader.ts';
@@ -19,6 +20,7 @@ import type { Hello, SiteFacts, Timeline } from './messages.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
 import { timelineOf } from './past.ts';
 import { siteFacts } from './site-facts.ts';
+import type { ClientRights } from './traffic-looks.ts';
 import { TroubleFollower, type Troubles } from './trouble-follower.ts';
 
 /** After a keeper has died, there is another one within this time. */
@@ -32,6 +34,8 @@ export interface PageCaller extends KeyAccess, ActionAccess {
   readonly mayWrite: boolean;
   /** For the journal: `somebody at 10.0.0.7`. */
   readonly name: string;
+  /** For asking proxies for their traffic, which is a write. */
+  readonly rights: () => ClientRights;
   /**
    * Rejects with the reason if it may no longer read the registry. For ports that do not learn when
    * a right ends: an open page is asked about every few seconds.
@@ -71,9 +75,9 @@ export class Dashboard implements PageSource {
   readonly #board = new Board();
   readonly #cluster: ClusterWatch;
   readonly #streams: PageStreams;
-  readonly #reports: UsageCache;
   readonly journal: JournalFollower;
   readonly troubles: TroubleFollower;
+  readonly usage: DashboardUsage;
   #unfollow = (): void => {};
   /** The change of the board with which the facts about the cluster came. */
   #clusterChange = 0;
@@ -96,8 +100,9 @@ export class Dashboard implements PageSource {
     this.#options = options;
     this.#streams = new PageStreams({ source: this, clock: options.clock });
     this.journal = new JournalFollower(options);
-    this.#reports = new UsageCache(options);
-    this.troubles = new TroubleFollower({ ...options, usage: this.#reports });
+    const reports = new UsageCache(options);
+    this.usage = new DashboardUsage({ ...options, reports });
+    this.troubles = new TroubleFollower({ ...options, usage: reports });
     this.#cluster = new ClusterWatch(options.cluster, options.clock, () => {
       this.#clusterChange = this.#board.touch();
       this.#streams.changed();
@@ -146,7 +151,7 @@ export class Dashboard implements PageSource {
       this.#cluster.stop();
       this.journal.stop();
       this.troubles.stop();
-      this.#reports.clear();
+      this.usage.stop();
     }
   }
 

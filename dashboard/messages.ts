@@ -250,6 +250,7 @@ export interface DnsAnswer {
 }
 
 export interface ServiceDetails {
+  readonly label: string;
   readonly name: string;
   readonly total: number;
   /** Worst first; may be fewer than `total`. */

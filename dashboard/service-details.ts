@@ -69,6 +69,7 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
   const worstFirst = instances.toSorted((a, b) => severity(b) - severity(a) || (a.slot < b.slot ? -1 : 1));
   const foreign = foreignLayoutsOf(catalog, known);
   return {
+    label,
     name,
     total: instances.length,
     instances: worstFirst.slice(0, instancesMax).map((explained) => ({

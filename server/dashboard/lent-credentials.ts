@@ -1,9 +1,10 @@
 // The credentials with which a core node reads the registry for its dashboard: those of the client
 // that was last allowed to read all of it. So the dashboard needs no user of its own, and nobody
-// sees more through it than over the API.
+// sees more through it than over the API. It writes only with those of the client that asks.
 
 import type { Call } from '../../common/api/call.ts';
 import type { Service } from '../../common/api/generated/service.ts';
+import type { ClientRights } from '../../dashboard/traffic-looks.ts';
 
 type Credentials = Pick<Call, 'metadata' | 'certificateName'>;
 
@@ -19,22 +20,37 @@ export class LentCredentials {
   over(service: Service): Service {
     return {
       ...service,
-      range: (request, call) => service.range(request, this.#added(call)),
-      watch: (call, out) => service.watch(this.#added(call), out),
+      range: (request, call) => service.range(request, added(this.#latest, call)),
+      watch: (call, out) => service.watch(added(this.#latest, call), out),
     };
   }
+}
 
-  #added(call: Call): Call {
-    const { metadata, certificateName } = this.#latest;
-    return {
-      metadata: new Map([...metadata, ...call.metadata]),
-      certificateName,
-      timeoutMs: call.timeoutMs,
-      peer: call.peer,
-      get cancelled() {
-        return call.cancelled;
-      },
-      onCancel: (listener) => call.onCancel(listener),
-    };
-  }
+/** `service` with the credentials of one client, for the calls of a look at traffic. */
+export function rightsOf({ metadata, certificateName }: Credentials, service: Service): ClientRights {
+  const own = (call: Call): Call => added({ metadata, certificateName }, call);
+  return {
+    id: JSON.stringify([certificateName, ...metadata]),
+    service: {
+      ...service,
+      put: (request, call) => service.put(request, own(call)),
+      watch: (call, out) => service.watch(own(call), out),
+      leaseGrant: (request, call) => service.leaseGrant(request, own(call)),
+      leaseKeepAlive: (call, out) => service.leaseKeepAlive(own(call), out),
+      leaseRevoke: (request, call) => service.leaseRevoke(request, own(call)),
+    },
+  };
+}
+
+function added({ metadata, certificateName }: Credentials, call: Call): Call {
+  return {
+    metadata: new Map([...metadata, ...call.metadata]),
+    certificateName,
+    timeoutMs: call.timeoutMs,
+    peer: call.peer,
+    get cancelled() {
+      return call.cancelled;
+    },
+    onCancel: (listener) => call.onCancel(listener),
+  };
 }

@@ -15,7 +15,7 @@ import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
 import { defaultPrefix, type KeyLayout } from '../../registry/model/key-layout.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
 import type { CoreNode } from '../node/core-node.ts';
-import { LentCredentials } from './lent-credentials.ts';
+import { LentCredentials, rightsOf } from './lent-credentials.ts';
 import { statusOf } from './member-status.ts';
 
 export interface NodeDashboard {
@@ -80,6 +80,7 @@ export function nodeDashboard(
     name: `somebody at ${request.socket.remoteAddress}`,
     call: () => new GatewayCall(request),
     check: () => check(request),
+    rights: () => rightsOf(new GatewayCall(request), service),
   });
   return {
     guards: { read, write },

@@ -48,6 +48,7 @@ test('the licences cover the code inside libraries, the store and the dashboard'
     'Yann Collet',
     'Node.js API collaborators',
     'Jason Miller',
+    'Chris Pettitt',
     '\nstreamx@',
   ];
   t.deepEqual(
@@ -55,5 +56,6 @@ test('the licences cover the code inside libraries, the store and the dashboard'
     [],
   );
   t.true(readFileSync(join(root, 'dist/program/ui/page.js'), 'utf8').includes('Jason Miller'));
+  t.true(readFileSync(join(root, 'dist/program/ui/map-layout.js'), 'utf8').includes('Chris Pettitt'));
   await t.throwsAsync(licenceTexts(root, [{ id: 'node@1.0.0' }]), { message: /node@1\.0\.0 is not in/ });
 });

@@ -1,11 +1,12 @@
 // Where the user is, as it stands after `#` in the address: `/services/cart`, `/keys`. So the back
 // button works, and a link leads to the same view.
 
-export const views = ['services', 'nodes', 'events', 'cluster', 'keys'] as const;
+export const views = ['services', 'map', 'nodes', 'events', 'cluster', 'keys'] as const;
 export type View = (typeof views)[number];
 
 export const viewTitles: Readonly<Record<View, string>> = {
   services: 'Services',
+  map: 'Map',
   nodes: 'Nodes',
   events: 'Events',
   cluster: 'Cluster',

@@ -18,6 +18,7 @@ import { Cluster } from './cluster.tsx';
 import { Empty } from './empty.tsx';
 import { Events } from './events.tsx';
 import { Keys } from './keys.tsx';
+import { UseMap } from './map.tsx';
 import { NodeDetails } from './node-details.tsx';
 import { Nodes } from './nodes.tsx';
 import { ServiceDetails } from './service-details.tsx';
@@ -94,6 +95,8 @@ function CurrentView() {
           {place.value.item === '' ? null : <ServiceDetails />}
         </div>
       );
+    case 'map':
+      return isLoaded.value ? <UseMap /> : null;
     case 'nodes':
       return (
         <div class={place.value.item === '' ? 'panes' : 'panes split'}>

@@ -1,5 +1,5 @@
-// One service: each instance with the reason why it is answered or not, those that disappeared, the
-// DNS answer, and the command that shows the same.
+// One service: each instance with the reason why it is answered or not, those that disappeared, its
+// traffic and callers, the DNS answer, and the command that shows the same.
 
 import { computed, useSignalEffect } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
@@ -8,9 +8,11 @@ import { Loader } from '../browser/loaded.ts';
 import { hashOf } from '../model/place.ts';
 import { line, lines } from '../model/shown-text.ts';
 import { eventFilter, flags, isLoaded, past, place, services } from '../state.ts';
+import { Callers } from './callers.tsx';
 import { Command } from './command.tsx';
 import { Entry } from './events.tsx';
 import { Instance } from './instance.tsx';
+import { Traffic } from './traffic.tsx';
 
 const loader = new Loader<Details>();
 
@@ -50,7 +52,8 @@ export function ServiceDetails() {
   );
 }
 
-function Content({ details: { name, instances, total, gone, dns, command } }: { readonly details: Details }) {
+function Content({ details }: { readonly details: Details }) {
+  const { label, name, instances, total, gone, dns, command } = details;
   return (
     <>
       <ol class="instances">
@@ -64,6 +67,8 @@ function Content({ details: { name, instances, total, gone, dns, command } }: { 
         ))}
       </ol>
       {total > instances.length ? <p class="note">{total - instances.length} more, in no worse state.</p> : null}
+      <Traffic label={label} />
+      <Callers label={label} />
       {gone.length === 0 ? null : (
         <>
           <h3>Gone in the last day</h3>
