@@ -27,9 +27,9 @@ export function neighborhoodOf(
   const neighborhood = {
     node,
     callingHosts: listed(groups, groupsMax),
-    direct: certainFirst(dependents.filter(({ through }) => through === undefined)),
+    direct: certainFirst(byName(dependents.filter(({ through }) => through === undefined))),
     indirect: certainFirst(dependents.filter(({ through }) => through !== undefined)),
-    uses: certainFirst(uses),
+    uses: certainFirst(byName(uses)),
     nodesLeftOut: related.size,
   };
   return { neighborhood, drawing };
@@ -76,7 +76,11 @@ function usesOf(graph: UseGraph, id: string): Relation[] {
     else for (const asked of graph.from(to)) if (!certainty.has(asked.to)) certainty.set(asked.to, false);
   }
   certainty.delete(id);
-  return [...certainty.keys()].sort().map((to) => ({ node: graph.node(to)!, isCertain: certainty.get(to)! }));
+  return [...certainty].map(([to, isCertain]) => ({ node: graph.node(to)!, isCertain }));
+}
+
+function byName(relations: readonly Relation[]): Relation[] {
+  return relations.toSorted((a, b) => (a.node.id < b.node.id ? -1 : 1));
 }
 
 function certainFirst(relations: readonly Relation[]): Listed<Relation> {

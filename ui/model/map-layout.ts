@@ -36,29 +36,43 @@ export interface MapLayout extends Size {
 }
 
 const margin = 6;
-/** Between two ranks of nodes. */
-const gap = 52;
 const headLength = 7;
 const headHalfWidth = 3.5;
 /** An arrow against the direction of the layout keeps clear of those along it. */
 const backwardsOffset = 12;
 
-/** From left to right, or downwards if that needs less scrolling to the side. */
-export function layOut(question: LayoutQuestion): MapLayout {
-  const across = layOutAlong('x', question);
-  if (across.width <= question.roomWidth) return across;
-  const down = layOutAlong('y', question);
-  return down.width < across.width ? down : across;
+interface Style {
+  /** The direction of the arrows. */
+  readonly axis: keyof Point;
+  /** Between two ranks of nodes. */
+  readonly gap: number;
 }
 
-type Axis = keyof Point;
+/** The best comes first. */
+const styles: readonly Style[] = [
+  { axis: 'x', gap: 84 },
+  { axis: 'x', gap: 44 },
+  { axis: 'y', gap: 40 },
+];
 
-function layOutAlong(axis: Axis, { edges, nodes }: LayoutQuestion): MapLayout {
+/** In the first style that fits the room, or else in the narrowest. */
+export function layOut(question: LayoutQuestion): MapLayout {
+  const tried: MapLayout[] = [];
+  for (const style of styles) {
+    const result = layOutIn(style, question);
+    if (result.width <= question.roomWidth) return result;
+    tried.push(result);
+  }
+  return tried.reduce((a, b) => (b.width < a.width ? b : a));
+}
+
+function layOutIn(style: Style, { edges, nodes }: LayoutQuestion): MapLayout {
+  const { axis, gap } = style;
   const graph = new Graph<GraphLabel, NodeLabel, EdgeLabel>();
   const rankdir = axis === 'x' ? 'LR' : 'TB';
   graph.setGraph({
     rankdir,
-    nodesep: 14,
+    nodesep: 18,
     edgesep: 8,
     ranksep: gap,
     marginx: margin,
@@ -89,7 +103,7 @@ function layOutAlong(axis: Axis, { edges, nodes }: LayoutQuestion): MapLayout {
     })),
     arrows: edges.map(({ from, to }) => {
       const { points = [] } = graph.edge(keys.get(from)!, keys.get(to)!);
-      return arrowOf(axis, { from: placed(from), to: placed(to), between: points.slice(1, -1) });
+      return arrowOf(style, { from: placed(from), to: placed(to), between: points.slice(1, -1) });
     }),
   };
 }
@@ -101,7 +115,7 @@ interface Way {
 }
 
 /** A curve that leaves and enters its nodes along the axis. */
-function arrowOf(axis: Axis, { between, from, to }: Way): Arrow {
+function arrowOf({ axis, gap }: Style, { between, from, to }: Way): Arrow {
   const cross = axis === 'x' ? 'y' : 'x';
   const length = axis === 'x' ? 'width' : 'height';
   const sign = Math.sign(to[axis]! - from[axis]!);

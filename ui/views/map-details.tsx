@@ -40,7 +40,7 @@ export function MapDetails({ id, neighborhood }: MapDetailsProps): JSX.Element {
           </a>
         </p>
       )}
-      {neighborhood === undefined ? null : <Relations neighborhood={neighborhood} />}
+      {neighborhood === undefined ? null : <Relations key={id} neighborhood={neighborhood} />}
     </aside>
   );
 }
@@ -118,8 +118,12 @@ interface PartProps<T> {
   readonly empty?: string;
 }
 
+/** Further items are behind a click, so that all parts are in view. */
+const itemsShown = 8;
+
 function Part<T>({ empty, item, list: { first, total }, title }: PartProps<T>) {
   if (total === 0 && empty === undefined) return null;
+  const rest = first.slice(itemsShown);
   return (
     <>
       <h3>{title}</h3>
@@ -127,10 +131,16 @@ function Part<T>({ empty, item, list: { first, total }, title }: PartProps<T>) {
         <p class="note">{empty}</p>
       ) : (
         <ul class="relations" aria-label={title}>
-          {first.map(item)}
+          {first.slice(0, itemsShown).map(item)}
         </ul>
       )}
-      {total > first.length ? <p class="note">And {(total - first.length).toLocaleString('en')} more.</p> : null}
+      {rest.length === 0 ? null : (
+        <details>
+          <summary>{(total - itemsShown).toLocaleString('en')} more</summary>
+          <ul class="relations">{rest.map(item)}</ul>
+          {total > first.length ? <p class="note">Only the first {first.length} are listed.</p> : null}
+        </details>
+      )}
     </>
   );
 }

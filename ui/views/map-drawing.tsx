@@ -5,6 +5,7 @@ import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Drawing } from '../../dashboard/usage-messages.ts';
+import { useHeld } from '../browser/held.ts';
 import type { layOut, MapLayout } from '../model/map-layout.ts';
 import { shapeKey, sizeOf } from '../model/map-nodes.ts';
 import { MapLink } from './map-node.tsx';
@@ -33,15 +34,15 @@ export function MapDrawing({ drawing: latest, firstIndex, focus, onDrawn }: MapD
   const [roomWidth, setRoomWidth] = useState(0);
   useLayoutEffect(() => setRoomWidth(frame.current!.clientWidth), []);
   const [active, setActive] = useState('');
-  const shown = useRef(latest);
-  const isHeld = frame.current?.matches(':hover, :has(:focus-visible)') === true;
-  if (!isHeld || shapeKey(latest) === shapeKey(shown.current)) shown.current = latest;
-  const { edges, nodes } = shown.current;
+  const held = useHeld(frame, latest);
+  const shape = shapeKey(held);
+  const isBehind = shape !== shapeKey(latest);
+  const { edges, nodes } = isBehind ? held : latest;
   const loaded = library.value;
   const layout = useMemo((): MapLayout | undefined => {
     if (typeof loaded !== 'object' || roomWidth === 0) return undefined;
     return loaded.layOut({ nodes: nodes.map((node) => ({ id: node.id, ...sizeOf(node) })), edges, roomWidth });
-  }, [loaded, roomWidth, shapeKey(shown.current)]);
+  }, [loaded, roomWidth, shape]);
   useEffect(() => {
     if (layout === undefined) return;
     const box = layout.boxes.find(({ id }) => id === focus);
@@ -56,17 +57,7 @@ export function MapDrawing({ drawing: latest, firstIndex, focus, onDrawn }: MapD
       ) : null}
       {layout === undefined ? null : (
         <div class="map-drawing" style={{ width: `${layout.width}px`, height: `${layout.height}px` }}>
-          <svg aria-hidden="true" width={layout.width} height={layout.height}>
-            {edges.map(({ from, isInUse, kind, to }, index) => (
-              <g
-                key={`${from} ${to}`}
-                class={`edge ${kind} ${isInUse ? '' : 'idle'} ${from === active || to === active ? 'active' : ''}`}
-              >
-                <path d={layout.arrows[index]!.line} />
-                {kind === 'runs' ? null : <path class="head" d={layout.arrows[index]!.head} />}
-              </g>
-            ))}
-          </svg>
+          <Edges edges={edges} layout={layout} active={active} />
           <ul aria-label="Nodes of the map">
             {layout.boxes.map(({ height, id, left, top, width }, index) => (
               <li
@@ -83,7 +74,35 @@ export function MapDrawing({ drawing: latest, firstIndex, focus, onDrawn }: MapD
           </ul>
         </div>
       )}
+      {isBehind ? <p class="note">Use has changed. The drawing follows when you leave it.</p> : null}
     </div>
+  );
+}
+
+interface EdgesProps {
+  readonly edges: Drawing['edges'];
+  readonly layout: MapLayout;
+  /** The id of the node whose edges stand out. */
+  readonly active: string;
+}
+
+function Edges({ active, edges, layout }: EdgesProps) {
+  // The wide ties must not cover arrows.
+  const tiesFirst = edges
+    .map((edge, index) => ({ ...edge, ...layout.arrows[index]! }))
+    .sort((a, b) => Number(b.kind === 'runs') - Number(a.kind === 'runs'));
+  return (
+    <svg aria-hidden="true" width={layout.width} height={layout.height}>
+      {tiesFirst.map(({ from, head, isInUse, kind, line, to }) => (
+        <g
+          key={`${from} ${to}`}
+          class={`edge ${kind} ${isInUse ? '' : 'idle'} ${[from, to].includes(active) ? 'active' : ''}`}
+        >
+          <path d={line} />
+          {kind === 'runs' ? null : <path class="head" d={head} />}
+        </g>
+      ))}
+    </svg>
   );
 }
 

@@ -5,6 +5,7 @@ import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { Listed, ServiceMap } from '../../dashboard/usage-messages.ts';
+import { useHeld } from '../browser/held.ts';
 import { usePolled } from '../browser/polled.ts';
 import { parseFilter } from '../model/filter.ts';
 import { type Tile, tilesOf } from '../model/map-nodes.ts';
@@ -28,7 +29,7 @@ export function UseMap(): JSX.Element {
   const search = text === '' ? undefined : { text, filter: parseFilter(text) };
   const tiles = map && tilesOf({ map, search, services: services.value });
   const found = search && tiles;
-  const choose = useChoice(map);
+  const choose = useChoice(item, map);
   const { drawing, focus = '', neighborhood } = map ?? {};
   const isDrawn = drawing !== undefined && drawing.nodes.length > 0;
   return (
@@ -48,6 +49,7 @@ export function UseMap(): JSX.Element {
               const best = found?.first.find(({ node }) => node.name === text) ?? found?.first[0];
               if (key !== 'Enter' || best === undefined) return;
               currentTarget.blur();
+              searchText.value = '';
               location.hash = hashOf({ view: 'map', item: best.node.id });
             }}
           />
@@ -56,7 +58,7 @@ export function UseMap(): JSX.Element {
           </output>
         </search>
         {problem === '' ? null : <p class="note wrong">{line(problem)}</p>}
-        {found ? <Tiles title="Found" tiles={found} firstIndex={0} /> : null}
+        {found ? <Tiles key={text} title="Found" tiles={found} firstIndex={0} /> : null}
         {isDrawn ? (
           <>
             <MapDrawing
@@ -90,11 +92,14 @@ export function UseMap(): JSX.Element {
  * A choice ends the search and replaces the links. Returns a function that gives the keyboard's
  * focus back: to the chosen node, or on the whole map to the one that was chosen before.
  */
-function useChoice(map: ServiceMap | undefined): () => void {
+function useChoice(item: string, map: ServiceMap | undefined): () => void {
+  // A map that somebody only opens, such as on a wall, takes no focus: that would hold its drawing.
+  const openedAt = useRef<string | undefined>(item);
+  if (item !== openedAt.current) openedAt.current = undefined;
   const chosen = useRef('');
   chosen.current = map?.focus || chosen.current;
   const refocus = (): void => {
-    if (document.activeElement?.matches('input, nav a') === true) return;
+    if (openedAt.current !== undefined || document.activeElement?.matches('input, nav a') === true) return;
     const links = [...document.querySelectorAll<HTMLElement>('[data-node]')];
     links.find(({ dataset }) => dataset.node === chosen.current)?.focus();
   };
@@ -111,18 +116,16 @@ interface TilesProps {
   readonly firstIndex: number;
 }
 
-function Tiles({ firstIndex, tiles: { first, total }, title }: TilesProps) {
+function Tiles({ firstIndex, tiles, title }: TilesProps) {
+  const list = useRef<HTMLUListElement>(null);
+  const { first, total } = useHeld(list, tiles);
   if (total === 0) return null;
   return (
     <>
-      <ul class="tiles" aria-label={title}>
+      <ul ref={list} class="tiles" aria-label={title}>
         {first.map(({ hosts, node }, index) => (
           <li key={node.id}>
-            <MapLink
-              node={node}
-              index={firstIndex + index}
-              {...(hosts ? { note: counted(hosts, 'calling host') } : {})}
-            />
+            <MapLink node={node} index={firstIndex + index} {...(hosts ? { note: counted(hosts, 'caller') } : {})} />
           </li>
         ))}
       </ul>

@@ -1,0 +1,34 @@
+// The use of a made-up site as the dashboard reads it, without a cluster.
+
+import { KeyValue } from '../../common/api/generated/messages.ts';
+import { UsageView } from '../../dashboard/usage-view.ts';
+import { Catalog } from '../../registry/catalog/catalog.ts';
+import { rollcallLayout } from '../../registry/model/key-layout.ts';
+import { callersPrefix, reporterOf } from '../../registry/model/usage-keys.ts';
+import { parseUsageRecord } from '../../registry/model/usage-record.ts';
+import type { ClusterUsage } from '../../registry/usage/cluster-usage.ts';
+import { type Site, siteKeys } from '../ui/used-site.ts';
+
+const nowMs = 1_800_000_000_000;
+
+export function readSite(site: Site): { readonly usage: ClusterUsage; readonly catalog: Catalog } {
+  const stored = (below: string): KeyValue[] =>
+    keys
+      .filter(([key]) => key.startsWith(below))
+      .map(([key, value]) => KeyValue.create({ key: Buffer.from(key), value: Buffer.from(value) }));
+  const keys = siteKeys(site, nowMs);
+  const layout = rollcallLayout();
+  const catalog = new Catalog([layout]);
+  catalog.load(layout, stored('/rollcall/services/'), 1);
+  const records = stored(callersPrefix()).map(({ key, value }) => ({
+    ...parseUsageRecord(value)!,
+    ...reporterOf(key, callersPrefix()),
+    isCurrent: true,
+  }));
+  return { catalog, usage: { records, unreported: [], nowMs } };
+}
+
+export function viewOf(site: Site): UsageView {
+  const { catalog, usage } = readSite(site);
+  return new UsageView(usage, catalog);
+}
