@@ -11,6 +11,8 @@ import type { DnsNeighbor } from '../common/runtime/role.ts';
 import type { Routes } from '../common/serve/routes.ts';
 import { type Need, toRead, toWrite } from '../registry/acl/rights.ts';
 import { keyLabel, reads, wholeCatalog, writes } from '../registry/acl/route-needs.ts';
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import type { Instance } from '../registry/model/instance.ts';
 import { defaultPrefix } from '../registry/model/key-layout.ts';
 import { dataPrefix } from '../registry/model/kv-layout.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
@@ -19,7 +21,6 @@ import { readKey, readLevel } from './key-reader.ts';
 import { PageFiles } from './page-files.ts';
 import { rowsAt } from './past.ts';
 import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts';
-import { instancesIn } from './usage-view.ts';
 
 /** What a client that may read the agent's API can read there as well. */
 const agentPrefixes = [defaultPrefix, dataPrefix];
@@ -214,4 +215,8 @@ function keyNeeds(key: Buffer, isTree: boolean): readonly Need[] {
   const name = key.toString('latin1');
   if (!name.startsWith(dataPrefix)) return [...wholeCatalog, toRead('acl')];
   return [{ ...toRead('key', keyLabel(name.slice(dataPrefix.length))), isTree }];
+}
+
+function* instancesIn(catalog: Catalog): Generator<Instance> {
+  for (const entry of catalog.services()) for (const { instance } of entry.whole().members()) yield instance;
 }

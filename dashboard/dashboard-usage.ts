@@ -5,6 +5,7 @@ import { ApiError, Status } from '../common/api/status.ts';
 import { type ClusterUsage, proxyingHosts } from '../registry/usage/cluster-usage.ts';
 import type { UsageCache } from '../registry/usage/usage-cache.ts';
 import type { RegistryView } from './dashboard.ts';
+import { inSteps } from './in-steps.ts';
 import { type ClientRights, TrafficLooks, type TrafficLooksOptions } from './traffic-looks.ts';
 import type { ServiceTraffic } from './usage-messages.ts';
 import { UsageView } from './usage-view.ts';
@@ -17,7 +18,7 @@ export interface DashboardUsageOptions extends TrafficLooksOptions {
 export class DashboardUsage {
   readonly #options: DashboardUsageOptions;
   readonly #looks: TrafficLooks;
-  readonly #views = new WeakMap<ClusterUsage, UsageView>();
+  readonly #views = new WeakMap<ClusterUsage, Promise<UsageView>>();
   readonly #proxying = new WeakMap<ClusterUsage, ReturnType<typeof proxyingHosts>>();
 
   constructor(options: DashboardUsageOptions) {
@@ -27,11 +28,11 @@ export class DashboardUsage {
 
   /** Rejects if the reports or the registry cannot be read. */
   async view(): Promise<UsageView> {
-    const { registry, reports } = this.#options;
+    const { clock, registry, reports } = this.#options;
     const usage = await reports.read();
     // Without the registry, every name would be missing.
     if (registry.freshness === 'loading') throw new ApiError(Status.UNAVAILABLE, 'the registry has not been read yet');
-    const view = this.#views.get(usage) ?? new UsageView(usage, registry.catalog);
+    const view = this.#views.get(usage) ?? inSteps(UsageView.build(usage, registry.catalog), clock);
     this.#views.set(usage, view);
     return view;
   }

@@ -17,12 +17,14 @@ const tiedServicesMax = 4;
 
 /** Undefined if it is too large. Nodes without edges are left out. */
 export function wholeDrawing(graph: UseGraph): Drawing | undefined {
-  const all = graph.edges();
-  const isLoose = ({ kind, to }: MapEdge): boolean => kind === 'runs' && graph.to(to).length > tiedServicesMax;
-  const edges = all.length <= drawnEdgesMax ? all : all.filter((edge) => !isLoose(edge));
-  if (edges.length > drawnEdgesMax) return undefined;
+  const isCrowded = graph.edgeCount > drawnEdgesMax;
+  const edges: MapEdge[] = [];
+  for (const edge of graph.edges()) {
+    if (isCrowded && edge.kind === 'runs' && graph.to(edge.to).length > tiedServicesMax) continue;
+    if (edges.push(edge) > drawnEdgesMax) return undefined;
+  }
   const ids = new Set(edges.flatMap(({ from, to }) => [from, to]));
-  return ids.size > drawnNodesMax ? undefined : drawingOf(graph, ids, edges, all.length);
+  return ids.size > drawnNodesMax ? undefined : drawingOf(graph, ids, edges, graph.edgeCount);
 }
 
 /** What leads to the node, and what it uses directly. */

@@ -33,6 +33,8 @@ export interface CallerRow {
   /** The datacenter that it asks for. */
   readonly datacenter: string;
   readonly lastMs: number;
+  /** The host has not reported the end of this use. */
+  readonly mayBeLater: boolean;
   readonly isInUse: boolean;
 }
 

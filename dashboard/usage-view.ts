@@ -2,9 +2,9 @@
 // Each answer has a bounded size, and is computed once however many pages ask. Pure.
 
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import type { Instance } from '../registry/model/instance.ts';
 import { type Caller, UsageIndex } from '../registry/usage/callers.ts';
 import type { ClusterUsage } from '../registry/usage/cluster-usage.ts';
+import type { Steps } from './in-steps.ts';
 import { wholeDrawing } from './map-drawing.ts';
 import { neighborhoodOf } from './neighborhood.ts';
 import { type CallerRow, listed, type ServiceCallers, type ServiceMap, type UsageLimits } from './usage-messages.ts';
@@ -18,69 +18,70 @@ const mostUsedMax = 1_000;
 /** Further answers are computed for each request. */
 const keptAnswersMax = 200;
 
-interface WholeMap extends Pick<ServiceMap, 'missing' | 'mostUsed'> {
+interface Derived extends Pick<ServiceMap, 'limits' | 'missing' | 'mostUsed'> {
+  readonly index: UsageIndex;
   readonly graph: UseGraph;
 }
 
 export class UsageView {
-  readonly #usage: ClusterUsage;
-  readonly #services: ReadonlyMap<string, string>;
-  readonly #index: UsageIndex;
-  readonly #limits: UsageLimits;
+  readonly #derived: Derived;
   readonly #callers = new Map<string, ServiceCallers>();
   readonly #maps = new Map<string, ServiceMap>();
-  #whole: WholeMap | undefined;
 
-  constructor(usage: ClusterUsage, catalog: Catalog) {
-    this.#usage = usage;
-    this.#services = new Map(Array.from(catalog.services(), ({ label, name }) => [label, name]));
-    this.#index = new UsageIndex({ usage, instances: instancesIn(catalog) });
-    const { knownSinceMs, notReporting } = this.#index.coverage();
-    const scanners = this.#index.scanners().map(({ host, program }) => ({ host, program }));
-    this.#limits = {
-      knownSince: knownSinceMs,
-      notReporting: listed(notReporting, namesMax),
-      scanners: listed(scanners, namesMax),
-    };
+  private constructor(derived: Derived) {
+    this.#derived = derived;
+  }
+
+  /** The catalog may change between two steps. */
+  static *build(usage: ClusterUsage, catalog: Catalog): Steps<UsageView> {
+    const index = new UsageIndex({ usage, instances: [] });
+    const services = new Map<string, string>();
+    for (const entry of [...catalog.services()]) {
+      yield;
+      services.set(entry.label, entry.name);
+      for (const { instance } of entry.whole().members()) index.register(instance);
+    }
+    const missing = listed(index.missing(), missingMax);
+    const servicesOn = (node: string): readonly string[] => index.servicesOn(node);
+    const graph = yield* UseGraph.build({ records: usage.records, services, servicesOn, missing: missing.first });
+    return new UsageView({
+      index,
+      graph,
+      limits: limitsOf(index),
+      missing: { first: graph.missing, total: missing.total },
+      mostUsed: listed(graph.mostUsed(), mostUsedMax),
+    });
   }
 
   callers(label: string): ServiceCallers {
     return kept(this.#callers, label, () => {
       const rank = ({ caller, isInUse }: Caller): number => 2 * Number(isInUse) + Number(caller !== undefined);
       const { first, total } = listed(
-        this.#index.callers(label).sort((a, b) => rank(b) - rank(a)),
+        this.#derived.index.callers(label).sort((a, b) => rank(b) - rank(a)),
         callersMax,
       );
-      return { callers: { first: first.map(callerRow), total }, limits: this.#limits };
+      return { callers: { first: first.map(callerRow), total }, limits: this.#derived.limits };
     });
   }
 
   /** `focus`: the id of a node; empty for the whole map. */
   map(focus: string): ServiceMap {
     return kept(this.#maps, focus, () => {
-      const { graph, ...lists } = this.#wholeMap();
+      const { graph, limits, missing, mostUsed } = this.#derived;
       const part = focus === '' ? { drawing: wholeDrawing(graph) } : neighborhoodOf(graph, focus);
-      return { focus, ...part, ...lists, limits: this.#limits };
+      return { focus, ...part, limits, missing, mostUsed };
     });
-  }
-
-  #wholeMap(): WholeMap {
-    if (this.#whole !== undefined) return this.#whole;
-    const missing = listed(this.#index.missing(), missingMax);
-    const graph = new UseGraph({
-      records: this.#usage.records,
-      services: this.#services,
-      servicesOn: (node) => this.#index.servicesOn(node),
-      missing: missing.first,
-    });
-    const mostUsed = listed(graph.mostUsed(), mostUsedMax);
-    this.#whole = { graph, mostUsed, missing: { first: graph.missing, total: missing.total } };
-    return this.#whole;
   }
 }
 
-export function* instancesIn(catalog: Catalog): Generator<Instance> {
-  for (const entry of catalog.services()) for (const { instance } of entry.whole().members()) yield instance;
+function limitsOf(index: UsageIndex): UsageLimits {
+  const { knownSinceMs, notReporting } = index.coverage();
+  const scanners = index.scanners().map(({ host, program }) => ({ host, program }));
+  return {
+    knownSince: knownSinceMs,
+    notReporting: listed(notReporting, namesMax),
+    scanners: listed(scanners, namesMax),
+  };
 }
 
 function callerRow({ hostDatacenter: _, hostServices, tags, ...caller }: Caller): CallerRow {

@@ -11,6 +11,7 @@ import { labelOfService, nameMark } from '../registry/model/dns-label.ts';
 import type { Use } from '../registry/model/usage-record.ts';
 import type { MissingName } from '../registry/usage/callers.ts';
 import type { HostUsage } from '../registry/usage/cluster-usage.ts';
+import type { Steps } from './in-steps.ts';
 import { listed, type MapEdge, type MapNode, type NameNode } from './usage-messages.ts';
 
 /** Further arrows are left out. Ten thousand hosts with 20 services and 20 uses each need 400,000. */
@@ -49,22 +50,31 @@ export class UseGraph {
   readonly missing: readonly NameNode[];
   #edgeCount = 0;
 
-  constructor({ missing, records, services, servicesOn }: UseGraphFacts) {
+  private constructor({ missing, services }: UseGraphFacts) {
     for (const [id, name] of services) this.#nodes.set(id, { id, kind: 'service', name });
-    this.missing = missing.map(({ nearest, service, tag }) => {
-      const id = taggedName(service, tag);
-      return { id, kind: 'missing', name: id, nearest };
+    this.missing = missing.map(({ datacenter, nearest, service, tag }) => {
+      const name = idOf({ name: service, tag });
+      return { id: idOf({ name, datacenter }), kind: 'missing', name, datacenter, nearest };
     });
     for (const node of this.missing) if (!this.#nodes.has(node.id)) this.#nodes.set(node.id, node);
-    for (const [id, group] of groupsOf(records, servicesOn)) this.#addGroup(id, group);
+  }
+
+  static *build(facts: UseGraphFacts): Steps<UseGraph> {
+    const graph = new UseGraph(facts);
+    for (const [id, group] of yield* groupsOf(facts)) yield* graph.#addGroup(id, group);
+    return graph;
   }
 
   node(id: string): MapNode | undefined {
     return this.#nodes.get(id);
   }
 
-  edges(): MapEdge[] {
-    return [...this.#outgoing.values()].flat();
+  *edges(): Generator<MapEdge> {
+    for (const edges of this.#outgoing.values()) yield* edges;
+  }
+
+  get edgeCount(): number {
+    return this.#edgeCount;
   }
 
   /** Edges of larger groups come first. */
@@ -81,13 +91,13 @@ export class UseGraph {
     return [...this.#users].filter(([id]) => this.node(id)?.kind === 'service').sort(([, a], [, b]) => b - a);
   }
 
-  #addGroup(id: string, { hosts, services }: Group): void {
+  *#addGroup(id: string, { hosts, services }: Group): Steps<void> {
     const asks = new Map<string, Edge>();
     for (const records of hosts.values()) {
       const used = new Set<string>();
       for (const { isCurrent, missing, uses } of records) {
-        for (const use of [...uses, ...missing]) {
-          const to = this.#targetOf(use, missing);
+        for (const [index, use] of [...uses, ...missing].entries()) {
+          const to = this.#targetOf(use, index >= uses.length);
           if (to === undefined) continue;
           used.add(to);
           const edge = use.caller
@@ -97,6 +107,7 @@ export class UseGraph {
         }
       }
       for (const to of used) this.#users.set(to, (this.#users.get(to) ?? 0) + 1);
+      yield;
     }
     if (asks.size === 0) return;
     const names = listed([...hosts.keys()].sort(), hostsNamedMax);
@@ -106,17 +117,14 @@ export class UseGraph {
   }
 
   /** Undefined for a name that is neither registered nor among the missing ones. */
-  #targetOf(use: Use, missing: readonly Use[]): string | undefined {
-    const { datacenter, name, tag } = use;
-    if (datacenter !== undefined && !missing.includes(use)) {
-      const id = `${name}@${datacenter}`;
-      if (!this.#nodes.has(id) && this.#edgeCount < edgesMax)
-        this.#nodes.set(id, { id, kind: 'remote', name, datacenter });
-      return this.#nodes.get(id)?.id;
-    }
-    const tagged = this.#nodes.get(taggedName(name, tag));
-    if (tagged?.kind === 'missing') return tagged.id;
-    return datacenter === undefined ? this.#nodes.get(name)?.id : undefined;
+  #targetOf(use: Use, wasMissing: boolean): string | undefined {
+    const { datacenter, name } = use;
+    const asked = this.#nodes.get(idOf(use));
+    if (asked?.kind === 'missing') return asked.id;
+    const id = idOf({ name, datacenter });
+    const isRemote = datacenter !== undefined && !wasMissing && this.#edgeCount < edgesMax;
+    if (isRemote && !this.#nodes.has(id)) this.#nodes.set(id, { id, kind: 'remote', name, datacenter });
+    return this.#nodes.get(id)?.id;
   }
 
   /** A caller need not be registered. A service that finds its own peers gets no arrow. */
@@ -144,12 +152,13 @@ export class UseGraph {
   }
 }
 
-function taggedName(name: string, tag: string | undefined): string {
-  return tag === undefined ? name : `${tag}.${name}`;
+/** `db`, `v2.db`, `db@dc2` */
+function idOf({ datacenter, name, tag }: Pick<Use, 'datacenter' | 'name' | 'tag'>): string {
+  return `${tag === undefined ? '' : `${tag}.`}${name}${datacenter === undefined ? '' : `@${datacenter}`}`;
 }
 
 /** The largest come first. The id of a group depends only on its services. */
-function groupsOf(records: readonly HostUsage[], servicesOn: UseGraphFacts['servicesOn']): [string, Group][] {
+function* groupsOf({ records, servicesOn }: UseGraphFacts): Steps<[string, Group][]> {
   const groups = new Map<string, Group>();
   for (const record of records) {
     const services = servicesOn(record.node);
@@ -157,6 +166,7 @@ function groupsOf(records: readonly HostUsage[], servicesOn: UseGraphFacts['serv
     const group = groups.get(id) ?? { services, hosts: new Map<string, HostUsage[]>() };
     groups.set(id, group);
     group.hosts.set(record.node, [...(group.hosts.get(record.node) ?? []), record]);
+    yield;
   }
   return [...groups].sort(([a, first], [b, second]) => second.hosts.size - first.hosts.size || (a < b ? -1 : 1));
 }

@@ -102,7 +102,7 @@ export class UsageIndex {
 
   constructor(facts: UsageFacts) {
     this.#facts = facts;
-    for (const instance of facts.instances) this.#register(instance);
+    for (const instance of facts.instances) this.register(instance);
     this.#addUses(facts.usage, undefined, () => true);
     // Without a host of ours, we do not know what others call this datacenter.
     const own = new Set(facts.usage.records.map(({ datacenter }) => datacenter));
@@ -204,7 +204,8 @@ export class UsageIndex {
     };
   }
 
-  #register({ node, service, tags }: Pick<Instance, 'service' | 'node' | 'tags'>): void {
+  /** Adds an instance to those of the facts. */
+  register({ node, service, tags }: Pick<Instance, 'service' | 'node' | 'tags'>): void {
     const label = labelOfService(service);
     const known = this.#services.get(label) ?? { name: service, tags: new Set(), instances: 0 };
     this.#services.set(label, known);

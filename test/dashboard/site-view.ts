@@ -1,12 +1,14 @@
 // The use of a made-up site as the dashboard reads it, without a cluster.
 
 import { KeyValue } from '../../common/api/generated/messages.ts';
+import { inSteps } from '../../dashboard/in-steps.ts';
 import { UsageView } from '../../dashboard/usage-view.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../registry/model/key-layout.ts';
 import { callersPrefix, reporterOf } from '../../registry/model/usage-keys.ts';
 import { parseUsageRecord } from '../../registry/model/usage-record.ts';
 import type { ClusterUsage } from '../../registry/usage/cluster-usage.ts';
+import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { type Site, siteKeys } from '../ui/used-site.ts';
 
 const nowMs = 1_800_000_000_000;
@@ -28,7 +30,7 @@ export function readSite(site: Site): { readonly usage: ClusterUsage; readonly c
   return { catalog, usage: { records, unreported: [], nowMs } };
 }
 
-export function viewOf(site: Site): UsageView {
+export function viewOf(site: Site): Promise<UsageView> {
   const { catalog, usage } = readSite(site);
-  return new UsageView(usage, catalog);
+  return inSteps(UsageView.build(usage, catalog), new SimulatedClock());
 }

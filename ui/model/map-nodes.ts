@@ -10,7 +10,7 @@ import type { Mark } from './mark-shapes.ts';
 import type { Overview } from './overview.ts';
 import { conditionWords, rowCondition } from './row-condition.ts';
 import { short } from './shown-text.ts';
-import { counted, servicesText } from './usage-text.ts';
+import { counted, nodeText, servicesText } from './usage-text.ts';
 
 export const tilesMax = 60;
 const servicesNamed = 3;
@@ -28,7 +28,7 @@ export function faceOf(node: MapNode, services: Overview['services']): NodeFace 
   if (node.kind === 'hosts') {
     return { title: `${counted(node.hosts.total, 'host')}:`, text: servicesText(node, servicesNamed), look: 'hosts' };
   }
-  const title = short(node.name, 64);
+  const title = node.kind === 'remote' ? short(node.name, 64) : nodeText(node);
   if (node.kind === 'remote') return { title, text: `in ${short(node.datacenter ?? '', 64)}`, look: 'plain' };
   // A name whose instances have all expired is missing, but its row says more.
   const row = services.get(node.id);
@@ -46,7 +46,7 @@ export function faceOf(node: MapNode, services: Overview['services']): NodeFace 
 export function sizeOf(node: MapNode): Size {
   const widthOf = (min: number, pixels: number): number => Math.round(Math.min(190, Math.max(min, 26 + pixels)));
   if (node.kind === 'hosts') return { width: widthOf(92, 6.6 * servicesText(node, servicesNamed).length), height: 40 };
-  return { width: widthOf(node.kind === 'missing' ? 124 : 108, 8.2 * node.name.length), height: 46 };
+  return { width: widthOf(node.kind === 'missing' ? 124 : 108, 8.2 * nodeText(node).length), height: 46 };
 }
 
 /** Equal for drawings that get the same layout. */

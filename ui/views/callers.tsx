@@ -41,7 +41,7 @@ export function Callers({ label }: { readonly label: string }) {
 }
 
 function Caller({ row }: { readonly row: CallerRow }) {
-  const { caller, host, hostServices, isInUse, lastMs } = row;
+  const { caller, host, hostServices, isInUse, lastMs, mayBeLater } = row;
   return (
     <li>
       <span>
@@ -59,7 +59,9 @@ function Caller({ row }: { readonly row: CallerRow }) {
       <small>
         <bdi>{demandText(row)}</bdi>
       </small>
-      <small class="number">{isInUse ? 'in use' : clockText(lastMs, nowMs.value)}</small>
+      <small class="number">
+        {isInUse ? 'in use' : `${clockText(lastMs, nowMs.value)}${mayBeLater ? ' or later' : ''}`}
+      </small>
     </li>
   );
 }
