@@ -10,6 +10,7 @@ import { Dashboard, type RegistryView } from '../../dashboard/dashboard.ts';
 import { pulseMs, type Update } from '../../dashboard/messages.ts';
 import { pagesMax, updatePauseMaxMs, updatePauseMs } from '../../dashboard/page-streams.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
+import { readerRecordsOf } from '../../registry/catalog/reader-presence.ts';
 import type { Freshness } from '../../registry/catalog/source.ts';
 import { journalEntry } from '../../registry/model/journal-entry.ts';
 import { rollcallLayout } from '../../registry/model/key-layout.ts';
@@ -103,7 +104,7 @@ function start() {
     dashboard.open(page as unknown as ServerResponse, { check, mayWrite: false });
     return page;
   };
-  return { clock, registry, dashboard, open };
+  return { clock, registry, dashboard, open, store };
 }
 
 test('a page gets one update a second while all changes, and ends with what a new page sees', async (t) => {
@@ -271,4 +272,23 @@ test('a page that may no longer read is ended, and there is a limit of pages', a
   t.true(dashboard.hasRoom);
   for (let count = 1; count < pagesMax; count++) open();
   t.false(dashboard.hasRoom);
+});
+
+test('a row has the errors that proxies see at its available instances, while a page is open', async (t) => {
+  const { clock, registry, open, store } = start();
+  for (const id of ['web-1', 'web-2', 'web-3']) registry.put(`services/web/${id}`, '127.0.0.1:80');
+  const page = open();
+  const errors = (): unknown => page.updates.reduce(withUpdate, emptyOverview).services.get('web')?.errors;
+  const complaint = { service: 'web', slot: 'web-2', requests: 50, failed: 26, kind: 'status', sinceMs: 7 };
+  const complaints = [complaint, { ...complaint, slot: 'web-1', datacenter: 'dc2' }];
+  await clock.runFor(5_000);
+  store.put(`${readerRecordsOf('proxy on host-b')}1`, JSON.stringify({ complaints }));
+  await clock.runFor(1_000);
+  t.deepEqual(errors(), [{ index: 1, since: 7, text: '1 of 1 host sees errors: 52 % 5xx' }]);
+  registry.put('services/web/web-2', '{"address":"127.0.0.1","port":80,"status":"critical"}');
+  await clock.runFor(1_000);
+  t.is(errors(), undefined);
+  page.emit('close');
+  await clock.runFor(1_000);
+  t.is(store.watches, 0);
 });

@@ -63,6 +63,7 @@ async function works(t: ExecutionContext, program: string, commit: string): Prom
   const dig = ['dig', '+short', '+time=1', '@127.0.0.1', '-p', String(dns), 'web.service.rollcall.internal'];
   await eventually('the answer', async () => (await must('/', ...dig)) === '127.0.0.1');
   t.is((await fetch(`http://127.0.0.1:${http}/ui/page.js`)).status, 200);
+  t.is((await fetch(`http://127.0.0.1:${http}/ui/map-layout.js`)).status, 200);
 }
 
 /** They are most of what npm would unpack, and the build does not use them. */

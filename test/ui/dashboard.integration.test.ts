@@ -1,13 +1,14 @@
 // The dashboard as its users meet it: real Chromium, a real core node and real agents, with things
 // that go wrong while the page is open.
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
+import { PageFiles } from '../../dashboard/page-files.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
@@ -22,6 +23,14 @@ test.after.always(closeBrowser);
 test('the script of the page has at most 40 KB, compressed', (t) => {
   const script = readFileSync(join(import.meta.dirname, '..', '..', 'program', 'ui', 'page.js'));
   t.true(gzipSync(script).length <= scriptBytesMax, `${gzipSync(script).length} bytes`);
+});
+
+test('every file that the build makes for the page is served', (t) => {
+  const names = readdirSync(join(import.meta.dirname, '..', '..', 'program', 'ui'));
+  t.deepEqual(
+    names.filter((name) => !PageFiles.has(name)),
+    [],
+  );
 });
 
 test('pages of other origins are refused, and the page itself may load nothing from elsewhere', async (t) => {

@@ -1,0 +1,123 @@
+// Errors, callers, traffic and the map in real Chromium, on a core node with the keys of a made-up shop.
+
+import test, { type ExecutionContext } from 'ava';
+import { realClock } from '../../common/runtime/real-clock.ts';
+import type { ServiceTraffic } from '../../dashboard/usage-messages.ts';
+import { looksPrefix } from '../../registry/model/usage-keys.ts';
+import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
+import { TestCluster } from '../harness/cluster.ts';
+import { eventually } from '../harness/eventually.ts';
+import { withTools } from '../harness/tools.ts';
+import { dns, reportTraffic, shop, writeSite } from './used-site.ts';
+
+const withChromium = withTools('chromium').serial;
+
+test.after.always(closeBrowser);
+
+async function startShop(t: ExecutionContext) {
+  const cluster = await TestCluster.start(t, 1);
+  const client = cluster.client();
+  await writeSite(client, shop, realClock.wallMs());
+  const url = cluster.endpoints[0]!;
+  const ask = async <T>(path: string, token = '', body?: object): Promise<T> => {
+    const request = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) };
+    const response = await fetch(url + path, { ...request, headers: token === '' ? {} : { Authorization: token } });
+    if (!response.ok) throw new Error(await response.text());
+    return (await response.json()) as T;
+  };
+  const looks = async (token = ''): Promise<number> => {
+    const { count = 0 } = await ask<{ readonly count?: string }>('/v3/kv/range', token, below(looksPrefix()));
+    return Number(count);
+  };
+  return { ask, client, looks, url };
+}
+
+function below(prefix: string): object {
+  return { key: btoa(prefix), range_end: btoa(`${prefix.slice(0, -1)}0`) };
+}
+
+withChromium('the page of a service shows its broken canary, its traffic and its callers', async (t) => {
+  const { client, looks, url } = await startShop(t);
+  const { page, complaints } = await openPage(t, `${url}/ui/#/services/cart`);
+  const errors = 'passing, but 3 of 4 hosts see errors: 52 % 5xx';
+  await page
+    .getByRole('heading', { level: 1 })
+    .filter({ hasText: `cart-3 is ${errors}` })
+    .waitFor();
+  const details = page.getByRole('complementary');
+  await details.getByText(errors).waitFor();
+  await details
+    .getByRole('listitem')
+    .filter({ hasText: /^front-4 runs web/ })
+    .waitFor();
+  await details.getByText('Prometheus on ops-1').waitFor();
+  await eventually('the look', async () => (await looks()) === 1);
+  await reportTraffic(client, shop);
+  await details.getByRole('row', { name: /^cart-3 app-3 100 52 % 33 ms 890 ms$/ }).waitFor();
+  t.deepEqual(await axeViolations(page), []);
+  t.false(await page.evaluate("performance.getEntriesByType('resource').some(({ name }) => /map-layout/.test(name))"));
+  t.deepEqual(complaints, []);
+});
+
+withChromium('the map works by keyboard, stays in place when a service fails, and shows names as text', async (t) => {
+  const { client, url } = await startShop(t);
+  const hostile = '<img src=x>\u202e';
+  const hosts = [...shop.hosts, { node: 'laptop', runs: [], missing: [{ ...dns(hostile), how: 'api' as const }] }];
+  await writeSite(client, { ...shop, hosts }, realClock.wallMs());
+  const { page, complaints } = await openPage(t, `${url}/ui/#/map`);
+  const node = (name: string | RegExp) =>
+    page.getByRole('list', { name: 'Nodes of the map' }).getByRole('link', { name });
+  const isFocused = (text: string): Promise<unknown> =>
+    eventually(`the focus on ${text}`, () => page.evaluate(`document.activeElement.textContent === '${text}'`));
+  await node('cart errors').waitFor();
+  await node('<img src=x>\\u202e no such name').waitFor();
+  t.deepEqual(await axeViolations(page), []);
+
+  const places = (): Promise<unknown> =>
+    page.evaluate("[...document.querySelectorAll('.map-drawing li')].map((li) => li.style.cssText)");
+  const before = await places();
+  await writeSite(client, { ...shop, hosts, critical: ['db-1', 'db-2'] }, realClock.wallMs());
+  await node('db down').waitFor();
+  t.deepEqual(await places(), before);
+
+  await page.keyboard.press('/');
+  await page.keyboard.type('db');
+  await page.keyboard.press('Enter');
+  const details = page.getByRole('complementary');
+  await details
+    .getByRole('listitem')
+    .filter({ hasText: /^web\s+may depend through cart$/ })
+    .waitFor();
+  await isFocused('db down');
+  t.is(await details.getByRole('link', { name: 'Instances' }).getAttribute('href'), '#/services/db');
+  await page.keyboard.press('k');
+  await page.keyboard.press('Enter');
+  await details.getByRole('heading', { name: 'db', exact: true }).waitFor({ state: 'detached' });
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await page.setViewportSize({ width: 390, height: 844 });
+  t.deepEqual(await axeViolations(page), []);
+  t.is(await page.evaluate('document.documentElement.scrollWidth'), 390);
+  await page.keyboard.press('Escape');
+  await details.waitFor({ state: 'detached' });
+  await eventually('the focus on a node', () => page.evaluate("document.activeElement.matches('.map-node')"));
+  t.deepEqual(complaints, []);
+});
+
+test.serial('on a core node, a look is written with the rights of the user who asks for it', async (t) => {
+  const { ask, looks } = await startShop(t);
+  for (const name of ['root', 'reader']) await ask('/v3/auth/user/add', '', { name, password: 'secret' });
+  await ask('/v3/auth/role/add', '', { name: 'reader' });
+  await ask('/v3/auth/role/grant', '', { name: 'reader', perm: { permType: 'READ', ...below('/rollcall/') } });
+  for (const user of ['root', 'reader']) await ask('/v3/auth/user/grant', '', { user, role: user });
+  await ask('/v3/auth/enable', '', {});
+  const signIn = async (name: string): Promise<string> =>
+    (await ask<{ readonly token: string }>('/v3/auth/authenticate', '', { name, password: 'secret' })).token;
+  const [root, reader] = [await signIn('root'), await signIn('reader')];
+  const traffic = (token: string): Promise<ServiceTraffic> => ask('/ui/data/traffic/cart', token);
+
+  await eventually("root's look", async () => (await traffic(root)) && (await looks(root)) === 1);
+  const problem = await eventually('the refusal', async () => (await traffic(root)) && (await traffic(reader)).problem);
+  t.regex(problem, /permission denied; this user needs .* to write \/rollcall\/usage\/looks\/\*/);
+  t.is((await traffic(root)).problem, undefined);
+  t.is(await looks(root), 1);
+});
