@@ -10,6 +10,9 @@ import type { layOut, MapLayout } from '../model/map-layout.ts';
 import { shapeKey, sizeOf } from '../model/map-nodes.ts';
 import { MapLink } from './map-node.tsx';
 
+/** A drawing that is too wide shrinks this far, and is scrolled beyond that. */
+const zoomMin = 0.8;
+
 const library = signal<{ readonly layOut: typeof layOut } | 'failed' | undefined>(undefined);
 
 export function loadLayout(): void {
@@ -43,10 +46,12 @@ export function MapDrawing({ drawing: latest, firstIndex, focus, onDrawn }: MapD
     if (typeof loaded !== 'object' || roomWidth === 0) return undefined;
     return loaded.layOut({ nodes: nodes.map((node) => ({ id: node.id, ...sizeOf(node) })), edges, roomWidth });
   }, [loaded, roomWidth, shape]);
+  const fit = Math.min(1, (roomWidth - 1) / (layout?.width ?? 1));
+  const zoom = Math.max(zoomMin, fit);
   useEffect(() => {
     if (layout === undefined) return;
     const box = layout.boxes.find(({ id }) => id === focus);
-    if (box !== undefined) frame.current!.scrollLeft = box.left + (box.width - roomWidth) / 2;
+    if (box !== undefined) frame.current!.scrollLeft = zoom * (box.left + box.width / 2) - roomWidth / 2;
     onDrawn();
   }, [layout === undefined]);
   const byId = new Map(nodes.map((node) => [node.id, node]));
@@ -56,7 +61,7 @@ export function MapDrawing({ drawing: latest, firstIndex, focus, onDrawn }: MapD
         <p class="note wrong">The layout of the map could not be loaded. Reload the page.</p>
       ) : null}
       {layout === undefined ? null : (
-        <div class="map-drawing" style={{ width: `${layout.width}px`, height: `${layout.height}px` }}>
+        <div class="map-drawing" style={{ width: `${layout.width}px`, height: `${layout.height}px`, zoom }}>
           <Edges edges={edges} layout={layout} active={active} />
           <ul aria-label="Nodes of the map">
             {layout.boxes.map(({ height, id, left, top, width }, index) => (
@@ -74,6 +79,7 @@ export function MapDrawing({ drawing: latest, firstIndex, focus, onDrawn }: MapD
           </ul>
         </div>
       )}
+      {layout !== undefined && fit < zoomMin ? <p class="note">Scroll sideways to see all of it.</p> : null}
       {isBehind ? <p class="note">Use has changed. The drawing follows when you leave it.</p> : null}
     </div>
   );
