@@ -53,7 +53,7 @@ export interface ServiceRow {
   readonly strip?: readonly ConditionChange[];
   /** When it began to fail and recover again and again; absent if it does not. */
   readonly flapsSince?: number;
-  /** The available instances that fail for proxies; absent if there are none, and in the past. */
+  /** The available instances that fail for proxies; absent if there are none. */
   readonly errors?: readonly RowErrors[];
 }
 

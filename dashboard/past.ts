@@ -6,7 +6,7 @@ import { dnsLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { isLost, type JournalEntry, type RecordedState } from '../registry/model/journal-entry.ts';
 import type { InstanceState } from './instance-state.ts';
-import type { ServiceRow, Timeline } from './messages.ts';
+import type { ProxyErrors, ServiceRow, Timeline } from './messages.ts';
 import { type Judged, judgedEntry, judgedRow } from './service-row.ts';
 
 /** The time slider covers a day, in parts of 15 minutes. */
@@ -43,13 +43,27 @@ export function rowsAt(entries: readonly JournalEntry[], present: Iterable<Insta
     known.judged.push(judged);
   };
   const instances = instancesAt(entries, present, atMs);
-  for (const instance of instances) add(instance.service, judgedPast(instance));
   const earlier = entries.filter((entry) => entry.atMs <= atMs);
+  const errors = openErrors(earlier);
+  for (const instance of instances) {
+    const { isServing, service, slot } = instance;
+    add(service, { ...judgedPast(instance), errors: isServing ? errors.get(`${service}/${slot}`) : undefined });
+  }
   const there = instances.map(({ service, id, node }) => ({ service, id, node, address: '' }));
   for (const { service, end } of goneInstances(earlier, there, atMs - goneForMs)) {
     if (isLost(end)) add(service, judgedEntry(end));
   }
   return [...services].map(([label, { name, judged }]) => judgedRow(label, name, judged));
+}
+
+/** By `SERVICE/SLOT`: the errors that these entries begin and do not end. */
+function openErrors(entries: readonly JournalEntry[]): ReadonlyMap<string, ProxyErrors> {
+  const open = new Map<string, ProxyErrors>();
+  for (const { atMs, cause, event, service, slot } of entries) {
+    if (event === 'errors') open.set(`${service}/${slot}`, { text: cause, since: atMs });
+    else if (event === 'errors-ended') open.delete(`${service}/${slot}`);
+  }
+  return open;
 }
 
 function judgedPast({ id, slot, node, isServing, cause, ...state }: PastInstance): Judged {

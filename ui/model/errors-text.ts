@@ -2,11 +2,11 @@
 
 import { type InstanceState, stateOfLetter } from '../../dashboard/instance-state.ts';
 import type { ProxyErrors, ServiceRow } from '../../dashboard/messages.ts';
-import { short } from './shown-text.ts';
+import { line, short } from './shown-text.ts';
 
 /** `passing, but 3 of 4 hosts see errors: 52 % 5xx` */
 export function errorsText(state: InstanceState, { text }: ProxyErrors): string {
-  return `${state === 'passing' ? state : 'available'}, but ${text}`;
+  return `${state === 'passing' ? state : 'available'}, but ${line(text)}`;
 }
 
 /** `web-2 is passing, but 3 of 4 hosts see errors: 52 % 5xx`; empty without errors. */
