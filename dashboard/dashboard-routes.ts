@@ -119,11 +119,21 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const name = catalog.service(label)?.name ?? label;
       const leases = await leasesOf(caller.service, name, caller.call());
       const entries = dashboard.journal.history.lastEntriesOf(name);
-      const details = serviceDetails({ catalog, entries, label, dns, leases, nowMs: clock.wallMs() });
+      const troubles = dashboard.troubles.current.get(label)?.bySlot;
+      const details = serviceDetails({ catalog, entries, label, dns, leases, troubles, nowMs: clock.wallMs() });
       if (details === undefined)
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
       return details;
     }),
+  );
+  router.get('/ui/data/callers/:label', overview, (context) =>
+    answer(context, async () => (await dashboard.usage.view()).callers(context.params.label ?? '')),
+  );
+  router.get('/ui/data/traffic/:label', overview, (context) =>
+    answer(context, (caller) => dashboard.usage.traffic(context.params.label ?? '', caller.rights())),
+  );
+  router.get('/ui/data/map', overview, (context) =>
+    answer(context, async () => (await dashboard.usage.view()).map(String(context.query.focus ?? ''))),
   );
   router.get('/ui/data/events', overview, (context) =>
     answer(context, async () => {

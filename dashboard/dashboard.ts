@@ -9,8 +9,10 @@ import type { Random } from '../common/runtime/random.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
+import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { Board, renewalMs } from './board.ts';
 import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
+import { DashboardUsage } from './dashboard-usage.ts';
 import type { ActionAccess } from './instance-actions.ts';
 import { JournalFollower } from './journal-follower.ts';
 import type { KeyAccess } from './key-reader.ts';
@@ -18,6 +20,8 @@ import type { Hello, SiteFacts, Timeline } from './messages.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
 import { timelineOf } from './past.ts';
 import { siteFacts } from './site-facts.ts';
+import type { ClientRights } from './traffic-looks.ts';
+import { TroubleFollower, type Troubles } from './trouble-follower.ts';
 
 /** After a keeper has died, there is another one within this time. */
 const electionMaxMs = 10_000;
@@ -30,6 +34,8 @@ export interface PageCaller extends KeyAccess, ActionAccess {
   readonly mayWrite: boolean;
   /** For the journal: `somebody at 10.0.0.7`. */
   readonly name: string;
+  /** For asking proxies for their traffic, which is a write. */
+  readonly rights: () => ClientRights;
   /**
    * Rejects with the reason if it may no longer read the registry. For ports that do not learn when
    * a right ends: an open page is asked about every few seconds.
@@ -55,7 +61,7 @@ export interface DashboardOptions {
   readonly hello: Omit<Hello, 'mayWrite'>;
   readonly registry: RegistryView;
   readonly cluster: ClusterSource;
-  /** For the journal. */
+  /** For the journal, and for the reports of hosts. */
   readonly service: Service;
   readonly clock: Clock;
   readonly random: Random;
@@ -70,6 +76,8 @@ export class Dashboard implements PageSource {
   readonly #cluster: ClusterWatch;
   readonly #streams: PageStreams;
   readonly journal: JournalFollower;
+  readonly troubles: TroubleFollower;
+  readonly usage: DashboardUsage;
   #unfollow = (): void => {};
   /** The change of the board with which the facts about the cluster came. */
   #clusterChange = 0;
@@ -79,6 +87,7 @@ export class Dashboard implements PageSource {
   #sitesChange = 0;
   #sitesDueMs = 0;
   #historyVersion = 0;
+  #shownTroubles: Troubles | undefined;
   #freshness: Freshness | undefined;
   /** The last time that parts of the board could grow old, in units of `renewalMs`. */
   #age = 0;
@@ -91,6 +100,9 @@ export class Dashboard implements PageSource {
     this.#options = options;
     this.#streams = new PageStreams({ source: this, clock: options.clock });
     this.journal = new JournalFollower(options);
+    const reports = new UsageCache(options);
+    this.usage = new DashboardUsage({ ...options, reports });
+    this.troubles = new TroubleFollower({ ...options, usage: reports });
     this.#cluster = new ClusterWatch(options.cluster, options.clock, () => {
       this.#clusterChange = this.#board.touch();
       this.#streams.changed();
@@ -134,22 +146,27 @@ export class Dashboard implements PageSource {
     if (isWatched) {
       this.#cluster.start();
       this.journal.start(() => this.#streams.changed());
+      this.troubles.start(() => this.#streams.changed());
     } else {
       this.#cluster.stop();
       this.journal.stop();
+      this.troubles.stop();
+      this.usage.stop();
     }
   }
 
   refresh(): void {
     const { catalog, freshness } = this.registry;
     const { history } = this.journal;
+    const troubles = this.troubles.current;
     const nowMs = this.#options.clock.wallMs();
     const hasHistory = history.version !== this.#historyVersion;
     const age = Math.floor(nowMs / renewalMs);
     const isDue = age !== this.#age || this.#board.isDue(nowMs);
-    if (catalog.version !== this.#catalogVersion || hasHistory || isDue) {
-      this.#board.refresh({ catalog, history, nowMs });
+    if (catalog.version !== this.#catalogVersion || hasHistory || isDue || troubles !== this.#shownTroubles) {
+      this.#board.refresh({ catalog, history, troubles, nowMs });
     }
+    this.#shownTroubles = troubles;
     this.#age = age;
     if (freshness !== this.#freshness) this.#board.touch();
     if (hasHistory) {

@@ -1,0 +1,95 @@
+// One reading of the reports of all hosts, as pages get it: the callers of a service, and the map.
+// Each answer has a bounded size, and is computed once however many pages ask. Pure.
+
+import type { Catalog } from '../registry/catalog/catalog.ts';
+import { type Caller, UsageIndex } from '../registry/usage/callers.ts';
+import type { ClusterUsage } from '../registry/usage/cluster-usage.ts';
+import type { Steps } from './in-steps.ts';
+import { wholeDrawing } from './map-drawing.ts';
+import { neighborhoodOf } from './neighborhood.ts';
+import { type CallerRow, listed, type ServiceCallers, type ServiceMap, type UsageLimits } from './usage-messages.ts';
+import { UseGraph } from './use-graph.ts';
+
+const callersMax = 100;
+/** Services of one host, tags of one caller, readers of everything, and hosts that do not report. */
+const namesMax = 8;
+const missingMax = 100;
+const mostUsedMax = 1_000;
+/** Further answers are computed for each request. */
+const keptAnswersMax = 200;
+
+interface Derived extends Pick<ServiceMap, 'limits' | 'missing' | 'mostUsed'> {
+  readonly index: UsageIndex;
+  readonly graph: UseGraph;
+}
+
+export class UsageView {
+  readonly #derived: Derived;
+  readonly #callers = new Map<string, ServiceCallers>();
+  readonly #maps = new Map<string, ServiceMap>();
+
+  private constructor(derived: Derived) {
+    this.#derived = derived;
+  }
+
+  /** The catalog may change between two steps. */
+  static *build(usage: ClusterUsage, catalog: Catalog): Steps<UsageView> {
+    const index = new UsageIndex({ usage, instances: [] });
+    const services = new Map<string, string>();
+    for (const entry of [...catalog.services()]) {
+      yield;
+      services.set(entry.label, entry.name);
+      for (const { instance } of entry.whole().members()) index.register(instance);
+    }
+    const missing = listed(index.missing(), missingMax);
+    const servicesOn = (node: string): readonly string[] => index.servicesOn(node);
+    const graph = yield* UseGraph.build({ records: usage.records, services, servicesOn, missing: missing.first });
+    return new UsageView({
+      index,
+      graph,
+      limits: limitsOf(index),
+      missing: { first: graph.missing, total: missing.total },
+      mostUsed: listed(graph.mostUsed(), mostUsedMax),
+    });
+  }
+
+  callers(label: string): ServiceCallers {
+    return kept(this.#callers, label, () => {
+      const rank = ({ caller, isInUse }: Caller): number => 2 * Number(isInUse) + Number(caller !== undefined);
+      const { first, total } = listed(
+        this.#derived.index.callers(label).sort((a, b) => rank(b) - rank(a)),
+        callersMax,
+      );
+      return { callers: { first: first.map(callerRow), total }, limits: this.#derived.limits };
+    });
+  }
+
+  /** `focus`: the id of a node; empty for the whole map. */
+  map(focus: string): ServiceMap {
+    return kept(this.#maps, focus, () => {
+      const { graph, limits, missing, mostUsed } = this.#derived;
+      const part = focus === '' ? { drawing: wholeDrawing(graph) } : neighborhoodOf(graph, focus);
+      return { focus, ...part, limits, missing, mostUsed };
+    });
+  }
+}
+
+function limitsOf(index: UsageIndex): UsageLimits {
+  const { knownSinceMs, notReporting } = index.coverage();
+  const scanners = index.scanners().map(({ host, program }) => ({ host, program }));
+  return {
+    knownSince: knownSinceMs,
+    notReporting: listed(notReporting, namesMax),
+    scanners: listed(scanners, namesMax),
+  };
+}
+
+function callerRow({ hostDatacenter: _, hostServices, tags, ...caller }: Caller): CallerRow {
+  return { ...caller, hostServices: listed(hostServices, namesMax), tags: listed(tags, namesMax) };
+}
+
+function kept<T>(answers: Map<string, T>, question: string, compute: () => T): T {
+  const answer = answers.get(question) ?? compute();
+  if (answers.size < keptAnswersMax) answers.set(question, answer);
+  return answer;
+}
