@@ -11,8 +11,6 @@ import type { DnsNeighbor } from '../common/runtime/role.ts';
 import type { Routes } from '../common/serve/routes.ts';
 import { type Need, toRead, toWrite } from '../registry/acl/rights.ts';
 import { keyLabel, reads, wholeCatalog, writes } from '../registry/acl/route-needs.ts';
-import type { Catalog } from '../registry/catalog/catalog.ts';
-import type { Instance } from '../registry/model/instance.ts';
 import { defaultPrefix } from '../registry/model/key-layout.ts';
 import { dataPrefix } from '../registry/model/kv-layout.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
@@ -155,7 +153,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       if (journal.startMs === undefined || atMs < journal.startMs) {
         throw new ApiError(Status.NOT_FOUND, 'the journal does not reach back to that time');
       }
-      return { at: atMs, services: rowsAt(journal.entries(), instancesIn(registry.catalog), atMs) };
+      return { at: atMs, services: rowsAt(journal.entries(), registry.catalog.instances(), atMs) };
     }),
   );
   router.post(
@@ -215,8 +213,4 @@ function keyNeeds(key: Buffer, isTree: boolean): readonly Need[] {
   const name = key.toString('latin1');
   if (!name.startsWith(dataPrefix)) return [...wholeCatalog, toRead('acl')];
   return [{ ...toRead('key', keyLabel(name.slice(dataPrefix.length))), isTree }];
-}
-
-function* instancesIn(catalog: Catalog): Generator<Instance> {
-  for (const entry of catalog.services()) for (const { instance } of entry.whole().members()) yield instance;
 }

@@ -10,7 +10,7 @@
 import { labelOfService, nameMark } from '../registry/model/dns-label.ts';
 import type { Use } from '../registry/model/usage-record.ts';
 import type { MissingName } from '../registry/usage/callers.ts';
-import type { HostUsage } from '../registry/usage/cluster-usage.ts';
+import type { HostReport } from '../registry/usage/cluster-usage.ts';
 import type { Steps } from './in-steps.ts';
 import { listed, type MapEdge, type MapNode, type NameNode } from './usage-messages.ts';
 
@@ -20,7 +20,7 @@ const hostsNamedMax = 12;
 const servicesNamedMax = 12;
 
 export interface UseGraphFacts {
-  readonly records: readonly HostUsage[];
+  readonly records: readonly HostReport[];
   /** The names of the registered services, by their labels. */
   readonly services: ReadonlyMap<string, string>;
   /** Sorted names. */
@@ -36,7 +36,7 @@ interface Edge extends MapEdge {
 interface Group {
   readonly services: readonly string[];
   /** The records of each host. */
-  readonly hosts: Map<string, HostUsage[]>;
+  readonly hosts: Map<string, HostReport[]>;
 }
 
 export class UseGraph {
@@ -163,7 +163,7 @@ function* groupsOf({ records, servicesOn }: UseGraphFacts): Steps<[string, Group
   for (const record of records) {
     const services = servicesOn(record.node);
     const id = `hosts:${nameMark(services.join('\n'))}`;
-    const group = groups.get(id) ?? { services, hosts: new Map<string, HostUsage[]>() };
+    const group = groups.get(id) ?? { services, hosts: new Map<string, HostReport[]>() };
     groups.set(id, group);
     group.hosts.set(record.node, [...(group.hosts.get(record.node) ?? []), record]);
     yield;

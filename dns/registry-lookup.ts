@@ -36,8 +36,10 @@ export class RegistryLookup {
   readonly #datacenter: string | undefined;
   readonly #rights: Pick<DnsRights, 'current'> | undefined;
   readonly #limits: Limits | 'unknown' | undefined;
-  /** The reading of the name that the client most likely means, and how well it fits. */
-  #meant: { readonly asked: Asked; readonly fit: number } | undefined;
+  /** The reading of the name that the client most likely means. */
+  #meant: Asked | undefined;
+  /** 0: no such service. 1: it has no such instance. 2: it has. */
+  #fit = -1;
   #isFinished = false;
 
   /** `datacenter`: the one that the name has, if any. */
@@ -103,19 +105,21 @@ export class RegistryLookup {
   /** What counts the clients that ask this. Undefined if it is about no service, or will be asked again. */
   useIn(usage: HostUsage): UseMark | undefined {
     if (this.#meant === undefined || this.until !== undefined) return undefined;
-    const demands = usage.demands(this.#meant.asked);
+    if (this.#fit === 0 && usage.dropsMissing(this.#meant.query.service)) return undefined;
+    const demands = usage.demands(this.#meant);
     const { missing } = demands;
     return missing !== undefined && isSearched(missing.name, missing.tag) ? undefined : usage.mark(demands);
   }
 
   #consider(query: Query, resolution: Known | Unavailable, tag: string | undefined): void {
-    const { tiers } = resolution;
-    const fit =
-      Number(tiers.some(({ whole }) => whole.size > 0)) + Number(tiers.some(({ selection }) => selection.size > 0));
-    if (this.#isFinished || fit <= (this.#meant?.fit ?? -1)) return;
+    let fit = 0;
+    for (const { selection, whole } of resolution.tiers)
+      fit = Math.max(fit, selection.size > 0 ? 2 : Math.sign(whole.size));
+    if (fit <= this.#fit) return;
     // Resolvers that minimize their queries ask for the names above a tag.
     const isTag = tag !== undefined && !/^(\.|_$|_tcp$|_udp$)/.test(tag);
-    this.#meant = { asked: { how: 'dns', query, resolution, tag: isTag ? tag : undefined }, fit };
+    this.#meant = { how: 'dns', query, resolution, tag: isTag ? tag : undefined };
+    this.#fit = fit;
   }
 
   #ask(
@@ -126,7 +130,7 @@ export class RegistryLookup {
     const isLimited = typeof limits === 'object' && limits.isEnforced;
     const seen = isLimited ? { ...query, selector: seenWith(query.selector, limits.rights) } : query;
     const resolution = limits === 'unknown' ? withoutRules : this.#resolver.resolve(seen, this.mayWait);
-    if (resolution.kind !== 'pending') this.#consider(query, resolution, tag);
+    if (resolution.kind !== 'pending' && !this.#isFinished) this.#consider(query, resolution, tag);
     if (resolution.kind === 'pending' || resolution.kind === 'unavailable') {
       this.#note(resolution);
       return emptySelection;

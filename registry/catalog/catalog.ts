@@ -99,6 +99,10 @@ export class Catalog implements Versioned {
     return this.#entries.services.values();
   }
 
+  *instances(): Generator<Instance> {
+    for (const entry of this.services()) for (const { instance } of entry.whole().members()) yield instance;
+  }
+
   /** The index of the latest change of this service, deletions included. */
   serviceRevision(label: string): number {
     return this.service(label)?.revision ?? this.changes.ofAbsentService(label);

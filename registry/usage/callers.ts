@@ -5,7 +5,7 @@ import { editDistance, nearestNames } from '../../common/config/nearest.ts';
 import { labelOfService, namesBelow } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import { coveredUntilMs, type Identity, inUseMs, type Use, usageAgeMaxMs, type Way } from '../model/usage-record.ts';
-import type { ClusterUsage, HostUsage } from './cluster-usage.ts';
+import type { ClusterUsage, HostReport } from './cluster-usage.ts';
 
 /** When something was last asked for. */
 export interface Recency {
@@ -82,7 +82,7 @@ interface Registered {
 
 interface Sighting extends Recency {
   readonly use: Use;
-  readonly record: HostUsage;
+  readonly record: HostReport;
   readonly remote: string | undefined;
   /** It was not asked for after this time. */
   readonly latestMs: number;
@@ -187,7 +187,7 @@ export class UsageIndex {
     const startMs = usage.records.reduce((first, record) => Math.min(first, record.sinceMs), Infinity);
     const knownSinceMs = Math.max(startMs, usage.nowMs - usageAgeMaxMs);
     const fromMs = Math.max(knownSinceMs, sinceMs ?? 0);
-    const hostsWith = (has: (record: HostUsage) => boolean, more = (_: ClusterUsage): readonly string[] => []) =>
+    const hostsWith = (has: (record: HostReport) => boolean, more = (_: ClusterUsage): readonly string[] => []) =>
       [['', usage] as const, ...remotes].flatMap(([name, each]) =>
         distinct([...more(each), ...each.records.filter(has).map(({ node }) => node)]).map((node) =>
           name === '' ? node : `${node} (${name})`,
@@ -257,7 +257,7 @@ function closeName(name: string, names: Iterable<string>): string | undefined {
   );
 }
 
-function sightingOf(use: Use, record: HostUsage, remote: string | undefined, nowMs: number): Sighting {
+function sightingOf(use: Use, record: HostReport, remote: string | undefined, nowMs: number): Sighting {
   const latestMs = use.isOngoing ? Math.min(nowMs, coveredUntilMs(record)) : use.lastMs;
   const mayBeLater = use.isOngoing === true;
   return { use, record, remote, lastMs: use.lastMs, latestMs, mayBeLater, isInUse: mayBeLater && record.isCurrent };

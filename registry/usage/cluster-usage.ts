@@ -13,13 +13,13 @@ import { coveredUntilMs, parseUsageRecord, type UsageRecord } from '../model/usa
 /** Most records have 1 kB, but one may have hundreds. */
 const pageKeys = 200;
 
-export interface HostUsage extends UsageRecord, Reporter {
+export interface HostReport extends UsageRecord, Reporter {
   /** Its process runs and keeps the record up to date, so its ongoing uses are going on now. */
   readonly isCurrent: boolean;
 }
 
 export interface ClusterUsage {
-  readonly records: readonly HostUsage[];
+  readonly records: readonly HostReport[];
   /** The nodes with a process that answers clients and does not report. Sorted. */
   readonly unreported: readonly string[];
   readonly nowMs: number;

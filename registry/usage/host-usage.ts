@@ -38,6 +38,8 @@ export class HostUsage {
   /** Stands for all uses that have found no room since the last sweep. */
   #overflow: UseFlag = { isSeen: false, isOngoing: true };
   #overflowMs = 0;
+  /** As of the last sweep. */
+  #missingNames: ReadonlySet<string> = new Set();
 
   constructor(options: HostUsageOptions) {
     this.#options = options;
@@ -45,6 +47,11 @@ export class HostUsage {
 
   demands(asked: Asked): Demands {
     return demandsOf(asked, this.#options.datacenter);
+  }
+
+  /** Whether a missing service with this label would find no room. Asking is much cheaper than trying. */
+  dropsMissing(label: string): boolean {
+    return this.#missing.isFull && !this.#missingNames.has(label);
   }
 
   /** For DNS and the proxy. */
@@ -95,6 +102,7 @@ export class HostUsage {
     // A name that a program keeps asking for is not random, so it goes last.
     this.#missing.trim(missingMax * (1 - freeShare), ({ isOngoing, isRepeated }) => !(isOngoing && isRepeated));
     this.#missing.trim(missingMax * (1 - freeShare), () => true);
+    this.#missingNames = new Set(Array.from(this.#missing.tallies(), ({ demand }) => demand.name));
     this.#scanners.trim(scannersMax, () => true);
     lost.push(...this.#uses.trim(usesMax * (1 - freeShare), ({ isOngoing }) => !isOngoing));
     const uses = usesOf([...this.#uses.tallies(), ...this.#programs.uses()]);
