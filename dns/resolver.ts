@@ -72,16 +72,8 @@ export function resolve(view: ZoneView, question: Question, mayWait = true): Ans
   const result = insideDomain({ ...sources, catalog: registry.list('routing') ?? catalog }, question, labels);
   const isStale = registry.isStale || (remote !== undefined && resolver.remotes.get(remote)?.freshness === 'stale');
   const use = view.usage && registry.useIn(view.usage);
-  return 'answers' in result
-    ? {
-        rcode: result.rcode,
-        answers: result.answers,
-        authority: result.authority,
-        dependsOn: result.dependsOn,
-        isStale,
-        use,
-      }
-    : { ...result, use };
+  const counted = use === undefined ? result : { ...result, use };
+  return isStale && 'answers' in counted ? { ...counted, isStale } : counted;
 }
 
 /** Some resolvers ask for `_tcp` before `_etcd-server._tcp`. */

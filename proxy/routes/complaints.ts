@@ -11,7 +11,7 @@ import type { InstanceLoad } from './instance-load.ts';
 import { Suspect } from './suspect.ts';
 
 const reviewMs = 1_000;
-const spreadMs = 6_000;
+export const spreadMs = 6_000;
 const suspectsMax = 1_000;
 const writes = { burst: 3, perSecond: 1 / 60 } as const;
 /** Better figures for the same news wait this long, and twice as long each time. */

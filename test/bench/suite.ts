@@ -35,7 +35,7 @@ export const units = {
   generatorPercent: { name: '%', digits: 0, of: 'generator' },
 } as const satisfies Record<string, Unit>;
 
-export const fleetPhases = ['start', 'idle', 'changes', 'kill'] as const;
+export const fleetPhases = ['start', 'idle', 'changes', 'errors', 'kill'] as const;
 
 export interface FleetPlan {
   /** With TLS and users. */

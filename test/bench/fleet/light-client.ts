@@ -7,6 +7,7 @@ import { type Event, RangeResponse } from '../../../common/api/generated/message
 import { Pace } from '../../../common/client/pace.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
+import { spreadMs as complaintSpreadMs } from '../../../proxy/routes/complaints.ts';
 import { hostAddress, type Identity } from './layout.ts';
 import { type ChannelOwner, LightChannel, retryMs } from './light-channel.ts';
 import { RenewalStream, WatchesStream, type WatchListener } from './light-streams.ts';
@@ -98,6 +99,12 @@ export class LightClient implements ChannelOwner, WatchListener {
       this.#writing.delete(slot);
       if (next !== undefined) this.setHealth(slot, next);
     });
+  }
+
+  /** Each write comes at a random moment within the time over which real hosts spread theirs. */
+  complain(): void {
+    for (const step of this.#options.script.errors)
+      setTimeout(() => this.#send(step), Math.random() * complaintSpreadMs);
   }
 
   close(): void {

@@ -46,6 +46,10 @@ export class LightFleet {
     this.#workers.find(({ end }) => host < end)!.send({ kind: 'change', host, ...change });
   }
 
+  complain(): void {
+    for (const worker of this.#workers) worker.send({ kind: 'complain' });
+  }
+
   /** Updates the fields. One call at a time. */
   async refresh(): Promise<void> {
     const reports = await Promise.all(this.#workers.map((worker) => worker.report()));

@@ -24,6 +24,7 @@ export type Order =
   /** Starts the hosts from `first` to before `end`. */
   | ({ readonly kind: 'start'; readonly first: number; readonly end: number } & Start)
   | { readonly kind: 'change'; readonly host: number; readonly slot: number; readonly isPassing: boolean }
+  | { readonly kind: 'complain' }
   /** The only order with a response. */
   | { readonly kind: 'report' };
 
@@ -122,6 +123,7 @@ function report(): void {
 process.on('message', (order: Order) => {
   if (order.kind === 'start') void start(order);
   else if (order.kind === 'change') clients.get(order.host)!.setHealth(order.slot, order.isPassing);
+  else if (order.kind === 'complain') for (const client of clients.values()) client.complain();
   else report();
 });
 // The parent process has ended.

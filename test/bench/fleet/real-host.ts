@@ -46,6 +46,7 @@ export class RealHost {
   readonly identity: Identity;
   readonly process: ChildProcess;
   readonly #apiPort: number;
+  readonly #httpPort: number;
   readonly #agent = new Agent({ keepAlive: true });
   readonly #resolver = new Resolver({ timeout: dnsTimeoutMs, tries: 1 });
   #isClosed = false;
@@ -53,11 +54,12 @@ export class RealHost {
   private constructor(
     identity: Identity,
     process: ChildProcess,
-    ports: { readonly api: number; readonly dns: number },
+    ports: Readonly<Record<'api' | 'dns' | 'http', number>>,
   ) {
     this.identity = identity;
     this.process = process;
     this.#apiPort = ports.api;
+    this.#httpPort = ports.http;
     this.#resolver.setServers([`127.0.0.1:${ports.dns}`]);
   }
 
@@ -93,7 +95,7 @@ export class RealHost {
     ];
     const child = spawn(rollcall.command, args, { stdio: ['ignore', 'pipe', 'inherit'], env: cleanEnvironment() });
     const ended = once(child, 'exit');
-    const host = new RealHost(identity, child, { api, dns });
+    const host = new RealHost(identity, child, { api, dns, http });
     cleanup.teardown(() => {
       host.#close();
       return ended;
@@ -134,6 +136,13 @@ export class RealHost {
       index = answer.index;
       onAnswer(listed(answer.body));
     }
+  }
+
+  /** One request through its proxy. It fails, because nothing listens at the instances. */
+  async send(service: number): Promise<void> {
+    const headers = { host: `${serviceName(service)}.service.${defaultDomain}` };
+    const [response] = await once(request({ host: '127.0.0.1', port: this.#httpPort, headers }).end(), 'response');
+    await text(response);
   }
 
   async setHealth(slot: number, isPassing: boolean): Promise<void> {

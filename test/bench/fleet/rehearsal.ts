@@ -34,7 +34,10 @@ const keeperIdentity = separateIdentity(91_000);
 const quietMs = { start: 1_000, changes: 100, reconnect: 1_200 };
 
 export type Phase = 'start' | 'idle' | 'changes' | 'reconnect';
-export type Recording = Readonly<Record<Phase, Traffic>>;
+export type Recording = Readonly<Record<Phase, Traffic>> & {
+  /** The service that all hosts use begins to fail. */
+  readonly errors?: Traffic;
+};
 
 /** A real host or a light client. */
 export interface Actor {
@@ -83,9 +86,9 @@ export class Rehearsal {
   }
 
   /** The host runs until `cleanup`. */
-  record(cleanup: Cleanup): Promise<Recording> {
+  async record(cleanup: Cleanup, { withErrors = false } = {}): Promise<Recording> {
     let host: RealHost;
-    return this.lead(recordedIdentity, {
+    const recording = await this.lead(recordedIdentity, {
       start: async () => {
         host = await RealHost.start(recordedIdentity, this.access, this.#options.port, cleanup);
         await eventually('complete answers of the recorded host', async () => (await host.use()) === undefined);
@@ -93,6 +96,14 @@ export class Rehearsal {
       idle: (forMs) => pause(forMs),
       setHealth: (slot, isPassing) => host.setHealth(slot, isPassing),
     });
+    if (!withErrors) return recording;
+    const errors = await this.#relay.during(async () => {
+      const load = setInterval(() => host.send(recordedIdentity.used[0]!).catch(() => {}), 200);
+      await this.#relay
+        .next('a complaint', ({ answer, body }) => body.includes('"complaints"') && !!answer)
+        .finally(() => clearInterval(load));
+    });
+    return { ...recording, errors };
   }
 
   async lead(identity: Identity, actor: Actor): Promise<Recording> {

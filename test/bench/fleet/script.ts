@@ -54,6 +54,8 @@ export interface Script {
   readonly idleMs: number;
   /** By slot. */
   readonly changes: readonly { readonly fail: Step; readonly pass: Step }[];
+  /** The writes of a host whose proxy begins to use the common service, and finds it failing. */
+  readonly errors: readonly Step[];
   /** By channel: the calls on a connection that replaces a lost one. */
   readonly greetings: readonly (readonly Step[])[];
   /** By stream: the progress requests around the watches on a stream that replaces a lost one. */
@@ -61,7 +63,7 @@ export interface Script {
 }
 
 export function scriptOf(recording: Recording): Script {
-  const { start, idle, changes, reconnect } = recording;
+  const { start, idle, changes, reconnect, errors } = recording;
   const connections = busiestFirst([...start.requests, ...idle.requests, ...changes.requests]);
   const grants = start.requests.filter(({ path }) => path === methods.leaseGrant.path);
   const leases = grants.map(({ body }) => decode(methods.leaseGrant.request, body).id);
@@ -104,6 +106,9 @@ export function scriptOf(recording: Recording): Script {
       if (writes.length !== 2) throw new Error(`two changes of ${slotName(slot)} took ${writes.length} requests`);
       return { fail: stepOf(writes[0]!, 0), pass: stepOf(writes[1]!, 0) };
     }),
+    errors: (errors?.requests ?? [])
+      .filter(({ path }) => path === methods.put.path || path === methods.txn.path)
+      .map((request) => stepOf(request, errors!.begunMs)),
     greetings: connections.map((_, channel) =>
       greeting
         .filter(({ connection, path }) => (path === plainPath ? channel === 0 : connection === successors[channel]))

@@ -6,8 +6,10 @@ import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { createWatcher, type WatcherOptions } from '../../../common/client/watcher.ts';
+import { readersPrefix } from '../../../registry/catalog/reader-presence.ts';
 import { keeperKey } from '../../../registry/model/keeper-keys.ts';
 import { servicesPrefix } from '../../../registry/model/key-layout.ts';
+import { hostComplaints } from '../../../registry/usage/troubles.ts';
 import type { Cleanup } from '../cleanup.ts';
 import { type Access, environment, openCluster } from './access.ts';
 import { nodeName, serviceName } from './layout.ts';
@@ -62,6 +64,12 @@ export class StoreObserver {
     } catch (error) {
       return String(error);
     }
+  }
+
+  /** Undefined if at least so many hosts report errors. */
+  async lackOfComplaints(hosts: number): Promise<string | undefined> {
+    const { length } = (await this.#read(readersPrefix(), false)).kvs.filter((kv) => hostComplaints(kv));
+    return length >= hosts ? undefined : `${length} of ${hosts} hosts report errors`;
   }
 
   async #wrongAnswer(host: RealHost, service: number): Promise<string | undefined> {

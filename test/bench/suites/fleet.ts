@@ -1,7 +1,7 @@
 // Three members serve a fleet of hosts with `--follow used` (fleet/layout.ts). Five are real; the
 // others replay a real host that is recorded first (fleet/rehearsal.ts). All start on an empty
-// cluster; then they are idle; then instances change their health; then the leader is killed while
-// the changes go on. No instance may be lost, and the real hosts' answers must agree with the store.
+// cluster; then they are idle; then instances change their health; then all hosts report errors of one
+// service, and then the leader is killed, both while the changes go on. No instance may be lost, and the real hosts' answers must agree with the store.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { CertificateAuthority } from '../../harness/certificates.ts';
@@ -92,6 +92,12 @@ async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promi
   if (!includes('changes')) return;
   await phase(scene, `${changesPerSecond} changes/s`, (title) => change(scene, changes, title, durations.changes));
   await verify(scene, `${changesPerSecond} changes/s`);
+  if (!includes('errors')) return;
+  await phase(scene, 'errors for all hosts', async (title) => {
+    light.complain();
+    const problem = await change(scene, changes, title, durations.changes);
+    return problem ?? until(settlesWithinMs, () => scene.store.lackOfComplaints(light.size));
+  });
   if (!includes('kill')) return;
   await (await target.leader()).end('SIGKILL');
   await phase(scene, 'leader killed', (title) => change(scene, changes, title, durations.afterKill));
@@ -105,14 +111,16 @@ async function record(run: Run, figures: Figures, options: { port: number; idleM
   // This member must not be among the profiled ones.
   const product = run.product.name === 'rollcall' ? rollcall : run.product;
   const rehearsal = await Rehearsal.start({ ...options, product, hasUsers: run.fleet.isSecure }, scope);
-  const recording = await rehearsal.record(scope);
+  const recording = await rehearsal.record(scope, { withErrors: true });
   await scope.run();
   for (const name of ['start', 'idle'] as const) {
     const { requests, sentBytes, receivedBytes } = recording[name];
     figures.record(`recorded host, ${name}: requests`, units.count, requests.length);
     figures.record(`recorded host, ${name}: bytes`, units.kilobytes, (sentBytes + receivedBytes) / 1000);
   }
-  return scriptOf(recording);
+  const script = scriptOf(recording);
+  figures.record('recorded host, errors: writes', units.count, script.errors.length);
+  return script;
 }
 
 async function startMembers({ product, cleanup, fleet }: Run): Promise<{ target: Target; access: Access }> {
