@@ -5,6 +5,7 @@ import { RangeRequest, RequestOp, TxnRequest } from '../../common/api/generated/
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
+import { journalPrefix, parseBatch } from '../../registry/journal/journal-batch.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { registryPrefix } from '../../registry/model/keeper-keys.ts';
 import { registryRange } from '../../registry/model/key-layout.ts';
@@ -50,4 +51,22 @@ export async function followChanges(
   };
   await follow(0);
   return () => watcher.close();
+}
+
+/** The same for the entries about errors that proxies see. Only the keeper makes those. */
+export function followErrors(session: Session, onEntries: (entries: readonly JournalEntry[]) => void): void {
+  const { client, clock, out, random } = session;
+  createWatcher(client, {
+    clock,
+    random,
+    ...prefixRange(journalPrefix()),
+    onEvents(events) {
+      // A later version of a batch has old entries, which were thinned.
+      const entries = events.flatMap(({ kv }) => (kv?.version === 1 ? parseBatch(kv.value).entries : []));
+      onEntries(entries.filter(({ kind }) => kind === 'traffic'));
+    },
+    onCompacted: () => followErrors(session, onEntries),
+    onRefused: ({ message }) =>
+      out.complain(`errors that proxies see are not shown: cannot read the journal: ${message}`),
+  });
 }

@@ -12,7 +12,7 @@ import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { usageError } from './arguments.ts';
-import { followChanges } from './change-stream.ts';
+import { followChanges, followErrors } from './change-stream.ts';
 import { DecidedEntries } from './decided-entries.ts';
 import { entryRow } from './entry-text.ts';
 
@@ -64,6 +64,8 @@ export const serviceWatch = defineVerb({
         work().catch(reject);
       });
       const received = (entries: readonly JournalEntry[]): void => decided.add(selectEntries(entries, { service }));
+      const wantsErrors = words.length === 0 || words.some((word) => word.startsWith('errors'));
+      if (wantsErrors) followErrors(session, received);
       followChanges(session, received, refused).catch(reject);
     });
   },

@@ -53,14 +53,14 @@ function windowOf(batches: readonly BatchSize[]): BatchSize[] {
   return window;
 }
 
-/** The same history with repeated changes of status merged, in order. */
+/** The same history with repeated changes of status, and repeated errors, merged, in order. */
 export function thinnedEntries(entries: readonly JournalEntry[]): JournalEntry[] {
   const open = new Map<string, JournalEntry>();
   const done: JournalEntry[] = [];
   for (const entry of entries) {
     const subject = subjectOf(entry);
     const before = open.get(subject);
-    if (entry.event === 'status') {
+    if (entry.event === 'status' || entry.kind === 'traffic') {
       open.set(subject, before === undefined ? entry : mergedEntry(before, entry));
     } else {
       if (before !== undefined) done.push(before);

@@ -52,3 +52,10 @@ test('thinning merges changes of status, and keeps who registered and deregister
   t.deepEqual([kept[1]!.before, kept[1]!.after], [passing, passing]);
   t.is(kept[0]!.actor, 'alice on host-b');
 });
+
+test('errors that come and go for a night become one entry, which says how they ended', (t) => {
+  const errors = Array.from({ length: 100 }, (_, at) =>
+    journalEntry({ atMs: at, name: 'web-1', kind: 'traffic', event: at % 2 === 0 ? 'errors' : 'errors-ended' }),
+  );
+  t.like(thinnedEntries(errors), [{ event: 'errors-ended', count: 100, firstMs: 0, atMs: 99 }]);
+});

@@ -13,7 +13,7 @@ import { Etcd } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { withConsulPrometheus } from '../../harness/prometheus.ts';
-import { memoryDirectory, spawnProgram } from '../../harness/rollcall.ts';
+import { memoryDirectory, spawnProgram, spawnRollcall } from '../../harness/rollcall.ts';
 import { withEtcd } from '../../harness/tools.ts';
 import { holderRows, modeRow, putRows, tokenRow } from '../acl/records.ts';
 import { commands, startCore, startHost, startWeb } from '../sites/real-sites.ts';
@@ -54,6 +54,14 @@ withEtcd('a broken canary is found on etcd, by hosts with least rights', async (
   const hooks = [`--webhook=http://127.0.0.1:${hook}/`, '--webhook-on=errors'];
   const a = await startHost(t, endpoint, '--node=a', ...hooks, ...user('rollcall-agent-a'));
   const b = await startHost(t, endpoint, '--node=b', ...user('rollcall-agent-b'));
+  const watch = spawnRollcall(t, [
+    'service',
+    'watch',
+    'web',
+    '--on=errors',
+    `--endpoints=${endpoint}`,
+    ...user('rollcall-reader'),
+  ]);
   let count = 0;
   const canary = await serve(t, (_, response) => response.writeHead(count++ % 3 === 0 ? 500 : 200).end());
   await a.api('/v1/agent/service/register', { Name: 'web', ID: 'web-1', Port: await startWeb(t, 'ok') });
@@ -66,6 +74,7 @@ withEtcd('a broken canary is found on etcd, by hosts with least rights', async (
   t.regex(await reader.ok('explain'), /\nweb +errors +2\/2 +web-2 on b: passing, but/);
   t.regex((await reader.run('doctor')).stdout, /\nwarning {2}traffic: web\/web-2 on b is passing, but/);
   await outputWith(reader, 'service history web', /errors +web\/web-2 +b +- +\d of 2 hosts see/);
+  await eventually('the watch', () => / errors +web\/web-2 /.test(watch.stdout));
   await eventually('the webhook', () => delivered.length > 0);
   t.like(delivered, [{ event: 'errors', kind: 'traffic', service: 'web', name: 'web-2' }]);
   t.regex(await reader.ok('service callers web'), /\na +web +- +proxy +any +dc1 .+\nb +web +- +proxy/);
