@@ -36,6 +36,8 @@ export interface CallerRow {
   /** The host has not reported the end of this use. */
   readonly mayBeLater: boolean;
   readonly isInUse: boolean;
+  /** It has certainly been repeated since `lastMs`. */
+  readonly isSteady: boolean;
 }
 
 export interface ServiceCallers {

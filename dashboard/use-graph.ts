@@ -52,9 +52,9 @@ export class UseGraph {
 
   private constructor({ missing, services }: UseGraphFacts) {
     for (const [id, name] of services) this.#nodes.set(id, { id, kind: 'service', name });
-    this.missing = missing.map(({ datacenter, nearest, service, tag }) => {
-      const name = idOf({ name: service, tag });
-      return { id: idOf({ name, datacenter }), kind: 'missing', name, datacenter, nearest };
+    this.missing = missing.map(({ datacenter, name, nearest, service, tag }) => {
+      const id = idOf({ name: service, tag, datacenter });
+      return { id, kind: 'missing', name: idOf({ name, tag }), datacenter, nearest };
     });
     for (const node of this.missing) if (!this.#nodes.has(node.id)) this.#nodes.set(node.id, node);
   }

@@ -6,7 +6,7 @@ const lastLabels = new Set(
   `com net org edu gov mil int arpa info biz io co ai app dev cloud tech xyz me tv cc sh gg so to ly run site online
   aws goog google microsoft azure us uk eu de fr nl be ch at it es pt se no dk fi pl cz ru ua tr il in cn jp kr tw hk
   sg au nz ca br ar mx za ie internal local localdomain localhost lan home corp intranet private test example invalid
-  consul rollcall service node query instance svc cluster`.split(/\s+/),
+  consul rollcall service node query instance svc cluster default`.split(/\s+/),
 );
 
 /** Systems look these up by themselves. */

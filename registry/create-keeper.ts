@@ -37,7 +37,11 @@ export function createKeeper(
       reach: probes.reach,
       followErrors(open, onEntries) {
         const [usage, entries] = [new UsageCache(options), new TroubleEntries({ ...options, open, onEntries })];
-        const feed = new TroubleFeed({ ...options, usage, onTroubles: (troubles) => entries.see(troubles) });
+        const feed = new TroubleFeed({
+          ...options,
+          usage,
+          onTroubles: (troubles, revision) => entries.see(troubles, revision),
+        });
         return {
           close() {
             feed.close();

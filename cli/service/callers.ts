@@ -101,9 +101,10 @@ function callersOf(
 function missingNames(index: UsageIndex, nowMs: number): Answer {
   const missing = index.missing();
   return {
-    header: ['NAME', 'NEAREST', 'HOW', 'HOSTS', 'LAST'],
+    header: ['NAME', 'TAG', 'NEAREST', 'HOW', 'HOSTS', 'LAST'],
     rows: missing.map((each) => [
-      [each.tag, each.service].filter(Boolean).join('.') + (each.datacenter ? ` (${each.datacenter})` : ''),
+      each.datacenter === undefined ? each.name : `${each.name} (${each.datacenter})`,
+      each.tag ?? '-',
       each.nearest ?? '-',
       cell(each.how),
       cell(each.hosts),
@@ -124,7 +125,7 @@ function unusedServices(index: UsageIndex, { nowMs, sinceMs }: Readonly<Record<'
       lastMs === undefined ? 'no use is known' : lastText({ lastMs }, nowMs),
     ]),
     json: { sinceMs, unused },
-    none: `Every service has been asked for since ${timeText(sinceMs)}.`,
+    none: `No registered service has been unused since ${timeText(sinceMs)}.`,
     notes: ['A program that reads keys from the cluster, or that keeps an address without asking again, is not seen.'],
   };
 }
@@ -152,15 +153,15 @@ function limitNotes({ coverage, index, nowMs, sinceMs, unread }: Limits): string
       ? 'No host has reported yet, so nothing is known.'
       : `${hosts}. Reports go back to ${timeText(knownSinceMs)} (${ageText(knownSinceMs, nowMs) || 'now'})` +
         (isShort ? ', which is less than the time that you asked for.' : '.'),
-    ...naming('These hosts do not report, or not everything', notReporting),
+    ...naming('The reports of these hosts are missing or incomplete', notReporting),
     ...naming('These hosts began to report later', sinceMs === undefined ? [] : reportingLater),
     ...naming('These programs read the whole registry, which counts as no use', scanners),
     ...unread.map(({ datacenter, problem }) => `The hosts of ${datacenter} are left out: ${problem}.`),
   ];
 }
 
-function lastText({ isInUse, lastMs, mayBeLater }: Pick<Recency, 'lastMs'> & Partial<Recency>, nowMs: number): string {
-  if (isInUse && nowMs - lastMs > inUseMs) return `in the last ${formatDuration(inUseMs)}`;
+function lastText({ isSteady, lastMs, mayBeLater }: Pick<Recency, 'lastMs'> & Partial<Recency>, nowMs: number): string {
+  if (isSteady) return `in the last ${formatDuration(inUseMs)}`;
   return `${ageText(lastMs, nowMs) || '0s ago'}${mayBeLater ? ', or later' : ''}`;
 }
 

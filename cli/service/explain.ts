@@ -26,8 +26,7 @@ import { readServiceNames } from './registry-read.ts';
 import { judgedServices } from './service-rows.ts';
 import { syncNotes } from './sync-notes.ts';
 import { readSyncs } from './sync-read.ts';
-import { troubledName, troubleText } from './trouble-text.ts';
-import { readTroubles } from './usage-read.ts';
+import { readTroubles, withTroubles } from './usage-read.ts';
 
 export const explain = defineVerb({
   name: 'explain',
@@ -119,22 +118,17 @@ async function explainAll(session: Session): Promise<number> {
     session,
     instances.map(({ instance }) => instance),
   );
-  const services = judgedServices(instances, entries, nowMs).map((judged) => {
-    const trouble = troubles.find(({ service }) => labelOfService(service) === labelOfService(judged.service));
-    if (trouble === undefined) return judged;
-    const problem = [judged.problem, `${troubledName(trouble)}: ${troubleText(trouble)}`].filter(Boolean).join('; ');
-    return { ...judged, problem, hasErrors: true };
-  });
+  const services = withTroubles(judgedServices(instances, entries, nowMs), troubles);
   const wrong = services.filter(({ problem }) => problem !== undefined);
   const more = '"rollcall explain NAME" says more';
   if (printer.format === 'json') out.write(`${JSON.stringify({ services: wrong, unreadable, troubles })}\n`);
   else if (services.length === 0) out.write('no service is registered\n');
   else if (wrong.length === 0) out.write('all instances of all services are answered and well\n');
   else {
-    const rows = wrong.map(({ service, condition, note, passing, total, problem = '', ...rest }) => [
+    const rows = wrong.map(({ service, condition, note, passing, total, problem = '' }) => [
       service,
       // The others are enough, so nothing is wrong.
-      condition !== 'ok' ? condition : 'hasErrors' in rest ? 'errors' : `ok, ${note}`,
+      condition === 'ok' ? `ok, ${note}` : condition,
       `${passing}/${total}`,
       problem,
     ]);

@@ -13,6 +13,7 @@ import { printService } from './output.ts';
 import { pastMoment } from './past-moment.ts';
 import type { ListedInstance } from './registry-read.ts';
 import { type JudgedService, judgedRow, judgedServices, type ServiceSummary } from './service-rows.ts';
+import { readTroubles, withTroubles } from './usage-read.ts';
 
 export const serviceList = defineVerb({
   name: 'service list',
@@ -42,7 +43,9 @@ export const serviceList = defineVerb({
 async function presentSummaries(session: Session, listed: readonly ListedInstance[]): Promise<ServiceSummary[]> {
   const nowMs = session.clock.wallMs();
   const entries = await readJournalIfPossible(session, nowMs - goneForMs);
-  return summariesOf(judgedServices(listed, entries, nowMs));
+  const instances = listed.map(({ instance }) => instance);
+  const troubles = await readTroubles(session, instances, { isLocal: true });
+  return summariesOf(withTroubles(judgedServices(listed, entries, nowMs), troubles));
 }
 
 /** As on the dashboard. Throws an ExitError if the journal does not reach back to that time. */

@@ -2,6 +2,7 @@
 
 import type { Instance } from '../../registry/model/instance.ts';
 import { portTexts } from '../../registry/model/named-ports.ts';
+import { reportedKey } from '../../registry/model/proxy-reports.ts';
 import { problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { hex16 } from '../format/go-number.ts';
@@ -12,6 +13,8 @@ import { serviceNameOf } from './arguments.ts';
 import { serviceHint } from './known-names.ts';
 import { printService } from './output.ts';
 import { placeOf } from './place.ts';
+import { troubleText } from './trouble-text.ts';
+import { readTroubles } from './usage-read.ts';
 
 /** `critical (unchecked)`: it was never checked, so it has not failed. */
 function statusText({ status, hold }: Instance, isUnchecked: boolean): string {
@@ -33,6 +36,12 @@ export const serviceShow = defineVerb({
         `service "${service}" has no instances${await serviceHint(session, service)}`,
       );
     }
+    const troubles = await readTroubles(
+      session,
+      instances.map(({ instance }) => instance),
+      { isLocal: true },
+    );
+    const errors = new Map(troubles.map((trouble) => [reportedKey(trouble), troubleText(trouble)]));
     // Scripts read the columns of other services.
     const hasPorts = instances.some(({ instance }) => instance.ports !== undefined);
     const ifPorts = (cell: string): readonly string[] => (hasPorts ? [cell] : []);
@@ -45,7 +54,7 @@ export const serviceShow = defineVerb({
       instance.node || '-',
       lease === 0n ? '-' : hex16(lease),
       ...ifPorts(portTexts(instance).join(',') || '-'),
-      problemOf(verdictOf(instance, { leaseId: lease, isUnchecked })) ?? '-',
+      problemOf(verdictOf(instance, { leaseId: lease, isUnchecked })) ?? errors.get(reportedKey(instance)) ?? '-',
     ]);
     const broken = unreadable.map(({ key, problem }) => [
       key,

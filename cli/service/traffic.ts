@@ -34,7 +34,7 @@ export const serviceTraffic = defineVerb({
       minMs: 0,
       maxMs: 86_400_000,
       section: 'Flags',
-      help: 'print one table for this time, and end',
+      help: 'print one table for about this time, and end; proxies report every 2 s',
     },
   },
   async run({ args, values, session }) {
@@ -67,9 +67,9 @@ export const serviceTraffic = defineVerb({
       while (isOnce || !isInterrupted) {
         const { problem } = look;
         if (problem !== undefined && (isOnce || problem.isDenied)) throw new ExitError(exitCodes.error, problem.text);
-        const spanMs = Math.min(clock.monotonicMs() - beganMs, isOnce ? Infinity : look.recentMs);
+        const waitedMs = Math.min(clock.monotonicMs() - beganMs, isOnce ? Infinity : look.recentMs);
         if (problem !== undefined) session.out.complain(`Warning: ${problem.text}`);
-        else print(session, { service, spanMs, instances, traffic: isOnce ? look.whole : look.recent });
+        else print(session, { service, waitedMs, instances, traffic: isOnce ? look.whole : look.recent });
         if (isOnce) break;
         await wait(look.periodMs);
         // While the cluster is away, the look says so.
@@ -92,17 +92,19 @@ async function instancesOf(session: Session, service: string): Promise<readonly 
 
 interface Table {
   readonly service: string;
-  readonly spanMs: number;
+  readonly waitedMs: number;
   readonly instances: readonly Instance[];
   readonly traffic: Traffic;
 }
 
-function print(session: Session, { instances, service, spanMs, traffic }: Table): void {
+function print(session: Session, { instances, service, traffic, waitedMs }: Table): void {
+  const spanMs = traffic.spanMs || Math.round(waitedMs);
   const { clock, out, printer } = session;
   const rows = rowsOf(instances, traffic);
-  const seconds = Math.max(1, Math.floor(spanMs / 1000));
+  const seconds = Math.max(1, Math.round(spanMs / 1000));
   const source = traffic.hosts === 1 ? '1 host' : `${traffic.hosts} hosts`;
-  const summary = traffic.hosts === 0 ? 'no proxy reports traffic' : `summed over ${source}`;
+  const summary =
+    traffic.hosts === 0 ? 'no proxy of this datacenter reports a request to an instance' : `summed over ${source}`;
   if (printer.format !== 'json')
     out.write(`${timeText(clock.wallMs())}, last ${formatDuration(seconds * 1000)}, ${summary}\n`);
   printService(session, {
@@ -118,7 +120,7 @@ function print(session: Session, { instances, service, spanMs, traffic }: Table)
       latencyText(row.p99Ms),
       String(row.hosts),
     ]),
-    json: { service, atMs: clock.wallMs(), spanMs: seconds * 1000, hosts: traffic.hosts, instances: rows },
+    json: { service, atMs: clock.wallMs(), spanMs, hosts: traffic.hosts, instances: rows },
   });
   if (printer.format !== 'json') out.write('\n');
 }

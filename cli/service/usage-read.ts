@@ -3,14 +3,17 @@
 import { isDenied } from '../../common/client/is-denied.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readersPrefix } from '../../registry/catalog/reader-presence.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { reportedKey } from '../../registry/model/proxy-reports.ts';
 import { type ClusterUsage, proxyingHosts, readClusterUsage } from '../../registry/usage/cluster-usage.ts';
-import { hostComplaints, type Trouble, troublesOf } from '../../registry/usage/troubles.ts';
+import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from '../../registry/usage/troubles.ts';
 import type { Session } from '../session.ts';
 import { inRemote } from '../sites/remote-session.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { pagesOf, readRowsIfAllowed } from './registry-read.ts';
+import type { JudgedService } from './service-rows.ts';
+import { troubledName, troubleText } from './trouble-text.ts';
 
 export interface RemoteUsage {
   /** By the name of the datacenter. */
@@ -41,15 +44,48 @@ export async function readRemoteUsage(session: Session, own: ClusterUsage): Prom
 }
 
 /**
- * Those of the available ones among these instances, and all in other datacenters. Empty if this user may
- * not read them.
+ * The troubles of the available ones among these instances, as the hosts of all datacenters see them, and those
+ * that our hosts have with instances elsewhere. What cannot be read is left out. `isLocal`: does not wait for
+ * other datacenters.
  */
-export async function readTroubles(session: Session, instances: readonly Instance[]): Promise<Trouble[]> {
-  const reports = (await readRowsIfAllowed(session, readersPrefix())).flatMap((kv) => hostComplaints(kv) ?? []);
-  if (reports.length === 0) return [];
-  const usage = await readUsageIfAllowed(session);
+export async function readTroubles(
+  session: Session,
+  instances: readonly Instance[],
+  { isLocal = false } = {},
+): Promise<Trouble[]> {
   const available = new Set(instances.filter(isServing).map(reportedKey));
+  const datacenters = isLocal ? [] : (await readRoutingIfAllowed(session)).table.datacenters.values();
+  const far = Array.from(datacenters, (record) =>
+    inRemote(session, record, readComplaints).then(
+      (reports) => seenFrom(record.name, reports),
+      () => [],
+    ),
+  );
+  const reports = (await Promise.all([readComplaints(session), ...far])).flat();
+  const usage = reports.length === 0 ? undefined : await readUsageIfAllowed(session);
   return troublesOf(reports, usage === undefined ? new Map() : proxyingHosts(usage)).filter(
     (trouble) => trouble.datacenter !== undefined || available.has(reportedKey(trouble)),
   );
+}
+
+/** Adds to the problem of each service what proxies see. */
+export function withTroubles(services: readonly JudgedService[], troubles: readonly Trouble[]): JudgedService[] {
+  return services.map((judged) => {
+    const trouble = troubles.find(({ service }) => labelOfService(service) === labelOfService(judged.service));
+    if (trouble === undefined) return judged;
+    const problem = [judged.problem, `${troubledName(trouble)}: ${troubleText(trouble)}`].filter(Boolean).join('; ');
+    return { ...judged, problem, condition: judged.condition === 'ok' ? 'errors' : judged.condition };
+  });
+}
+
+async function readComplaints(session: Session): Promise<HostComplaints[]> {
+  return (await readRowsIfAllowed(session, readersPrefix())).flatMap((kv) => hostComplaints(kv) ?? []);
+}
+
+/** Keeps the complaints about instances outside that datacenter. Their slots tell which are ours. */
+function seenFrom(name: string, reports: readonly HostComplaints[]): HostComplaints[] {
+  return reports.map(({ complaints, node }) => ({
+    node: `${node} (${name})`,
+    complaints: complaints.flatMap(({ datacenter, ...complaint }) => (datacenter === undefined ? [] : complaint)),
+  }));
 }

@@ -1,5 +1,6 @@
 // One attempt at an instance, as the balancer sees it: it is counted from the choice until
-// `closed`, and its outcome is evidence for or against the instance. A slow answer is no evidence.
+// `closed`, and its outcome is evidence for or against the instance. A slow answer is no evidence,
+// but operators learn of one that is overdue.
 
 import { formatHostPort } from '../../common/config/host-port.ts';
 import type { LogFields, Logger } from '../../common/log.ts';
@@ -18,6 +19,9 @@ export type Fault = 'unreachable' | 'timeout' | 'broken' | 'error';
 
 /** One request can cause these faults at a healthy instance, so only a run of them counts. */
 const runLengths = { timeout: 3, broken: 3, error: 5 } as const;
+
+/** A shorter wait is never overdue: for a client that has given up, and for one that still waits. */
+const overdueMs = { abandoned: 250, stalled: 5_000 } as const;
 
 export interface AttemptEnvironment {
   /** Probes an instance: resolves when it is not, or no longer, frozen. */
@@ -53,6 +57,8 @@ export class Attempt {
   #isGood = false;
   #isOver = false;
   #outcome: 'unknown' | 'good' | 'bad' = 'unknown';
+  #hasResponse = false;
+  #isStalled = false;
 
   constructor(environment: AttemptEnvironment, choice: Choice) {
     const { service, load, host, nowMs } = choice;
@@ -123,6 +129,7 @@ export class Attempt {
     if (this.#isOver) return;
     this.#isOver = true;
     this.countAsRequest(false);
+    this.#setStalled(false);
     this.load.open--;
     this.#choice.service.open--;
     if (this.#isGood) this.load.errors = 0;
@@ -143,6 +150,19 @@ export class Attempt {
         latencyMs: undefined,
       });
     }
+  }
+
+  /** A request has been without a response for so long, and its client still waits. */
+  waiting(forMs: number): void {
+    if (forMs < overdueMs.stalled || this.#isStalled) return;
+    this.#setStalled(true);
+    // If requests wait at every instance, they are long polls.
+    if (this.#isOverdue(forMs, ({ stalled }) => stalled === 0)) this.#count('overdue', false);
+  }
+
+  /** The same, but nobody waits for the response any more. */
+  abandoned(afterMs: number): void {
+    if (afterMs >= overdueMs.abandoned && this.#isOverdue(afterMs, () => true)) this.#count('overdue', false);
   }
 
   /** How long the instance has been frozen; 0 if it is not. */
@@ -168,16 +188,32 @@ export class Attempt {
     const { clock, onOutcome } = this.#environment;
     const { load, nowMs: beganMs, service } = this.#choice;
     const isFirst = this.#outcome === 'unknown';
-    if (!isFirst && (fault === undefined || this.#outcome === 'bad')) return;
-    this.#outcome = fault === undefined ? 'good' : 'bad';
-    const latencyMs = isFirst && isResponse ? clock.monotonicMs() - beganMs : undefined;
-    if (isFirst) load.outcomes++;
-    if (fault !== undefined) load.faults++;
-    if (latencyMs !== undefined) {
-      load.responses++;
-      load.waitedMs += latencyMs;
+    const isNewFault = fault !== undefined && this.#outcome !== 'bad';
+    let latencyMs: number | undefined;
+    if (isResponse && !this.#hasResponse) {
+      const nowMs = clock.monotonicMs();
+      latencyMs = nowMs - beganMs;
+      this.#hasResponse = true;
+      this.#setStalled(false);
+      load.responded(latencyMs, nowMs);
     }
-    onOutcome?.(service, load, { isFirst, fault, latencyMs });
+    if (!isFirst && !isNewFault && latencyMs === undefined) return;
+    if (isFirst) load.outcomes++;
+    if (isNewFault) load.faults++;
+    this.#outcome = isNewFault || this.#outcome === 'bad' ? 'bad' : 'good';
+    onOutcome?.(service, load, { isFirst, fault: isNewFault ? fault : undefined, latencyMs });
+  }
+
+  /** Whether one of the service's instances has lately needed less than half of this time for every response. */
+  #isOverdue(waitedMs: number, isComparable: (load: InstanceLoad) => boolean): boolean {
+    for (const load of this.#choice.rotation.loads())
+      if (2 * load.slowestMs < waitedMs && isComparable(load)) return true;
+    return false;
+  }
+
+  #setStalled(isStalled: boolean): void {
+    this.load.stalled += Number(isStalled) - Number(this.#isStalled);
+    this.#isStalled = isStalled;
   }
 
   /** Errors that all instances have are caused by the requests, or by something they share. */

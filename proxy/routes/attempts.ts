@@ -130,6 +130,7 @@ export class Attempts implements LegOwner {
   }
 
   answered(leg: Leg): void {
+    if (this.#legs.length > 1) this.#abandon(this.#legs.filter((other) => other !== leg));
     this.#answeredAtMs = this.#context.clock.monotonicMs();
     this.#latest = leg;
     leg.attempt?.opened();
@@ -160,6 +161,7 @@ export class Attempts implements LegOwner {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#timer?.cancel();
+    this.#abandon(this.#legs);
     for (const leg of this.#legs) this.#end(leg);
     this.#work.ended(this.#latest?.attempt?.instance.service ?? '');
     this.#context.accessLog?.write(this.#record(problem));
@@ -198,6 +200,11 @@ export class Attempts implements LegOwner {
     if (!this.#hasReturned) this.#tried.pop();
     this.#hasReturned = true;
     return this.#openNext();
+  }
+
+  #abandon(legs: readonly Leg[]): void {
+    if (this.#answeredAtMs !== undefined || !this.#work.isRequest || this.#work.isClientsTurn) return;
+    for (const leg of legs) if (leg.isConnected) leg.attempt?.abandoned(leg.silentMs);
   }
 
   #end(leg: Leg): void {
@@ -245,6 +252,7 @@ export class Attempts implements LegOwner {
     const { isClientsTurn, repeat } = this.#work;
     const isDue = this.#answeredAtMs === undefined && !isClientsTurn;
     const frozenForMs = isClientsTurn ? 0 : this.#doubt(leg, tickMs);
+    if (isDue && this.#work.isRequest) leg.attempt?.waiting(leg.silentMs);
     if (isDue && responseMs > 0) {
       if (leg.silentMs > responseMs) leg.lost('timeout', `no response within ${formatDuration(responseMs)}`);
       else if (frozenForMs > 0 && repeat === 'safe' && this.#isCritical(leg) && this.#openNext(anyPriority)) {

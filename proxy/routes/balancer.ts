@@ -7,6 +7,7 @@ import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import { dnsLabel, instanceLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
 import { isAtPort } from '../../registry/model/port-views.ts';
+import { wrongTag } from '../../registry/model/usage-record.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import { type Known, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
@@ -61,7 +62,8 @@ export class Balancer {
     const caller = service === undefined ? undefined : ({ service, evidence: 'route' } as const);
     const demands = usage.demands({ how: 'proxy', query, resolution, tag, caller });
     const mark = usage.mark(demands);
-    if (demands.missing === undefined) this.#uses.set(destination, { mark, version: resolver.version });
+    if (demands.used !== undefined && demands.used.tag !== wrongTag)
+      this.#uses.set(destination, { mark, version: resolver.version });
     return mark;
   }
 

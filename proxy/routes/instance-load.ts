@@ -14,6 +14,8 @@ const trialMs = 3_000;
 export const doubtMs = 1_000;
 /** No probe follows a reaction sooner, because some clients wait for hours. */
 const trustMs = 10_000;
+/** How long its slowest response is remembered. */
+const slowestForMs = 300_000;
 
 export class InstanceLoad {
   /** As registered now, or when it was last seen. */
@@ -32,6 +34,8 @@ export class InstanceLoad {
   /** Responses, and the time until they began. */
   responses = 0;
   waitedMs = 0;
+  /** Requests that have waited for seconds, and still do. */
+  stalled = 0;
   bytesSent = 0;
   bytesReceived = 0;
   /** Errors since the last exchange that went well. */
@@ -47,11 +51,26 @@ export class InstanceLoad {
   #pausedUntilMs = 0;
   /** Since when a probe waits for a reaction. */
   #probedAtMs: number | undefined;
+  #slowestMs = Number.POSITIVE_INFINITY;
+  #slowestAtMs = Number.NEGATIVE_INFINITY;
   #isFreezeKnown = false;
   #reactedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(instance: Instance) {
     this.instance = instance;
+  }
+
+  /** The longest time that a recent response has taken to begin; infinite without any. */
+  get slowestMs(): number {
+    return this.#slowestMs;
+  }
+
+  responded(latencyMs: number, nowMs: number): void {
+    this.responses++;
+    this.waitedMs += latencyMs;
+    if (latencyMs < this.#slowestMs && nowMs - this.#slowestAtMs < slowestForMs) return;
+    this.#slowestMs = latencyMs;
+    this.#slowestAtMs = nowMs;
   }
 
   /** It has failed again after a pause, and has not worked since. */

@@ -52,9 +52,11 @@ export class Suspect {
     this.#isCleared = failed === 0 && !isFrozen;
     this.#sinceMs = isAvoided || (failed > 0 && isMany) ? (this.#sinceMs ?? wallMs) : undefined;
     if (this.#sinceMs === undefined) return undefined;
-    const { datacenter, id, node, service, slot } = load.instance;
+    const { datacenter, id, node, port, ports, service, slot } = load.instance;
+    const named = ports?.find((each) => each.port === port);
+    const portName = named?.isDefault ? undefined : named?.name;
     const kind = isFrozen ? 'frozen' : counts.sort((a, b) => b.count - a.count)[0]!.kind;
-    return { service, slot, id, node, datacenter, requests, failed, kind, isAvoided, sinceMs: this.#sinceMs };
+    return { service, slot, id, node, datacenter, requests, failed, kind, portName, isAvoided, sinceMs: this.#sinceMs };
   }
 
   /** Returns the sample before the window. */

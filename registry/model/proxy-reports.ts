@@ -11,8 +11,11 @@ export const lookedAtMax = 20;
 export const lookPeriodMsMin = 2_000;
 const lookPeriodMsMax = 600_000;
 
-/** `status`: HTTP status 5xx. `grpc`: a status that blames the server. `frozen`: no reaction to a probe. */
-export const faultKinds = ['status', 'grpc', 'unreachable', 'timeout', 'broken', 'frozen'] as const;
+/**
+ * `status`: HTTP status 5xx. `grpc`: a status that blames the server. `overdue`: no response for much longer
+ * than others take. `frozen`: no reaction to a probe.
+ */
+export const faultKinds = ['status', 'grpc', 'unreachable', 'timeout', 'broken', 'overdue', 'frozen'] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
 export interface ReportedInstance {
@@ -33,6 +36,8 @@ export interface Complaint extends ReportedInstance {
   /** The most frequent one. */
   readonly kind: FaultKind;
   readonly isAvoided: boolean;
+  /** The name of the port that fails, unless that is the default one. */
+  readonly portName?: string | undefined;
   /** Wall-clock ms. */
   readonly sinceMs: number;
 }
@@ -83,7 +88,8 @@ export function complaintsIn(list: unknown): readonly Complaint[] {
     const fields = fieldsOf(row);
     const [instance, kind] = [instanceIn(fields), faultKinds.find((each) => each === fields.kind)];
     if (instance === undefined || kind === undefined) return [];
-    return { ...instance, kind, isAvoided: fields.isAvoided === true, sinceMs: countOf(fields.sinceMs) };
+    const portName = textOf(fields.portName) || undefined;
+    return { ...instance, kind, portName, isAvoided: fields.isAvoided === true, sinceMs: countOf(fields.sinceMs) };
   });
 }
 

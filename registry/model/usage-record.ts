@@ -14,6 +14,8 @@ export const usesMax = 2_000;
 export const missingMax = 64;
 export const scannersMax = 16;
 const fallbacksMax = 32;
+/** Stands for all tags that a service does not have. There may be any number of them. */
+export const wrongTag = '?';
 
 const ways = ['dns', 'api', 'proxy'] as const;
 export type Way = (typeof ways)[number];
@@ -30,6 +32,8 @@ export interface Identity {
 export interface Demand {
   /** The label of the service. For a reader of everything, the name of its program. */
   readonly name: string;
+  /** For a missing name: as the client of the API wrote it, in lower case. */
+  readonly spelling?: string | undefined;
   readonly how: Way;
   readonly tag?: string | undefined;
   /** Absent for that of the host. */
@@ -42,6 +46,8 @@ export interface Demand {
 export interface Use extends Demand {
   /** Wall-clock ms. An ongoing use has been repeated since. */
   readonly lastMs: number;
+  /** Its process was killed, so it may have been repeated up to this time. */
+  readonly untilMs?: number | undefined;
   readonly isOngoing?: true | undefined;
 }
 
@@ -62,8 +68,16 @@ export interface UsageRecord {
 }
 
 /** Equal for equal demands. */
-export function demandKey({ caller, datacenter = '', fallbacks = [], how, name, tag = '' }: Demand): string {
-  return `${name}\n${how}\n${datacenter}\n${fallbacks}\n${caller?.service}\n${caller?.evidence}\n${tag}`;
+export function demandKey({
+  caller,
+  datacenter = '',
+  fallbacks = [],
+  how,
+  name,
+  spelling = name,
+  tag = '',
+}: Demand): string {
+  return `${spelling}\n${how}\n${datacenter}\n${fallbacks}\n${caller?.service}\n${caller?.evidence}\n${tag}`;
 }
 
 /** The latest time at which the process can have run, if it no longer renews its record. */
@@ -98,12 +112,14 @@ function useOf(fields: Fields): Use | undefined {
   const fallbacks = listOf(fields.fallbacks, fallbacksMax).map(textOf);
   return {
     name,
+    spelling: textOf(fields.spelling) || undefined,
     how,
     tag: textOf(fields.tag) || undefined,
     datacenter: textOf(fields.datacenter) || undefined,
     fallbacks: fallbacks.length === 0 ? undefined : fallbacks,
     caller: evidence && { service: textOf(caller.service), evidence },
     lastMs: countOf(fields.lastMs),
+    untilMs: countOf(fields.untilMs) || undefined,
     isOngoing: fields.isOngoing === true || undefined,
   };
 }

@@ -12,13 +12,11 @@ const shapesMax = 4;
 /** Nobody needs this many services. */
 const scannedMax = 200;
 const scannedShare = 0.95;
-/** These only monitor, even if their settings select some services. */
-const monitors = /^(prometheus|vm_promscrape|vmagent|alloy|grafanaagent)$/i;
 
 export interface Program {
   /** Equal for the requests of one program, as far as a server can tell. */
   readonly key: string;
-  /** For operators: `Prometheus`. */
+  /** For operators: the first word of its `User-Agent`. */
   readonly name: string;
 }
 
@@ -28,7 +26,6 @@ interface Reads {
 }
 
 interface Followed {
-  readonly name: string;
   /** By the shape of the requests. */
   readonly reads: Map<string, Reads>;
   /** Has one tally once the program has listed the services. */
@@ -95,15 +92,15 @@ export class ApiPrograms {
     return idle;
   }
 
-  #isScan({ listings, name, services }: Followed, table: UseTable): boolean {
+  #isScan({ listings, services }: Followed, table: UseTable): boolean {
     if (listings.size === 0) return false;
     const names = new Set(Array.from(table.tallies(), ({ demand }) => demand.name));
-    return monitors.test(name) || names.size >= Math.min(scannedMax, Math.max(2, scannedShare * services));
+    return names.size >= Math.min(scannedMax, Math.max(2, scannedShare * services));
   }
 
-  #follow({ key, name }: Program): Followed | undefined {
+  #follow({ key }: Program): Followed | undefined {
     if (!this.#programs.has(key) && this.#programs.size < programsMax) {
-      this.#programs.set(key, { name, reads: new Map(), listings: new UseTable(1), services: 0 });
+      this.#programs.set(key, { reads: new Map(), listings: new UseTable(1), services: 0 });
     }
     return this.#programs.get(key);
   }

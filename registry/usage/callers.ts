@@ -4,7 +4,15 @@
 import { editDistance, nearestNames } from '../../common/config/nearest.ts';
 import { labelOfService, namesBelow } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
-import { coveredUntilMs, type Identity, inUseMs, type Use, usageAgeMaxMs, type Way } from '../model/usage-record.ts';
+import {
+  coveredUntilMs,
+  type Identity,
+  inUseMs,
+  type Use,
+  usageAgeMaxMs,
+  type Way,
+  wrongTag,
+} from '../model/usage-record.ts';
 import type { ClusterUsage, HostReport } from './cluster-usage.ts';
 
 /** When something was last asked for. */
@@ -15,6 +23,8 @@ export interface Recency {
   readonly mayBeLater: boolean;
   /** It was asked for within `inUseMs`, and its host still runs. */
   readonly isInUse: boolean;
+  /** It is in use, and `lastMs` is older than that. So it has been repeated. */
+  readonly isSteady: boolean;
 }
 
 export interface Caller extends Recency {
@@ -33,7 +43,10 @@ export interface Caller extends Recency {
 }
 
 export interface MissingName extends Recency {
+  /** Its label. */
   readonly service: string;
+  /** As clients ask for it. */
+  readonly name: string;
   readonly tag?: string | undefined;
   /** Only if the client names another one. */
   readonly datacenter?: string | undefined;
@@ -76,6 +89,8 @@ export interface UsageFacts {
 
 interface Registered {
   readonly name: string;
+  /** In lower case. */
+  readonly spellings: Set<string>;
   readonly tags: Set<string>;
   instances: number;
 }
@@ -134,7 +149,7 @@ export class UsageIndex {
         hostServices: remote === undefined ? this.servicesOn(record.node) : [],
         caller: use.caller,
         how: use.how,
-        tags: distinct(all.map(({ use: { tag = '' } }) => tag)),
+        tags: distinct(all.flatMap(({ use: { tag = '' } }) => (tag === wrongTag ? [] : tag))),
         datacenter: use.datacenter ?? record.datacenter,
         ...latest(all),
       };
@@ -148,14 +163,17 @@ export class UsageIndex {
     const nodes = new Set([...this.#servicesByNode.keys(), ...records.map(({ node }) => node)].map(labelOfService));
     const sightings = [...this.#sightings.values()].flat().filter((each) => this.#isMissing(each));
     const real = sightings.filter(({ use }) => use.how !== 'dns' || !nodes.has(use.name));
-    const names = groups(real, ({ use }) => [use.name, use.tag, use.datacenter].join('\n')).map((all) => ({
-      service: all[0].use.name,
-      tag: all[0].use.tag,
-      datacenter: all[0].use.datacenter,
-      how: distinct(all.map(({ use }) => use.how)),
-      hosts: distinct(all.map(({ record }) => record.node)),
-      ...latest(all),
-    }));
+    const names = groups(real, ({ use }) => [use.spelling ?? use.name, use.tag, use.datacenter].join('\n')).map(
+      (all) => ({
+        service: all[0].use.name,
+        name: all[0].use.spelling ?? all[0].use.name,
+        tag: all[0].use.tag,
+        datacenter: all[0].use.datacenter,
+        how: distinct(all.map(({ use }) => use.how)),
+        hosts: distinct(all.map(({ record }) => record.node)),
+        ...latest(all),
+      }),
+    );
     return names
       .sort((a, b) => Number(b.isInUse) - Number(a.isInUse) || b.lastMs - a.lastMs)
       .map((name, at) => ({ ...name, nearest: at < suggestedMax ? this.#nearest(name) : undefined }));
@@ -209,9 +227,10 @@ export class UsageIndex {
   /** Adds an instance to those of the facts. */
   register({ node, service, tags }: Pick<Instance, 'service' | 'node' | 'tags'>): void {
     const label = labelOfService(service);
-    const known = this.#services.get(label) ?? { name: service, tags: new Set(), instances: 0 };
+    const known = this.#services.get(label) ?? { name: service, spellings: new Set(), tags: new Set(), instances: 0 };
     this.#services.set(label, known);
     known.instances++;
+    known.spellings.add(service.toLowerCase());
     for (const tag of tags) for (const name of [tag.toLowerCase(), ...namesBelow(tag)]) known.tags.add(name);
     if (node !== '') this.#servicesByNode.set(node, (this.#servicesByNode.get(node) ?? new Set<string>()).add(service));
   }
@@ -234,13 +253,16 @@ export class UsageIndex {
     return (wasMissing || isInUse) && !this.#exists(wasMissing ? use : { name: use.name });
   }
 
-  #exists({ datacenter, name, tag }: Pick<Use, 'datacenter' | 'name' | 'tag'>): boolean {
-    const tags = datacenter === undefined ? this.#services.get(name)?.tags : undefined;
-    return tags !== undefined && (tag === undefined || tag.split(',').every((each) => tags.has(each)));
+  #exists({ datacenter, name, spelling, tag }: Pick<Use, 'datacenter' | 'name' | 'spelling' | 'tag'>): boolean {
+    const known = datacenter === undefined ? this.#services.get(name) : undefined;
+    if (known === undefined || (spelling !== undefined && !known.spellings.has(spelling))) return false;
+    return tag === undefined || tag.split(',').every((each) => known.tags.has(each));
   }
 
-  #nearest({ service, tag }: Pick<MissingName, 'service' | 'tag'>): string | undefined {
+  #nearest({ datacenter, service, tag }: Pick<MissingName, 'datacenter' | 'service' | 'tag'>): string | undefined {
+    if (datacenter !== undefined) return undefined;
     const known = this.#services.get(service);
+    if (known !== undefined && tag === undefined) return known.name;
     if (known === undefined) {
       const label = closeName(service, this.#services.keys());
       return label && this.#services.get(label)!.name;
@@ -258,9 +280,12 @@ function closeName(name: string, names: Iterable<string>): string | undefined {
 }
 
 function sightingOf(use: Use, record: HostReport, remote: string | undefined, nowMs: number): Sighting {
-  const latestMs = use.isOngoing ? Math.min(nowMs, coveredUntilMs(record)) : use.lastMs;
-  const mayBeLater = use.isOngoing === true;
-  return { use, record, remote, lastMs: use.lastMs, latestMs, mayBeLater, isInUse: mayBeLater && record.isCurrent };
+  const latestMs = use.isOngoing ? Math.min(nowMs, coveredUntilMs(record)) : (use.untilMs ?? use.lastMs);
+  const isOngoing = use.isOngoing === true;
+  const mayBeLater = isOngoing || use.untilMs !== undefined;
+  const isInUse = isOngoing && record.isCurrent;
+  const isSteady = isInUse && nowMs - use.lastMs > inUseMs;
+  return { use, record, remote, lastMs: use.lastMs, latestMs, mayBeLater, isInUse, isSteady };
 }
 
 /** False for a host of ours that asks only for other datacenters. */
@@ -273,6 +298,7 @@ function latest(all: readonly Recency[]): Recency {
     lastMs: all.reduce((last, { lastMs }) => Math.max(last, lastMs), 0),
     mayBeLater: all.some(({ mayBeLater }) => mayBeLater),
     isInUse: all.some(({ isInUse }) => isInUse),
+    isSteady: all.some(({ isSteady }) => isSteady),
   };
 }
 

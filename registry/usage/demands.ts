@@ -1,11 +1,12 @@
 // What a question and its resolution say about the needs of a client. Pure.
 
+import type { Selection } from '../catalog/selection.ts';
 import { labelOfService } from '../model/dns-label.ts';
-import type { Demand, Identity, Way } from '../model/usage-record.ts';
+import { type Demand, type Identity, type Way, wrongTag } from '../model/usage-record.ts';
 import type { Known, Query, Unavailable } from '../resolve/resolution.ts';
 
 /** A client's text is cut to this length. */
-const tagCharsMax = 100;
+const charsMax = 100;
 
 export interface Asked {
   readonly how: Way;
@@ -16,27 +17,38 @@ export interface Asked {
   readonly caller?: Identity | undefined;
 }
 
-/** A service that lacks only the tag has both. */
+/** A service that lacks only the tag has both. One about which the host knows nothing has neither. */
 export interface Demands {
   /** A service that is registered. */
   readonly used?: Demand | undefined;
-  /** A name that is not, as far as this host knows. */
+  /** A name that is not. */
   readonly missing?: Demand | undefined;
 }
 
 /** `home`: the name of our datacenter. */
-export function demandsOf({ caller, how, query, resolution: { tiers }, tag }: Asked, home: string): Demands {
+export function demandsOf({ caller, how, query, resolution: { kind, tiers }, tag }: Asked, home: string): Demands {
   const asked = query.datacenter ?? home;
   const fallbacks = [...new Set(tiers.map(({ datacenter }) => datacenter))].filter((name) => name !== asked).sort();
   const demand = {
     name: labelOfService(query.service),
     how,
-    tag: tag?.slice(0, tagCharsMax).toLowerCase() || undefined,
+    tag: tag?.slice(0, charsMax).toLowerCase() || undefined,
     datacenter: asked === home ? undefined : asked,
     fallbacks: fallbacks.length === 0 ? undefined : fallbacks,
     caller,
   };
-  if (!tiers.some(({ whole }) => whole.size > 0)) return { missing: demand };
+  // In DNS, `a.b` and `a-b` are one service. The API tells them apart.
+  const spelling = how === 'api' ? query.service.toLowerCase() : undefined;
+  const isKnown = kind !== 'unavailable';
+  if (!tiers.some(({ whole }) => hasName(whole, spelling))) {
+    return isKnown ? { missing: { ...demand, spelling: spelling?.slice(0, charsMax) } } : {};
+  }
   if (demand.tag === undefined || tiers.some(({ selection }) => selection.size > 0)) return { used: demand };
-  return { used: { ...demand, tag: undefined }, missing: demand };
+  return { used: { ...demand, tag: wrongTag }, missing: isKnown ? demand : undefined };
+}
+
+function hasName(instances: Selection, name: string | undefined): boolean {
+  if (name === undefined) return instances.size > 0;
+  for (const { instance } of instances.members()) if (instance.service.toLowerCase() === name) return true;
+  return false;
 }

@@ -4,6 +4,7 @@
 import {
   coveredUntilMs,
   type Demand,
+  demandKey,
   type Identity,
   missingMax,
   scannersMax,
@@ -84,7 +85,7 @@ export class HostUsage {
     const tables = { uses: this.#uses, missing: this.#missing, scanners: this.#scanners };
     for (const part of ['uses', 'missing', 'scanners'] as const) {
       for (const use of record[part]) {
-        tables[part].addPast(use, use.isOngoing ? Math.min(nowMs, coveredUntilMs(record)) : use.lastMs);
+        tables[part].addPast(use, use.isOngoing ? { ...use, untilMs: Math.min(nowMs, coveredUntilMs(record)) } : use);
       }
     }
     this.#overflowMs = Math.max(this.#overflowMs, record.overflowMs ?? 0);
@@ -93,8 +94,8 @@ export class HostUsage {
   /** Notes the time of what was asked for since the last call. */
   sweep(nowMs: number): Counted {
     const idle = this.#programs.sweep(nowMs);
-    const lost = idle.uses.filter(({ demand, lastMs }) => !this.#uses.addPast(demand, lastMs));
-    for (const { demand, lastMs } of idle.listings) this.#scanners.addPast(demand, lastMs);
+    const lost = idle.uses.filter((tally) => !this.#uses.addPast(tally.demand, tally));
+    for (const tally of idle.listings) this.#scanners.addPast(tally.demand, tally);
     // A flood has filled it, so nearly all new names are random.
     if (this.#missing.isFull) this.#missing.remove(({ lastMs }) => lastMs === 0);
     for (const table of [this.#uses, this.#missing, this.#scanners]) table.sweep(nowMs);
@@ -106,6 +107,9 @@ export class HostUsage {
     this.#scanners.trim(scannersMax, () => true);
     lost.push(...this.#uses.trim(usesMax * (1 - freeShare), ({ isOngoing }) => !isOngoing));
     const uses = usesOf([...this.#uses.tallies(), ...this.#programs.uses()]);
+    // Only this host can tell that a name in another datacenter has been registered since.
+    const foundMs = new Map(this.#missing.size === 0 ? [] : uses.map((use) => [demandKey(use), use.lastMs]));
+    this.#missing.remove(({ key, lastMs }) => (foundMs.get(key) ?? 0) > lastMs);
     const lostMs = [...lost, ...uses.slice(usesMax)].reduce((last, { lastMs }) => Math.max(last, lastMs), 0);
     this.#overflowMs = Math.max(this.#overflowMs, this.#overflow.isSeen ? nowMs : lostMs);
     this.#overflow.isOngoing = false;

@@ -22,6 +22,8 @@ export interface TrafficRow extends ReportedInstance {
 export interface Traffic {
   /** How many hosts have reported. */
   readonly hosts: number;
+  /** The longest time that the reports of one host cover. */
+  readonly spanMs: number;
   /** Only those with traffic. */
   readonly instances: readonly TrafficRow[];
 }
@@ -63,7 +65,8 @@ export class TrafficSum {
 
   get traffic(): Traffic {
     const rows = [...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, counts]) => this.#rowOf(counts));
-    return { hosts: this.#spansMs.size, instances: rows };
+    const spanMs = [...this.#spansMs.values()].reduce((longest, ms) => Math.max(longest, ms), 0);
+    return { hosts: this.#spansMs.size, spanMs, instances: rows };
   }
 
   #countsOf(instance: ReportedInstance): Counts | undefined {

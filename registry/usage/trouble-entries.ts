@@ -23,6 +23,7 @@ export class TroubleEntries {
   #troubles = new Map<string, Trouble>();
   /** When each was first seen to differ from `#open`, on the monotonic clock. */
   #changedMs = new Map<string, number>();
+  #revision = 0;
   #timer: Timer | undefined;
 
   constructor(options: TroubleEntriesOptions) {
@@ -30,7 +31,9 @@ export class TroubleEntries {
     this.#open = new Map(Array.from(options.open, (entry) => [subjectOf(entry), entry]));
   }
 
-  see(troubles: readonly Trouble[]): void {
+  /** `revision`: that of the latest report. */
+  see(troubles: readonly Trouble[], revision: number): void {
+    this.#revision = revision;
     this.#troubles = new Map(troubles.map((trouble) => [subjectOf(entryOf(trouble, 0)), trouble]));
     this.#review();
   }
@@ -61,7 +64,7 @@ export class TroubleEntries {
     this.#changedMs = waiting;
     this.#timer?.cancel();
     if (waiting.size > 0) this.#timer = clock.after(settleMs / 10, () => this.#review());
-    if (entries.length > 0) onEntries(entries);
+    if (entries.length > 0) onEntries(entries.map((entry) => ({ ...entry, revision: this.#revision })));
   }
 }
 

@@ -25,7 +25,7 @@ export interface TroubleFeedOptions {
   readonly prefix?: string;
   readonly usage: UsageCache;
   /** Called with all troubles: once when they are known, and then whenever they change. */
-  readonly onTroubles: (troubles: readonly Trouble[]) => void;
+  readonly onTroubles: (troubles: readonly Trouble[], revision: number) => void;
 }
 
 export class TroubleFeed {
@@ -92,6 +92,6 @@ export class TroubleFeed {
     const text = JSON.stringify(troubles);
     if (text === this.#told) return;
     this.#told = text;
-    onTroubles(troubles);
+    onTroubles(troubles, this.#mirror.revision);
   }
 }

@@ -23,6 +23,7 @@ const kindTexts: Readonly<Record<FaultKind, string>> = {
   unreachable: 'failed connections',
   timeout: 'timeouts',
   broken: 'broken connections',
+  overdue: 'without a response',
   frozen: 'no response',
 };
 
@@ -34,6 +35,7 @@ export interface HostComplaints {
 /** An instance that fails for some hosts. `requests` and `failed` are theirs. */
 export interface Trouble extends ReportedInstance {
   readonly kind: FaultKind;
+  readonly portName?: string | undefined;
   readonly sinceMs: number;
   /** How many hosts see errors, avoid it, and send requests to its service. */
   readonly seenBy: number;
@@ -80,6 +82,7 @@ function troubleOf(
     requests: sum(({ requests }) => requests),
     failed: sum(({ failed }) => failed),
     kind: [...new Set(all.map(({ kind }) => kind))].sort((a, b) => votes(b) - votes(a))[0]!,
+    portName: all.every(({ portName }) => portName === all[0]!.portName) ? all[0]!.portName : undefined,
     sinceMs: all.reduce((first, { sinceMs }) => Math.min(first, sinceMs), Infinity),
     seenBy: hosts.length,
     avoidedBy: sum(({ isAvoided }) => Number(isAvoided)),
@@ -97,10 +100,12 @@ function troubleOf(
   };
 }
 
-function textOf(trouble: Pick<Trouble, 'avoidedBy' | 'failed' | 'kind' | 'requests' | 'seenBy' | 'usedBy'>): string {
-  const { avoidedBy, failed, kind, requests, seenBy, usedBy } = trouble;
+function textOf(
+  trouble: Omit<Trouble, keyof ReportedInstance | 'hosts' | 'text'> & Pick<Trouble, 'failed' | 'requests'>,
+): string {
+  const { avoidedBy, failed, kind, portName, requests, seenBy, usedBy } = trouble;
   const who = `${seenBy} of ${usedBy} ${usedBy === 1 ? 'host' : 'hosts'} ${seenBy === 1 ? 'sees' : 'see'} errors`;
   const share = kind === 'frozen' || failed === 0 ? '' : `${Math.round((100 * failed) / requests)} % `;
   const avoided = avoidedBy === 0 ? '' : `; ${avoidedBy} ${avoidedBy === 1 ? 'avoids' : 'avoid'} it`;
-  return `${who}: ${share}${kindTexts[kind]}${avoided}`;
+  return `${who}: ${share}${kindTexts[kind]}${portName === undefined ? '' : ` at the port ${portName}`}${avoided}`;
 }

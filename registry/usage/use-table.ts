@@ -19,6 +19,8 @@ export interface Tally extends UseFlag {
   readonly key: string;
   /** 0 until the first sweep. */
   lastMs: number;
+  /** See `Use`. */
+  untilMs: number;
   /** More than one sweep has found it asked for. */
   isRepeated: boolean;
 }
@@ -50,10 +52,12 @@ export class UseTable {
   }
 
   /** Takes over a use that has ended. Returns false if there is no room. */
-  addPast(demand: Demand, lastMs: number): boolean {
+  addPast(demand: Demand, { lastMs, untilMs = 0 }: Pick<Use, 'lastMs' | 'untilMs'>): boolean {
     const tally = this.#tallyOf(demand);
-    if (tally !== undefined) tally.lastMs = Math.max(tally.lastMs, lastMs);
-    return tally !== undefined;
+    if (tally === undefined) return false;
+    tally.lastMs = Math.max(tally.lastMs, lastMs);
+    tally.untilMs = Math.max(tally.untilMs, untilMs);
+    return true;
   }
 
   sweep(nowMs: number): void {
@@ -84,11 +88,19 @@ export class UseTable {
     return this.remove((tally) => removed.has(tally));
   }
 
-  #tallyOf({ caller, datacenter, fallbacks, how, name, tag }: Demand): Tally | undefined {
-    const demand = { name, how, tag, datacenter, fallbacks, caller };
+  #tallyOf({ caller, datacenter, fallbacks, how, name, spelling, tag }: Demand): Tally | undefined {
+    const demand = { name, spelling, how, tag, datacenter, fallbacks, caller };
     const key = demandKey(demand);
     if (!this.#tallies.has(key) && !this.isFull) {
-      this.#tallies.set(key, { demand, key, isSeen: false, isOngoing: false, lastMs: 0, isRepeated: false });
+      this.#tallies.set(key, {
+        demand,
+        key,
+        isSeen: false,
+        isOngoing: false,
+        lastMs: 0,
+        untilMs: 0,
+        isRepeated: false,
+      });
     }
     return this.#tallies.get(key);
   }
@@ -97,11 +109,16 @@ export class UseTable {
 /** One use for each demand. The ongoing ones come first, in an order that does not change; then the most recent. */
 export function usesOf(tallies: Iterable<Tally>): Use[] {
   const uses = new Map<string, Use>();
-  for (const { demand, isOngoing, key, lastMs } of tallies) {
+  for (const { demand, isOngoing, key, ...times } of tallies) {
     const known = uses.get(key);
+    const [lastMs, untilMs] = [
+      Math.max(times.lastMs, known?.lastMs ?? 0),
+      Math.max(times.untilMs, known?.untilMs ?? 0),
+    ];
     uses.set(key, {
       ...demand,
-      lastMs: Math.max(lastMs, known?.lastMs ?? 0),
+      lastMs,
+      untilMs: untilMs > lastMs ? untilMs : undefined,
       isOngoing: isOngoing || known?.isOngoing,
     });
   }

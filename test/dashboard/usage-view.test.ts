@@ -46,7 +46,7 @@ test('a dependency is certain only if every step has evidence', async (t) => {
   const db = view.map('db').neighborhood!;
   t.deepEqual(relationsOf(db.direct), ['payments', 'catalog?', 'reports?']);
   t.deepEqual(relationsOf(db.indirect), ['cart > payments', 'web? > cart', 'gateway? > web']);
-  t.deepEqual(db.callingHosts.first.map(nodeText), ['3 hosts: cart, catalog', '1 host: reports']);
+  t.deepEqual(db.callingHosts.first.map(nodeText), ['3 hosts: cart, catalog', 'jobs-1: reports']);
   t.deepEqual(relationsOf(view.map('cart').neighborhood!.uses), ['payments', 'sessions', 'db?']);
   t.is(view.map('unknown').neighborhood, undefined);
 });
@@ -67,10 +67,10 @@ test('wrong names, wrong tags and other datacenters are nodes of their own', asy
     ],
   });
   t.deepEqual(edgesOf(view.map('')), [
-    '1 host: no service asks v2.web',
-    '1 host: no service asks wbe',
-    '1 host: no service asks web in dc2',
     'cron calls web',
+    'laptop: no service asks v2.web',
+    'laptop: no service asks wbe',
+    'laptop: no service asks web in dc2',
   ]);
   t.like(view.map('wbe').neighborhood!.node, { kind: 'missing', nearest: 'web' });
 });

@@ -10,10 +10,9 @@ import type { Mark } from './mark-shapes.ts';
 import type { Overview } from './overview.ts';
 import { conditionWords, rowCondition } from './row-condition.ts';
 import { short } from './shown-text.ts';
-import { counted, nodeText, servicesText } from './usage-text.ts';
+import { groupServicesMax, hostsText, nodeText, servicesText } from './usage-text.ts';
 
 export const tilesMax = 60;
-const servicesNamed = 3;
 
 export interface NodeFace {
   readonly title: string;
@@ -26,7 +25,7 @@ export interface NodeFace {
 
 export function faceOf(node: MapNode, services: Overview['services']): NodeFace {
   if (node.kind === 'hosts') {
-    return { title: `${counted(node.hosts.total, 'host')}:`, text: servicesText(node, servicesNamed), look: 'hosts' };
+    return { title: `${hostsText(node)}:`, text: servicesText(node, groupServicesMax), look: 'hosts' };
   }
   const title = node.kind === 'remote' ? short(node.name, 64) : nodeText(node);
   if (node.kind === 'remote') return { title, text: `in ${short(node.datacenter ?? '', 64)}`, look: 'plain' };
@@ -45,7 +44,10 @@ export function faceOf(node: MapNode, services: Overview['services']): NodeFace 
 /** Longer text is cut off. */
 export function sizeOf(node: MapNode): Size {
   const widthOf = (min: number, pixels: number): number => Math.round(Math.min(190, Math.max(min, 26 + pixels)));
-  if (node.kind === 'hosts') return { width: widthOf(92, 6.6 * servicesText(node, servicesNamed).length), height: 40 };
+  if (node.kind === 'hosts') {
+    const chars = Math.max(hostsText(node).length + 1, servicesText(node, groupServicesMax).length);
+    return { width: widthOf(92, 6.6 * chars), height: 40 };
+  }
   return { width: widthOf(node.kind === 'missing' ? 124 : 108, 8.2 * nodeText(node).length), height: 46 };
 }
 

@@ -13,6 +13,8 @@ import { short } from './shown-text.ts';
 import { clockText } from './time-text.ts';
 
 const nameCharsMax = 64;
+/** The services that the name of a group of hosts has. */
+export const groupServicesMax = 3;
 const ways: Readonly<Record<CallerRow['how'], string>> = { dns: 'DNS', api: 'API', proxy: 'proxy' };
 
 /** `1 host`, `1,200 hosts` */
@@ -30,16 +32,21 @@ export function servicesText({ services }: Pick<HostsNode, 'services'>, namesMax
   return services.total === 0 ? 'no service' : namesText(services, namesMax);
 }
 
+/** `3 hosts`, or the name of a single one. */
+export function hostsText({ hosts }: HostsNode): string {
+  return hosts.total === 1 ? namesText(hosts) : counted(hosts.total, 'host');
+}
+
 /** `db`, `db in dc2`, `3 hosts: api, worker` */
 export function nodeText(node: MapNode): string {
-  if (node.kind === 'hosts') return `${counted(node.hosts.total, 'host')}: ${servicesText(node, 4)}`;
+  if (node.kind === 'hosts') return `${hostsText(node)}: ${servicesText(node, groupServicesMax)}`;
   return short(node.datacenter === undefined ? node.name : `${node.name} in ${node.datacenter}`, 2 * nameCharsMax);
 }
 
 /** `DNS · tag v2 · dc1` */
 export function demandText({ datacenter, how, tags }: CallerRow): string {
-  const named = { ...tags, first: tags.first.map((tag) => (tag === '' ? 'none' : tag)) };
-  const isPlain = tags.total === 1 && tags.first[0] === '';
+  const named = { ...tags, first: tags.first.map((tag) => (tag === '' ? 'any' : tag)) };
+  const isPlain = tags.first.every((tag) => tag === '');
   const tagsText = isPlain ? '' : `${tags.total === 1 ? 'tag' : 'tags'} ${namesText(named)}`;
   return [ways[how], tagsText, short(datacenter, nameCharsMax)].filter((text) => text !== '').join(' · ');
 }
@@ -51,7 +58,7 @@ export function limitsText({ knownSince, notReporting, scanners }: UsageLimits, 
     knownSince === undefined
       ? 'No host has reported what it uses.'
       : `Use is known since ${clockText(knownSince, nowMs)}.`,
-    notReporting.total === 0 ? '' : `Hosts that do not report everything: ${namesText(notReporting)}.`,
+    notReporting.total === 0 ? '' : `The reports of these hosts are missing or incomplete: ${namesText(notReporting)}.`,
     scanners.total === 0 ? '' : `Readers of all services, which do not count as callers: ${namesText(readers)}.`,
   ].filter((text) => text !== '');
 }

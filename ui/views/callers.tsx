@@ -41,7 +41,7 @@ export function Callers({ label }: { readonly label: string }) {
 }
 
 function Caller({ row }: { readonly row: CallerRow }) {
-  const { caller, host, hostServices, isInUse, lastMs, mayBeLater } = row;
+  const { caller, host, hostServices, isSteady, lastMs, mayBeLater } = row;
   return (
     <li>
       <span>
@@ -60,7 +60,7 @@ function Caller({ row }: { readonly row: CallerRow }) {
         <bdi>{demandText(row)}</bdi>
       </small>
       <small class="number">
-        {isInUse ? 'in use' : `${clockText(lastMs, nowMs.value)}${mayBeLater ? ' or later' : ''}`}
+        {isSteady ? 'in use' : `${clockText(lastMs, nowMs.value)}${mayBeLater ? ' or later' : ''}`}
       </small>
     </li>
   );

@@ -95,7 +95,7 @@ function Relations({ neighborhood }: { readonly neighborhood: Neighborhood }) {
         </>
       )}
       <Part
-        title={node.kind === 'hosts' ? 'Used from there' : 'It uses'}
+        title={node.kind === 'hosts' ? 'Used from there' : 'What it or its hosts use'}
         list={uses}
         item={({ isCertain, node: other }) => (
           <Related key={other.id} node={other}>

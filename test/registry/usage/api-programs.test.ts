@@ -69,13 +69,6 @@ test('one scan does not hide what the same program goes on asking for', (t) => {
   t.deepEqual(after(1).used, ['s2']);
 });
 
-test('Prometheus uses nothing even if it selects some services from the list', (t) => {
-  const { after, list, read } = host();
-  list('Prometheus');
-  read('Prometheus', ['s1']);
-  t.deepEqual(after(1).used, []);
-});
-
 test('random names of programs hide no use', (t) => {
   const { after, read } = host();
   for (let index = 0; index < 10_000; index++) read(`p${index}`, ['s0']);

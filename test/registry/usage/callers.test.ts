@@ -68,6 +68,7 @@ test('steady traffic writes nothing for an hour, and its end is reported with th
   await world.repeat(hour, 30_000, () => host.ask('web.service'));
   t.is(host.writes, before);
   t.deepEqual(await unusedIn(world, minute), ['cart', 'db']);
+  t.like((await world.index()).callers('web'), [{ isInUse: true, isSteady: true }]);
   const endMs = clock.wallMs();
   await clock.runFor(20 * minute);
   const [caller] = (await world.index()).callers('web');
@@ -118,6 +119,29 @@ test('what a failed host was using does not become unused before it can have sto
   t.deepEqual(await unusedIn(world, 10 * minute), ['cart', 'db']);
 });
 
+test('after a kill, the time of a last use is not given as exact', async (t) => {
+  const { clock, host, world } = await shop();
+  const askedMs = clock.wallMs();
+  host.ask('web.service');
+  await clock.runFor(5 * minute);
+  host.isCut = true;
+  await world.startHost('a');
+  const [caller] = (await world.index()).callers('web');
+  t.like(caller, { isInUse: false, mayBeLater: true });
+  t.true(caller!.lastMs - askedMs < 1_000);
+  t.deepEqual(await unusedIn(world, minute), ['cart', 'db']);
+});
+
+test('a name is not missing because its datacenter cannot be read', async (t) => {
+  const { clock, host, world } = await shop();
+  world.etcd.put('/rollcall/routing/datacenters/dc2', JSON.stringify({ urls: ['dc2:2379'] }));
+  await clock.runFor(1_000);
+  const response = await clock.outcome(Promise.resolve(host.ask('web.service.dc2')));
+  t.is(response![3]! & 0x0f, 2, 'SERVFAIL');
+  await clock.runFor(1_000);
+  t.deepEqual(await missingIn(world), []);
+});
+
 test('hosts that do not report are named: one that is told not to, and one that cannot', async (t) => {
   const { clock, host, world } = await shop();
   const quiet = await world.startHost('q', { reportUsage: false });
@@ -139,6 +163,7 @@ test('a missing name has the nearest one beside it, until it is registered', asy
   host.request({ service: 'carts' });
   await clock.runFor(1_000);
   t.deepEqual((await missingIn(world)).sort(), ['carts cart', 'primary cache', 'primray db primary.db', 'wbe web']);
+  t.deepEqual((await world.index()).callers('db')[0]?.tags, ['primray']);
   world.register('wbe', 'one');
   t.false((await missingIn(world)).includes('wbe web'));
   t.is((await world.index()).callers('wbe').length, 1);
@@ -156,7 +181,8 @@ test('names that search domains produce are neither missing nor uses', async (t)
   const { clock, host, world } = await shop();
   world.register('app', 'app-1');
   const searched = ['github.com', 'api.eu.example.org', 'web.service.test', 'web.service', 'db.prod.svc.cluster.local'];
-  for (const name of [...searched, 'my.app', 'wpad', 'b', '_ldap._tcp.dc._msdcs.corp']) host.ask(`${name}.service`);
+  for (const name of [...searched, 'my.app', 'kubernetes.default', 'wpad', 'b', '_ldap._tcp.dc._msdcs.corp'])
+    host.ask(`${name}.service`);
   for (const name of searched.slice(0, 3)) host.ask(name);
   await clock.runFor(1_000);
   t.deepEqual(await missingIn(world), []);

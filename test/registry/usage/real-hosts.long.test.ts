@@ -71,6 +71,7 @@ withEtcd('a broken canary is found on etcd, by hosts with least rights', async (
 
   const seen = /passing, but 2 of 2 hosts see errors: \d+ % 5xx/;
   t.regex(await outputWith(reader, 'explain web', seen), /web-2 at [^\n]+\n[^\n]+\n {2}passing, but/);
+  for (const line of ['service list', 'service show web']) t.regex(await reader.ok(line), seen);
   t.regex(await reader.ok('explain'), /\nweb +errors +2\/2 +web-2 on b: passing, but/);
   t.regex((await reader.run('doctor')).stdout, /\nwarning {2}traffic: web\/web-2 on b is passing, but/);
   await outputWith(reader, 'service history web', /errors +web\/web-2 +b +- +\d of 2 hosts see/);
@@ -90,6 +91,33 @@ withEtcd('a broken canary is found on etcd, by hosts with least rights', async (
   t.true(traffic.instances[0].perSecond > 0 && traffic.instances[0].p99Ms >= traffic.instances[0].p50Ms);
   await reader.refused('service traffic web', /permission denied.*write \/rollcall\/usage\/looks\//);
   for (const key of ['callers/a~host', 'traffic/a~host']) await ofB.refused(`put /rollcall/usage/${key} x`, /denied/);
+});
+
+test('an instance that hangs is reported where it is registered, although its clients are elsewhere and give up', async (t) => {
+  const [dc1, dc2] = [await startCore(t), await startCore(t)];
+  const [here, there] = [commands(t, dc1), commands(t, dc2)];
+  await here.ok(`datacenter add dc2 --urls=${dc2}`);
+  await there.ok(`datacenter add dc1 --urls=${dc1}`);
+  await here.ok(`put /rollcall/services/web/web-1 127.0.0.1:${await startWeb(t, 'ok')}`);
+  await here.ok(`put /rollcall/services/web/web-2 127.0.0.1:${await serve(t, () => {})}`);
+  const far = await startHost(t, dc2, '--node=far', '--datacenter=dc2');
+  const port = far.args
+    .find((arg) => arg.startsWith('--proxy-http-listen'))!
+    .split(':')
+    .at(-1);
+  const request = { host: '127.0.0.1', port, headers: { host: 'web.service.dc1.rollcall.internal' } };
+  const send = () => get({ ...request, signal: AbortSignal.timeout(900) }, (it) => it.resume()).on('error', () => {});
+  const load = setInterval(send, 100);
+  t.teardown(() => clearInterval(load));
+
+  const text = await outputWith(
+    here,
+    'explain web',
+    /web-2 at [^\n]+\n[^\n]+\n {2}passing, but 1 of 1 host sees errors: 100 %/,
+  );
+  t.regex(text, /seen by far \(dc2\)/);
+  t.regex(await here.ok('service callers web'), /\nfar \(dc2\) +- +- +proxy +any +dc1/);
+  t.regex(await there.ok('service traffic web --duration 2s'), /\nweb-2 +- \(dc1\) .+ 100\.0 %/);
 });
 
 test('tokens, routes and containers name a caller, and ACLs filter what the API shows', async (t) => {
@@ -158,14 +186,16 @@ withConsulPrometheus('Prometheus makes no service used, and the commands say wha
   await host.api('/v1/health/service/web?passing');
   await host.ports('db.service');
   await host.ports('wbe.service');
+  await host.api('/v1/health/service/we.b');
   await host.api(`/v1/health/service/web?tag=${encodeURIComponent('\x1b[2J')}`);
 
   const missing = await outputWith(cli, 'service callers --missing', /\[2j/);
-  t.regex(missing, /\nwbe +web +dns +a /);
+  t.regex(missing, /\nwbe +- +web +dns +a /);
+  t.regex(missing, /\nwe\.b +- +web +api +a /);
   t.false(missing.includes('\x1b'));
   const unused = await cli.ok('service callers --unused 7d');
   t.regex(unused, /^SERVICE +INSTANCES +LAST\nold +1 +no use is known\n\n1 host reports.+less than the time/);
-  t.regex(unused, /do not report, or not everything: quiet\.\n.+whole registry.+ on a\.\n/);
+  t.regex(unused, /missing or incomplete: quiet\.\n.+whole registry.+ on a\.\n/);
   t.like(JSON.parse(await cli.ok('service callers old -w json')), { callers: [], notReporting: ['quiet'] });
   await cli.refused('service callers odl', /does not exist.*did you mean old/);
   await cli.refused('service callers web --missing', /needs one of these/);

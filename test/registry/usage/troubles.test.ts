@@ -35,6 +35,7 @@ test('a canary that fails for three of four hosts is reported within 15 s, and i
   await send(minute);
   t.deepEqual(await world.troubles(), []);
   t.deepEqual(events(), ['errors', 'errors-ended']);
+  t.true(world.errorEntries()[0]!.revision < world.errorEntries()[1]!.revision);
 });
 
 test('the report of one host takes no instance away from another', async (t) => {
@@ -56,6 +57,46 @@ test('an instance that refuses connections is reported as avoided, until its che
   world.register('web', 'canary', { status: 'critical' });
   await send(10_000);
   t.deepEqual(await world.troubles(), []);
+});
+
+/** Each instance gets a request a second. Those that match `waitsAt` let it wait; before that, for `earlierMs`. */
+async function overdueAt(waitsAt: RegExp, end: 'abandoned' | 'succeeded', earlierMs = 0): Promise<string[]> {
+  const { hosts, world } = await canary(1);
+  const ask = (ms: number) => {
+    const attempt = hosts[0]!.balancer.pick(web, { tried: [] })!;
+    const waitMs = waitsAt.test(attempt.instance.id) ? ms : 0;
+    for (let atMs = 1_000; atMs < waitMs; atMs += 1_000) world.clock.after(atMs, () => attempt.waiting(atMs));
+    world.clock.after(waitMs, () => {
+      if (waitMs > 0 && ms !== earlierMs && end === 'abandoned') attempt.abandoned(waitMs);
+      else attempt.succeeded();
+      attempt.closed();
+    });
+  };
+  await world.repeat(2 * earlierMs, 333, () => ask(earlierMs));
+  await world.repeat(end === 'abandoned' ? 15_000 : 20_000, 333, () => ask(end === 'abandoned' ? 900 : 30_000));
+  return world.troubles();
+}
+
+test('an instance that hangs is reported, whether its clients wait or give up', async (t) => {
+  for (const end of ['abandoned', 'succeeded'] as const) {
+    t.deepEqual(await overdueAt(/canary/, end), ['canary: 1 of 1 host sees errors: 100 % without a response']);
+  }
+});
+
+test('long polls are no errors, and neither is a client that cancels one', async (t) => {
+  t.deepEqual(await overdueAt(/./, 'succeeded'), []);
+  t.deepEqual(await overdueAt(/./, 'abandoned', 30_000), []);
+});
+
+test('errors at a named port say so', async (t) => {
+  const { hosts, world } = await canary(1);
+  const ports = [
+    { name: 'http', port: 80, isDefault: true },
+    { name: 'admin', port: 81 },
+  ];
+  world.register('web', 'canary', { ports });
+  await world.repeat(15_000, 100, () => hosts[0]!.request({ ...web, portName: 'admin' }, () => 500));
+  t.deepEqual(await world.troubles(), ['canary: 1 of 1 host sees errors: 100 % 5xx at the port admin']);
 });
 
 test('rare errors are not reported, and cost no write', async (t) => {

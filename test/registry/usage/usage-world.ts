@@ -4,6 +4,7 @@ import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { withCalls } from '../../../common/client/with-calls.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import { BootstrapNames } from '../../../dns/bootstrap.ts';
 import { Responder } from '../../../dns/responder.ts';
 import { createStats } from '../../../dns/stats.ts';
@@ -45,7 +46,11 @@ export class UsageWorld {
     return { clock: this.clock, random: seededRandom(++this.#seed), log: silentLogger, service: this.etcd.service };
   }
 
-  register(service: string, id: string, fields: { node?: string; tags?: string[]; status?: string } = {}): void {
+  register(
+    service: string,
+    id: string,
+    fields: { node?: string; tags?: string[]; status?: string; ports?: object[] } = {},
+  ): void {
     this.#instances.set(`${service}/${id}`, { service, node: '', tags: [], ...fields });
     this.etcd.put(`/rollcall/services/${service}/${id}`, JSON.stringify({ address: '10.0.0.1', port: 80, ...fields }));
   }
@@ -70,9 +75,11 @@ export class UsageWorld {
     };
     const calls = { put: counted('put'), txn: counted('txn'), deleteRange: counted('deleteRange') };
     const parts = { ...this.parts(), service: withCalls(etcd.service, calls as never) };
+    const unreachable = Object.assign(new ModelEtcd(clock), { down: new TransportError('connection refused', true) });
     const registry = new HostRegistry({
       ...parts,
       name: `host on ${node}`,
+      access: () => ({ fingerprint: '', open: () => ({ ...unreachable.service, close: async () => {} }) as never }),
       values: { ...registryDefaults, endpoints: [], discoverySrv: '', ...values },
     });
     const { balancer, close } = followServices(registry, parts);
@@ -84,6 +91,7 @@ export class UsageWorld {
     await clock.runFor(2_000);
     return Object.assign(host, {
       registry,
+      balancer,
       ask: (name: string, address = '127.0.0.1') =>
         responder.respond(buildQuery(`${name}.test`), { transport: 'udp', address }),
       /** One proxied request. `statusOf`: the status that the chosen instance answers with; 0 if it refuses. */
