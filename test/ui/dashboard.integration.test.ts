@@ -116,7 +116,7 @@ withChromium('the page follows what happens to services and to its own server', 
   const check = { HTTP: `http://127.0.0.1:${service.port}/`, Interval: '100ms' };
   await register(url, { Name: 'cart', ID: 'cart-1', Port: service.port, Check: check });
   await register(url, { Name: 'cart', ID: 'cart-2', Port: 1 });
-  await shows('1 service answered.');
+  await shows('1 service available.');
   await page.getByRole('link', { name: 'cart', exact: true }).click();
   const details = page.getByRole('complementary');
   await details.getByText('cart-2', { exact: true }).waitFor();
@@ -136,7 +136,7 @@ withChromium('the page follows what happens to services and to its own server', 
   await cluster.restartServer();
   await shows('1 of 2 failing since');
   service.answer = 200;
-  await shows(/^1 service answered\.$/);
+  await shows(/^1 service available\.$/);
 });
 
 withChromium('a page that cannot know the registry does not call it empty', async (t) => {
@@ -158,10 +158,10 @@ withChromium('a dead host, maintenance and draining are three different things',
   await put(cluster, '/rollcall/services/db/db-1', '127.0.0.1:5432');
   const { page } = await openPage(t, `${first.url}/ui/#/services/web`);
   const headline = page.getByRole('heading', { level: 1 });
-  await headline.filter({ hasText: /^2 services answered\.$/ }).waitFor();
+  await headline.filter({ hasText: /^2 services available\.$/ }).waitFor();
 
   await second.agent.end('SIGKILL');
-  await headline.filter({ hasText: /host-2: silent since (\w+ )?\d\d:\d\d, with 1 instance/ }).waitFor();
+  await headline.filter({ hasText: /host-2: failed since (\w+ )?\d\d:\d\d, with 1 instance/ }).waitFor();
 
   const details = page.getByRole('complementary');
   await details.getByText('web-1', { exact: true }).click();
@@ -240,7 +240,7 @@ withChromium('on a phone, a service opens at its details, and the list is where 
   for (let index = 10; index < 40; index++) await put(cluster, `/rollcall/services/s${index}/1`, '127.0.0.1:80');
   const { page } = await openPage(t, `${cluster.serverUrl}/ui/`, { viewport: { width: 390, height: 800 } });
   const link = page.getByRole('link', { name: 's30', exact: true });
-  await page.getByRole('heading', { name: '30 services answered.' }).waitFor();
+  await page.getByRole('heading', { name: '30 services available.' }).waitFor();
   await page.evaluate('scrollTo(0, 1200)');
   const before = await link.boundingBox();
   await link.click();
@@ -259,15 +259,15 @@ withChromium('the row under the pointer stays there, although the sentence above
   for (let index = 10; index < 30; index++) await put(cluster, `/rollcall/services/s${index}/1`, '127.0.0.1:80');
   const { page } = await openPage(t, `${cluster.serverUrl}/ui/`);
   const headline = page.getByRole('heading', { level: 1 });
-  await headline.filter({ hasText: '20 services answered.' }).waitFor();
+  await headline.filter({ hasText: '20 services available.' }).waitFor();
   const row = page.getByRole('link', { name: 's15', exact: true });
   await row.hover();
   const before = await row.boundingBox();
   await put(cluster, '/rollcall/services/s10/1', '{"address":"127.0.0.1","port":80,"status":"critical"}');
-  await headline.filter({ hasText: 's10: none of 1 answered' }).waitFor();
+  await headline.filter({ hasText: 's10: none of 1 available' }).waitFor();
   t.deepEqual(await row.boundingBox(), before);
   await put(cluster, '/rollcall/services/s10/1', '127.0.0.1:80');
-  await headline.filter({ hasText: /^20 services answered\.$/ }).waitFor();
+  await headline.filter({ hasText: /^20 services available\.$/ }).waitFor();
   t.deepEqual(await row.boundingBox(), before);
 });
 
@@ -277,7 +277,7 @@ withChromium('the page asks for a user on a core node, and for a token on an age
   const token = 'a-token-of-sixteen-characters';
   const { url } = await cluster.addAgent('host-1', ['--http-token', token]);
   const agent = await openPage(t, `${url}/ui/`);
-  const answered = { hasText: '1 service answered.' };
+  const answered = { hasText: '1 service available.' };
   await agent.page.getByLabel('Token of this agent').fill('another-token-of-some-length');
   await agent.page.getByRole('button', { name: 'Open' }).click();
   await agent.page.getByRole('alert').filter({ hasText: 'ACL not found' }).waitFor();

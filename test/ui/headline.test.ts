@@ -43,16 +43,16 @@ function say(overview: Overview, connection: Connection = live): string {
 
 test('it counts the services, and names the ones with problems', (t) => {
   const good = Array.from({ length: 23 }, (_, index) => service(`s${index}`, 'pp'));
-  t.is(say(overviewOf(good)), '[good] 23 services answered.');
+  t.is(say(overviewOf(good)), '[good] 23 services available.');
   const withCart = [...good, service('cart', 'pcpp')];
-  t.is(say(overviewOf(withCart)), '[bad] 24 services answered. cart: 1 of 4 failing since 16:46 on host-2.');
+  t.is(say(overviewOf(withCart)), '[bad] 24 services available. cart: 1 of 4 failing since 16:46 on host-2.');
   t.is(
     say(overviewOf([...withCart, service('db', 'cc'), service('jobs', 'pw'), service('old', 'pd')])),
-    '[bad] 26 of 27 services answered. db: none of 2 answered since 16:46. ' +
+    '[bad] 26 of 27 services available. db: none of 2 available since 16:46. ' +
       'cart: 1 of 4 failing since 16:46 on host-2. jobs: 1 of 2 with a warning since 16:46 on host-2.',
   );
   t.is(say(overviewOf(['a', 'b', 'c', 'd', 'e'].map((name) => service(name, 'pc')))).slice(-3), ' +2');
-  t.is(say(overviewOf([service('web', 'p')])), '[good] 1 service answered.');
+  t.is(say(overviewOf([service('web', 'p')])), '[good] 1 service available.');
   t.is(say(overviewOf([])), '[unknown] No service is registered yet.');
 });
 
@@ -61,12 +61,12 @@ test('a host that fell silent is one problem, not one of each of its services', 
   const nodes = [{ name: 'host-2', address: '', gone: atSixteenFortySix }];
   t.is(
     say(overviewOf(services, { nodes })),
-    '[bad] 2 of 3 services answered. db: none of 1 answered since 16:46 on host-1. ' +
-      'host-2: silent since 16:46, with 2 instances.',
+    '[bad] 2 of 3 services available. db: none of 1 available since 16:46 on host-1. ' +
+      'host-2: failed since 16:46, with 2 instances.',
   );
   t.is(
     say(overviewOf([service('web', 'pg')])),
-    '[warning] 1 service answered. web: 1 of 2 missing since 16:46 on host-2.',
+    '[warning] 1 service available. web: 1 of 2 missing since 16:46 on host-2.',
   );
 });
 
@@ -75,15 +75,15 @@ test('services that are down because of a dead host are named with it, and not a
   const services = [service('db', 'g'), service('jobs', 'g'), service('mail', 'g'), service('web', 'hp')];
   t.is(
     say(overviewOf(services, { nodes })),
-    '[bad] 1 of 4 services answered. host-1: silent since 16:46, with 4 instances; db, jobs and 1 more are down.',
+    '[bad] 1 of 4 services available. host-1: failed since 16:46, with 4 instances; db, jobs and 1 more are down.',
   );
   // Another instance fails for a reason of its own.
-  t.regex(say(overviewOf([service('db', 'gc')], { nodes })), /db: none of 2 answered/);
+  t.regex(say(overviewOf([service('db', 'gc')], { nodes })), /db: none of 2 available/);
 });
 
 test('a service that fails again and again is a problem also while it passes', (t) => {
   const flapping = { ...service('web', 'pp'), flapsSince: atSixteenFortySix };
-  t.is(say(overviewOf([flapping])), '[warning] 1 service answered. web: fails again and again since 16:46.');
+  t.is(say(overviewOf([flapping])), '[warning] 1 service available. web: fails again and again since 16:46.');
   const minuteMs = 60_000;
   const changes = [5, 4, 3, 2].flatMap((minutes) => [
     [nowMs - minutes * minuteMs, 'failing'] as const,
@@ -105,7 +105,7 @@ test('problems come in the order of the list, and no name can hide or reverse th
 
 test('the past is told as the past', (t) => {
   const services = new Map([['web', service('web', 'pc')]]);
-  t.is(headlineAt(services, atSixteenFortySix, nowMs).text, 'At 16:46: 1 service was answered.');
+  t.is(headlineAt(services, atSixteenFortySix, nowMs).text, 'At 16:46: 1 service was available.');
 });
 
 test('it reports nothing as good that nobody knows', (t) => {
@@ -134,13 +134,13 @@ test('a member of the cluster that is silent comes first, whatever the services 
   const cluster = { at: nowMs, members: [member, silent], leader: 's1', alarms: [], spare: 0 };
   t.is(
     say(overviewOf([service('web', 'pp'), service('db', 'c')], { cluster })),
-    '[bad] 1 of 2 services answered. s2: core member silent since 16:46; the cluster can lose no other member. ' +
-      'db: none of 1 answered since 16:46 on host-1.',
+    '[bad] 1 of 2 services available. s2: core member unreachable since 16:46; the cluster can lose no other member. ' +
+      'db: none of 1 available since 16:46 on host-1.',
   );
   const third = { ...silent, id: 'c', name: 's3', silentSince: nowMs };
   t.is(
     say(overviewOf([service('web', 'pp')], { cluster: { ...cluster, members: [member, silent, third], spare: -1 } })),
-    '[bad] 1 service answered. s2, s3: core members silent since 17:00; there is no majority, so nothing can be changed.',
+    '[bad] 1 service available. s2, s3: core members unreachable since 17:00; there is no majority, so nothing can be changed.',
   );
   const full = { ...cluster, members: [member], alarms: ['NOSPACE on s1'] };
   t.is(say(overviewOf([], { cluster: full })), '[bad] No service is registered yet. Alarm: NOSPACE on s1.');
@@ -149,12 +149,12 @@ test('a member of the cluster that is silent comes first, whatever the services 
 test('it says when nothing is recorded', (t) => {
   t.is(
     say(overviewOf([service('web', 'pp')], { isUnkept: true })),
-    '[warning] 1 service answered. Journal: nothing is recorded, because no process keeps the registry.',
+    '[warning] 1 service available. Journal: nothing is recorded, because no process keeps the registry.',
   );
 });
 
 test('instances that somebody keeps out on purpose are no problem', (t) => {
-  t.is(say(overviewOf([service('web', 'pdm'), service('old', 'd')])), '[good] 1 of 2 services answered.');
+  t.is(say(overviewOf([service('web', 'pdm'), service('old', 'd')])), '[good] 1 of 2 services available.');
   t.deepEqual(['pdp', 'pm', 'd', 'pdm'].map(deliberateNote), [
     '1 draining',
     '1 in maintenance',

@@ -26,10 +26,10 @@ for (const kind of Object.keys(browserTools) as BrowserKind[]) {
       const shows = (text: string): Promise<void> =>
         page.until(`return document.body.innerText.includes(${JSON.stringify(text)})`);
       await page.open(`http://127.0.0.1:${http}/ui/`);
-      await shows('3 services answered.');
+      await shows('3 services available.');
       // An event, without which there is no past.
       await fetch(`http://127.0.0.1:${http}/v1/agent/service/deregister/db-1`, { method: 'PUT' });
-      await shows('2 services answered.');
+      await shows('2 services available.');
 
       await page.press('/we');
       await shows('1 of 2');
@@ -51,7 +51,7 @@ for (const kind of Object.keys(browserTools) as BrowserKind[]) {
       agent.kill('SIGSTOP');
       await shows('No connection to agent host-1');
       agent.kill('SIGCONT');
-      await shows('2 services answered.');
+      await shows('2 services available.');
     },
   );
 }

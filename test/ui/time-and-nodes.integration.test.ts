@@ -43,7 +43,7 @@ withTools('chromium').serial(
     const { page, complaints } = await openPage(t, `${endpoint}/ui/`);
     const headline = page.getByRole('heading', { level: 1 });
     const shows = (text: string | RegExp): Promise<void> => headline.filter({ hasText: text }).waitFor();
-    await shows(/^1 service answered\.$/);
+    await shows(/^1 service available\.$/);
     await put(endpoint, 'web/web-2', { ...instance, node: 'host-2' });
 
     // The journal is younger than the start of the slider.
@@ -95,7 +95,7 @@ withTools('chromium').serial(
     await details.filter({ hasText: `rollcall explain web --endpoints ${endpoint}` }).waitFor();
 
     await third!.process!.end('SIGKILL');
-    await shows(new RegExp(`${third!.name}: core member silent since .* can lose no other member`));
+    await shows(new RegExp(`${third!.name}: core member unreachable since .* can lose no other member`));
     // The browser reports the time before the journal as a missing resource.
     t.deepEqual(
       complaints.filter((text) => !/status of 404/.test(text)),

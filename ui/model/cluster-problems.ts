@@ -27,6 +27,6 @@ function silence(silent: readonly MemberFacts[], nowMs: number, outlook: string)
   const since = latestMs === 0 ? '' : ` since ${clockText(latestMs, nowMs)}`;
   return {
     name: silent.map(({ name, id }) => name || id).join(', '),
-    text: `core ${silent.length === 1 ? 'member' : 'members'} silent${since}; ${outlook}`,
+    text: `core ${silent.length === 1 ? 'member' : 'members'} unreachable${since}; ${outlook}`,
   };
 }

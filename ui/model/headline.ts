@@ -78,7 +78,7 @@ export function headlineAt(services: Overview['services'], atMs: number, nowMs: 
   const text =
     services.size === 0
       ? 'No service was registered.'
-      : found.text.replace(/answered\.$/, services.size === 1 ? 'was answered.' : 'were answered.');
+      : found.text.replace(/available\.$/, services.size === 1 ? 'was available.' : 'were available.');
   return { ...found, text: `At ${clockText(atMs, nowMs)}: ${text}` };
 }
 
@@ -125,8 +125,8 @@ function judge({ services, nodes, cluster, latest }: Judged, nowMs: number): Hea
       total === 0
         ? 'No service is registered yet.'
         : answered === total
-          ? `${total} ${noun} answered.`
-          : `${answered} of ${total} ${noun} answered.`,
+          ? `${total} ${noun} available.`
+          : `${answered} of ${total} ${noun} available.`,
     problems,
     more: Math.max(0, ranked.length - problemsShown),
     caveat: '',
@@ -182,7 +182,7 @@ function nodeProblem({ name, gone = 0 }: NodeRow, { services, down, nowMs }: Nod
     lost += nodes.filter((node, index) => node === name && lostLetters.has(states[index]!)).length;
   }
   const instances = lost === 0 ? '' : `, with ${lost} ${lost === 1 ? 'instance' : 'instances'}`;
-  const text = `silent since ${clockText(gone, nowMs)}${instances}${consequence(down)}`;
+  const text = `failed since ${clockText(gone, nowMs)}${instances}${consequence(down)}`;
   return { place: { view: 'nodes', item: name }, name, text, tone: 'bad' };
 }
 
@@ -204,7 +204,7 @@ const words: Readonly<Record<Condition, string>> = {
   flapping: '',
   warning: 'with a warning',
   missing: 'missing',
-  held: 'silent but alive',
+  held: 'held',
   paused: '',
   unchecked: '',
   ok: '',
@@ -222,7 +222,7 @@ function serviceProblem(row: ServiceRow, condition: Condition, nowMs: number): P
   const counts = countStates(row.states);
   const state = { failing: 'critical', warning: 'warning', missing: 'gone', held: 'held' } as const;
   const concerned = condition in state ? counts.get(state[condition as keyof typeof state]) : 0;
-  const amount = condition === 'down' ? `none of ${total} answered` : `${concerned} of ${total} ${words[condition]}`;
+  const amount = condition === 'down' ? `none of ${total} available` : `${concerned} of ${total} ${words[condition]}`;
   const since = problem?.since === undefined ? '' : ` since ${clockText(problem.since, nowMs)}`;
   const letter = condition in state ? letterOf(state[condition as keyof typeof state]) : undefined;
   const nodes = new Set(row.nodes.filter((_, index) => letter === undefined || row.states[index] === letter));

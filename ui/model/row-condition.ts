@@ -13,7 +13,7 @@ export const conditionWords: Readonly<Record<Condition, readonly [Mark, string]>
   flapping: ['warning', 'flapping'],
   warning: ['warning', 'warning'],
   missing: ['gone', 'missing'],
-  held: ['held', 'silent'],
+  held: ['held', 'held'],
   paused: ['draining', 'paused'],
   unchecked: ['unchecked', 'unchecked'],
   ok: ['passing', 'ok'],

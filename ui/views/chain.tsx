@@ -15,7 +15,7 @@ const names: Readonly<Record<ChainLink['link'], string>> = {
   checks: 'Checks',
   maintenance: 'Maintenance',
   held: 'Held',
-  answered: 'Answered',
+  answered: 'Available',
 };
 
 /** The step that such an instance has not passed. */

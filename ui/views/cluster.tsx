@@ -48,7 +48,8 @@ function byName(members: readonly MemberFacts[]): readonly MemberFacts[] {
 
 function outlook({ members, spare, leader }: ClusterFacts): string {
   const silent = members.filter(({ role }) => role === 'silent').length;
-  const answering = silent === 0 ? 'All members answer.' : `${silent} of ${members.length} members are silent.`;
+  const answering =
+    silent === 0 ? 'All members are reachable.' : `${silent} of ${members.length} members are unreachable.`;
   if (leader === '' || spare < 0) return `${answering} There is no leader: nothing can be registered or changed.`;
   if (members.length === 1) return 'One member. If it fails, nothing can be registered until it is back.';
   if (spare === 0) return `${answering} The cluster cannot lose another one.`;
@@ -64,7 +65,10 @@ function Member({ member }: { readonly member: MemberFacts }) {
         <small>{line(url)}</small>
       </th>
       <td>
-        <StateWord state={role === 'silent' ? 'critical' : role === 'learner' ? 'draining' : 'passing'} word={role} />
+        <StateWord
+          state={role === 'silent' ? 'critical' : role === 'learner' ? 'draining' : 'passing'}
+          word={role === 'silent' ? 'unreachable' : role}
+        />
         {problem === undefined ? null : <span class="problem">{line(problem)}</span>}
       </td>
       <td class="number">{lag ?? ''}</td>

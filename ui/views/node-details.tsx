@@ -26,8 +26,8 @@ export function NodeDetails() {
       </header>
       {goneMs === undefined ? null : (
         <p class="note wrong">
-          Its agent has been silent since {exactText(goneMs, nowMs.value)}. See whether the host runs, and whether its
-          agent reaches the cluster.
+          Its agent has been unreachable since {exactText(goneMs, nowMs.value)}. See whether the host runs, and whether
+          its agent reaches the cluster.
         </p>
       )}
       {instances.length === 0 ? (

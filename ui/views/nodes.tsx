@@ -23,7 +23,7 @@ export function Nodes() {
           <tr>
             <th scope="col">Node</th>
             <th scope="col" class="number">
-              Answered
+              Available
             </th>
             {columns.map(({ label, name }) => (
               <th key={label} scope="col" class="service">
@@ -82,7 +82,7 @@ function NodeLine({
 }
 
 function noteOf({ address, goneMs, hasAgent }: NodeMatrix['rows'][number]): string {
-  if (goneMs !== undefined) return `silent since ${clockText(goneMs, nowMs.value)}`;
+  if (goneMs !== undefined) return `failed since ${clockText(goneMs, nowMs.value)}`;
   return hasAgent || past.value !== undefined ? line(address) : 'no agent';
 }
 

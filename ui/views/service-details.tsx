@@ -102,7 +102,7 @@ function Dns({ dns: { command, lines: records, more } }: { readonly dns: DnsAnsw
         </p>
       ) : null}
       <pre class="output">
-        {records.length === 0 ? ';; no records: no instance is answered' : lines(records.join('\n'))}
+        {records.length === 0 ? ';; no records: no instance is available' : lines(records.join('\n'))}
         {more === 0 ? '' : `\n;; and ${more} more`}
       </pre>
     </>

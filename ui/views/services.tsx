@@ -55,7 +55,7 @@ export function Services() {
             <th scope="col">Service</th>
             <th scope="col">State</th>
             <th scope="col" class="number" title="Instances that clients get when they look for the service">
-              Answered
+              Available
             </th>
             <th scope="col">Instances</th>
             <th scope="col" class="hour">

@@ -16,7 +16,7 @@ export function SiteNotes() {
   if (facts === undefined || past.value !== undefined) return null;
   const away = facts.moved.filter(({ datacenter }) => datacenter !== facts.home?.datacenter);
   const notes = [
-    ...away.slice(0, namesMax).map(({ label, datacenter }) => `${label} is answered from ${datacenter}.`),
+    ...away.slice(0, namesMax).map(({ label, datacenter }) => `${label} is served from ${datacenter}.`),
     ...(away.length > namesMax ? [`${away.length - namesMax} more services have failed over.`] : []),
     ...facts.datacenters.filter(isLost).map(({ name }) => `${name} cannot be read.`),
   ];
@@ -39,7 +39,7 @@ export function Sites() {
     <>
       <p class="lead">{line(whereText(facts))}</p>
       <Table
-        head={['Service', 'Answered from', 'Since', 'Passing']}
+        head={['Service', 'Served from', 'Since', 'Passing']}
         rows={moved.map(({ label, datacenter, since, passing }) => [
           label,
           datacenter === home?.datacenter ? `all of ${datacenter}` : datacenter,
@@ -52,7 +52,7 @@ export function Sites() {
         rows={datacenters.map((each) => [each.name, <Link key="link" facts={each} />, line(each.urls.join(' '))])}
       />
       <Table
-        head={['Zone', 'Nodes', 'Answered']}
+        head={['Zone', 'Nodes', 'Available']}
         rows={zones.map(({ name, nodes, answered, total }) => [name, nodes, `${answered}/${total}`])}
       />
       <Table head={['Policy of', 'Clients get']} rows={policies.map(({ service, text }) => [service, line(text)])} />
