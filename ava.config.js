@@ -9,6 +9,8 @@ export default {
   files: [`${tests}/**/*.test.js`, ...(process.env.ROLLCALL_TEST_GROUPS ? [] : [`!${tests}/groups/**`])],
   require: process.env.ROLLCALL_TEST_TIMES ? [`./${tests}/harness/file-time.js`] : [],
   workerThreads: false,
+  // Node.js 20 warns of its mock timers.
+  nodeArguments: ['--disable-warning=ExperimentalWarning'],
   sortTestFiles: (...files) => startsBefore(...files.map((file) => relative(resolve(tests), file))),
   // More than the cores of CI: many files wait. The full run has more processes in each file.
   concurrency: process.env.ROLLCALL_TEST_QUICK ? 6 : 4,

@@ -1,4 +1,4 @@
-// Runs ava, prints the ten slowest files, and ends with the line `N passed, N failed`.
+// Runs ava, shows its progress, prints the ten slowest files, and ends with the line `N passed, N failed`.
 //
 //     run.mjs                   the main suite, with short loops and without other products
 //     run.mjs --full[=SUITE,…]  all suites of groups.mjs, or these, with nothing left out
@@ -17,6 +17,7 @@ import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 import { filesOf, grouped, selections, suites } from './groups.mjs';
 
+const progressMs = 20_000;
 const ava = join(import.meta.dirname, '../node_modules/.bin/ava');
 const { ROLLCALL_TEST_COUNTS: countsFile, ROLLCALL_TEST_SKIPS: skipsFile, ...env } = process.env;
 const linesOf = (path) => readFileSync(path, 'utf8').match(/^[^#\n].*/gm) ?? [];
@@ -33,6 +34,7 @@ const tests = `${dist}/test`;
 // it in their names.
 const run = String(process.pid);
 
+let fileCount;
 let given = process.argv.slice(2);
 const full = /^--full(?:=(.+))?$/.exec(given[0] ?? '');
 if (given.length === 0) {
@@ -45,7 +47,9 @@ if (given.length === 0 || full !== null) {
   const known = Object.keys({ ...suites, ...selections });
   if (!names.every((name) => known.includes(name))) throw new Error(`the suites are ${known.join(', ')}`);
   env.ROLLCALL_TEST_GROUPS = '1';
-  given = [...given.slice(1), ...grouped(tests, filesOf(tests, names)).map((file) => `${tests}/${file}`)];
+  const files = grouped(tests, filesOf(tests, names)).map((file) => `${tests}/${file}`);
+  fileCount = files.length;
+  given = [...given.slice(1), ...files];
 }
 const child = spawn(process.execPath, [ava, '--no-color', ...given], {
   stdio: ['ignore', 'pipe', 'inherit'],
@@ -63,10 +67,17 @@ let skipped = 0;
 // Repeated at the end: what CI keeps of a long output may begin after them.
 const failed = [];
 const reasons = [];
+const progress = setInterval(() => {
+  const files = `${linesOf(times).length}${fileCount === undefined ? '' : ` of ${fileCount}`} files`;
+  console.log(`${Math.round(process.uptime())} s: ${files} done, ${passed} tests ok, ${failed.length} not`);
+}, progressMs);
+// What a test has logged follows its result, and is of interest only if it has failed.
+let hasPassed = false;
 for await (const line of createInterface({ input: child.stdout })) {
   // Ava's marks: passed, skipped, failed, and not ended. It has others for terminals without Unicode.
   const [, mark = '', title] = /^ {2}([✔√✘×◌]|\( \)|- \[skip\]) (?:\[fail\]: )?(.*)/.exec(line) ?? [];
-  if (mark === '✔' || mark === '√') passed++;
+  hasPassed = mark === '' ? hasPassed && line.startsWith('    ') : mark === '✔' || mark === '√';
+  if (hasPassed) passed += Number(mark !== '');
   else if (mark === '- [skip]') {
     if (expectedSkips.some((pattern) => pattern.test(title))) skipped++;
     else failed.push(`unexpected skip: ${title}`);
@@ -77,6 +88,7 @@ for await (const line of createInterface({ input: child.stdout })) {
     console.log(line);
   }
 }
+clearInterval(progress);
 const [code, signal] = await exit;
 await removeLeftovers();
 if (signal !== null) failed.push(`ava was ended by ${signal}: not all tests have run`);

@@ -4,6 +4,7 @@
 import { execFile } from 'node:child_process';
 import test, { type ExecutionContext } from 'ava';
 import { verbs } from '../../cli/verbs.ts';
+import { pathOf } from '../harness/installed.ts';
 import { runToEnd } from './verb-run.ts';
 
 interface Ran {
@@ -13,10 +14,11 @@ interface Ran {
 }
 
 function shell(name: string, args: readonly string[]): Promise<Ran | undefined> {
+  const path = pathOf(name);
+  if (path === undefined) return Promise.resolve(undefined);
   return new Promise((resolve) => {
-    execFile(name, args, { timeout: 10_000 }, (error, stdout, stderr) => {
-      if (error !== null && error.code === 'ENOENT') resolve(undefined);
-      else resolve({ code: error === null ? 0 : Number(error.code ?? 1), stdout, stderr });
+    execFile(path, args, { timeout: 10_000 }, (error, stdout, stderr) => {
+      resolve({ code: error === null ? 0 : Number(error.code ?? 1), stdout, stderr });
     });
   });
 }

@@ -80,19 +80,21 @@ for (const [what, puts, connections] of [
     const traceFile = join(directory, 'trace');
     const trace = ['-f', '-qq', '-s', '64', '-e', 'trace=read,write,writev,fdatasync', '-o', traceFile];
     const args = [...trace, process.execPath, rollcallBin, ...serverArgs(join(directory, 'data'), { client, peer })];
-    const child = spawn('strace', args, { stdio: ['ignore', 'pipe', 'inherit'] });
+    const child = spawn('strace', args, { stdio: ['ignore', 'pipe', 'pipe'] });
     const ended = new Promise((resolve) => child.once('exit', resolve));
     let output = '';
-    child.stdout.on('data', (chunk: Buffer) => {
-      output += chunk.toString();
-    });
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on('data', (chunk: Buffer) => {
+        output += chunk.toString();
+      });
+    }
     t.teardown(async () => {
       child.kill('SIGKILL');
       await ended;
     });
     await eventually(
       () => `not ready: ${output}`,
-      () => output.includes('ready'),
+      () => /^ready/m.test(output),
     );
     const api = new JsonClient(client, connections);
     await Promise.all(Array.from({ length: puts }, (_, i) => api.put(`k${i}`, 'v')));
