@@ -71,7 +71,7 @@ export const options = defineOptions({
     help: 'how long registrations remain after the agent has crashed',
   },
   'drop-expired': dropExpired(
-    'drop the services of this agent as soon as its lease expires; by default, they stay in the answers while they accept connections if many instances went silent at once',
+    'drop the services of this agent as soon as its lease expires; by default, they stay available while they accept connections if many agents became unreachable at once',
   ),
   node: {
     kind: 'string',

@@ -110,7 +110,7 @@ export const options = defineOptions({
     default: '5s',
     maxMs: 3_600_000,
     section,
-    help: 'how long the process goes on after it has left the answers, before it gets SIGTERM; at least the TTL of the DNS answers',
+    help: 'how long the process goes on after it has become unavailable, before it gets SIGTERM; at least the TTL of the DNS answers',
   },
   'stop-timeout': {
     kind: 'duration',
@@ -120,7 +120,7 @@ export const options = defineOptions({
     help: 'how long the processes may take to end after the signal, before they are killed (default: no limit for the command, 30s for what it leaves running)',
   },
   'drop-expired': {
-    ...dropExpired('never hold the instance when this command goes silent; for services with a single writer'),
+    ...dropExpired('never hold the instance when this command becomes unreachable; for services with a single writer'),
     section,
   },
   'lease-ttl': {

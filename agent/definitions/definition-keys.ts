@@ -80,7 +80,7 @@ export const serviceKeys = {
   drop_expired: {
     example: 'true',
     default: '`false`',
-    help: 'never [hold](holds.md) the instance when its agent goes silent; for services with a single writer',
+    help: 'never [hold](holds.md) the instance when its agent becomes unreachable; for services with a single writer',
   },
   checks: {
     example: '[{ http: /healthz }]',
@@ -130,7 +130,7 @@ export const checkTargetKeys = {
   h2ping: {
     example: ':8443',
     default: '',
-    help: 'as `tcp`; a success if an HTTP/2 PING over TLS is answered',
+    help: 'as `tcp`; a success if the server replies to an HTTP/2 PING over TLS',
   },
   ttl: {
     example: '30s',

@@ -38,7 +38,7 @@ const details =
 export const serviceDrain = defineVerb({
   name: 'service drain',
   usage: 'NAME ID [flags]',
-  summary: 'takes an instance out of the answers, and waits until no client gets it',
+  summary: 'makes an instance unavailable, and waits until no client gets it',
   details: `${details}It lasts until --undo, or until the instance is deregistered.`,
   options,
   async run({ args, values, session }) {
@@ -64,7 +64,7 @@ export const serviceDrain = defineVerb({
 export const nodeDrain = defineVerb({
   name: 'node drain',
   usage: 'NODE [flags]',
-  summary: 'takes all instances on a node out of the answers, and waits until no client gets them',
+  summary: 'makes all instances on a node unavailable, and waits until no client gets them',
   details: `${details}It lasts until --undo, also over restarts and for instances that are registered later.`,
   options,
   async run({ args, values, session }) {

@@ -31,7 +31,7 @@ import { readTroubles, withTroubles } from './usage-read.ts';
 export const explain = defineVerb({
   name: 'explain',
   usage: '[SERVICE [INSTANCE]]',
-  summary: 'says why the instances of a service are answered or not, since when, and what to do',
+  summary: 'says why the instances of a service are available or not, since when, and what to do',
   details: 'Without a service, lists those with a problem.',
   options: noOptions,
   async run({ args: [name = '', id, ...more], session }) {

@@ -12,7 +12,7 @@ import { readRegistry } from './registry-read.ts';
 export const serviceRelease = defineVerb({
   name: 'service release',
   usage: 'NAME [ID]',
-  summary: 'drops instances that are held although their agents went silent',
+  summary: 'drops instances that are held although their agents are unreachable',
   options: noOptions,
   async run({ args, session }) {
     const [service, id, ...more] = args;

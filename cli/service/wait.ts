@@ -21,10 +21,10 @@ const problemsShownMax = 5;
 export const serviceWait = defineVerb({
   name: 'service wait',
   usage: 'NAME [ID] [flags]',
-  summary: 'waits until instances of a service are answered',
+  summary: 'waits until instances of a service are available',
   details: 'Prints the instances, and exits with 0. After --timeout, it says what they lack, and exits with 1.',
   options: {
-    count: { kind: 'integer', default: 1, min: 1, max: 1_000_000, section, help: 'how many must be answered' },
+    count: { kind: 'integer', default: 1, min: 1, max: 1_000_000, section, help: 'how many must be available' },
     tag: textFlag('', 'TAG', 'only instances with this tag'),
     timeout: { kind: 'duration', default: '1m', minMs: 0, maxMs: 86_400_000, section, help: 'how long to wait' },
   },

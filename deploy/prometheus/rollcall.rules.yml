@@ -52,13 +52,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "a host has not read {{ $labels.datacenter }} for {{ $value | humanizeDuration }}"
-          description: "Its services are answered from their last known state. Run: rollcall doctor"
+          description: "Its services are served from their last known state. Run: rollcall doctor"
       - alert: RollcallServiceFailedOver
         expr: max by (service, datacenter) (rollcall_service_failed_over) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.service }} is answered from {{ $labels.datacenter }}"
+          summary: "{{ $labels.service }} is served from {{ $labels.datacenter }}"
           description: "Run: rollcall explain {{ $labels.service }}"
       - alert: RollcallDnsFailures
         expr: |

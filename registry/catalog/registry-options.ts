@@ -54,7 +54,7 @@ export const registryOptions = defineOptions({
   },
   ...foreignOptions,
   'drop-expired': dropExpired(
-    'return no instance whose agent went silent, although many of its service did at once and it still accepts connections',
+    'never hold instances: drop each one as soon as its lease expires, even if many expire at once and it still accepts connections',
   ),
   ...followOptions,
   'stale-for': {

@@ -50,6 +50,6 @@ export async function claimedAmong(
       if (newer.length > (await leases.fadingAmong(newer.map(({ lease }) => lease)))) claimed.add(loss);
     }),
   );
-  evidence.close('cannot find out whether the addresses of silent instances are taken');
+  evidence.close('cannot find out whether others have taken the addresses of expired instances');
   return claimed;
 }

@@ -53,7 +53,7 @@ function keeperOffice(prefix: string): Office {
     title: 'the keeper of the registry',
     leaseTtlSeconds: 3,
     vacancyWarning:
-      'no process keeps the registry: there is no journal, and instances of silent agents are dropped; ' +
+      'no process keeps the registry: there is no journal, and instances of unreachable agents are dropped; ' +
       'run "rollcall auth setup --keeper" for a few hosts, or start "rollcall dns" with its user',
     fields: { always: { keepsIndexes: true }, atFirst: { isCatchingUp: true } },
   };

@@ -70,7 +70,7 @@ export async function lossesToHold(question: HoldQuestion, context: TermContext)
     return isHeld({ ...counts, vanished: counts.vanished + expired, fading }) ? vanished : [];
   };
   const held = await Promise.all([...grouped(lost, serviceOf)].map(([name, losses]) => decide(name, losses)));
-  evidence.close('cannot find out whether services have other instances: holding those that went silent');
+  evidence.close('cannot find out whether services have other instances: holding the expired ones');
   return new Set(held.flat());
 }
 

@@ -28,7 +28,7 @@ const silentLeaseTimes = 2;
 const servicesLoggedMax = 5;
 
 export class HoldInstances implements KeeperTask {
-  readonly name = 'to hold instances whose agents went silent';
+  readonly name = 'to hold the instances of unreachable agents';
   readonly #options: TaskOptions & Probes;
   #holding: Holding | undefined;
 
@@ -193,10 +193,13 @@ class Holding {
     const held = await this.#holds.begin(free, (loss) => this.#losses.has(loss) && this.#isOpen(loss, batch));
     if (held.length === 0) return;
     const names = [...new Set(held.map(serviceOf))];
-    log.warn('many instances went silent together: returning them for as long as they accept connections', {
-      count: held.length,
-      services: names.slice(0, servicesLoggedMax).join(' ') + (names.length > servicesLoggedMax ? ' …' : ''),
-    });
+    log.warn(
+      'the agents of many instances became unreachable together: holding the instances while they accept connections',
+      {
+        count: held.length,
+        services: names.slice(0, servicesLoggedMax).join(' ') + (names.length > servicesLoggedMax ? ' …' : ''),
+      },
+    );
   }
 
   /** Dead instances must not return, not even for the time of a probe. */

@@ -15,7 +15,7 @@ export function registerSiteMetrics(metrics: MetricsRegistry, resolver: Resolver
   metrics.readsSeries({
     ...gauge,
     name: 'rollcall_service_failed_over',
-    help: 'Is 1 for a service, or else a tag of it, that is answered from another datacenter.',
+    help: 'Is 1 for a service, or else a tag of it, that is served from another datacenter.',
     labels: ['service', 'tag', 'datacenter'],
     read: () =>
       [...resolver.placements]
@@ -30,7 +30,7 @@ export function registerSiteMetrics(metrics: MetricsRegistry, resolver: Resolver
   metrics.readsSeries({
     ...gauge,
     name: 'rollcall_service_outside_zone',
-    help: 'Is 1 for a service that prefers the zone of this process, and is answered from elsewhere.',
+    help: 'Is 1 for a service that prefers the zone of this process, and is served from elsewhere.',
     labels: ['service'],
     read: () =>
       [...resolver.placements]

@@ -44,7 +44,7 @@ async function losesNothing(t: ExecutionContext, endpoint: string): Promise<void
   const { dns, incomplete, questions } = await silentAgents(t, { endpoint, leaseTtlSeconds: 3, silentMs: 6_000 });
   t.deepEqual(incomplete, [], dns.stderr);
   t.true(questions > 0);
-  t.regex(dns.stderr, /many instances went silent together/, 'the leases have expired');
+  t.regex(dns.stderr, /many instances became unreachable together/, 'the leases have expired');
   await assertJournal(t, endpoint);
 }
 
