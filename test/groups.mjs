@@ -8,13 +8,14 @@ import { dirname, join } from 'node:path';
 export const suites = {
   packages: [/^smoke\/(?!dev\.)/],
   long: [
-    /^(bench|cluster|compat|fuzz|outage|simulation\/edge)\//,
-    /(^|[/.-])(mutations|long)\.test\./,
-    /^(ui|proxy\/http\/differential)\/.*\.integration\./,
+    /^(access|bench|cluster|compat|fuzz|outage|simulation|upgrade|server\/process|cli\/(doctor|restore))\//,
+    /(^|[/.-])(integration|mutations|long)\.test\./,
     /^contract\/(?!core\.)/,
     /^regular-expressions\./,
-    /^(upgrade\/interface|bin\/command-line|access\/(join-)?routes|docs\/deploys|agent\/run-secured|sync\/real-cluster)\./,
-    /^(cli\/restore\/|deploy\/rpm-package\.)/,
+    /^(bin\/(command-line|role-process)|docs\/deploys|sync\/real-cluster|deploy\/rpm-package)\./,
+    /^agent\/(run-secured|acknowledged-changes|webhooks\/restart|definitions\/consul-fields)\./,
+    /^cli\/(auth-setup|concurrency|same-server)\./,
+    /\/fuzz-|^server\/storage\/wal\/log-(crash|damage)\.|^(proxy\/circle|registry\/follow\/partial-feed|bin\/dev)\./,
   ],
   main: [/./],
 };
