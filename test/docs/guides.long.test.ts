@@ -1,0 +1,359 @@
+// Follows the guides on operations, security, backup and recovery with real processes. The commands
+// come from the pages, and each must run in a test or be listed in `notRun`. What a page says in
+// prose is done by the test's own commands. guide-machine.ts translates paths, addresses and systemctl.
+
+import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
+import test, { type ExecutionContext } from 'ava';
+import { eventually } from '../harness/eventually.ts';
+import { missingTools, testUnless } from '../harness/tools.ts';
+import { isShownAs } from './console-session.ts';
+import { type Block, blocksByHeading, type Command } from './guide-blocks.ts';
+import { type GuideMachine, guideNetwork } from './guide-machine.ts';
+import { read } from './project-files.ts';
+
+/** With the reason. */
+const notRun = new Map([['rollcall doctor', "it asks the system's resolver, which does not forward to this test"]]);
+
+/** By `PAGE: HEADING`. */
+const sections = new Map<string, Block[]>(
+  ['operations', 'security', 'backup', 'recovery'].flatMap((page) =>
+    [...blocksByHeading(read(`docs/${page}.md`))].map(([heading, blocks]) => [`${page}: ${heading}`, blocks] as const),
+  ),
+);
+const claimed: string[] = [];
+const done = new Set<Command>();
+const settings = '/etc/rollcall/rollcall.env';
+
+/** Declares a test that must run every command of these sections. It gets their blocks. */
+function guideTest<Name extends string>(
+  title: string,
+  headings: Record<Name, string>,
+  body: (t: ExecutionContext, blocks: Record<Name, Block[]>) => Promise<void>,
+): void {
+  const entries = Object.entries<string>(headings);
+  claimed.push(...entries.map(([, heading]) => heading));
+  const obstacle = process.platform === 'linux' ? missingTools('dig') : 'only Linux has 127.0.0.2';
+  testUnless(obstacle)(title, async (t) => {
+    t.timeout(300_000);
+    const own = entries.map(([name, heading]) => [name, sections.get(heading) ?? []] as const);
+    await body(t, Object.fromEntries(own) as Record<Name, Block[]>);
+    const left = own.flatMap(([, blocks]) => blocks.flat()).filter((command) => !done.has(command));
+    t.deepEqual(left, [], 'run these commands of the guide');
+  });
+}
+
+interface Reader {
+  /** What the reader types in place of a text of the page. */
+  readonly fill?: Record<string, string>;
+  /** Repeat a command that fails, as a reader would while the cluster settles. */
+  readonly retry?: boolean;
+}
+
+/** Ids differ in each cluster, and so does the order of members. Only a terminal gets the question. */
+function comparable(output: string): string {
+  return output
+    .replace(/\b[0-9a-f]{12,16}\b/g, 'ID')
+    .replace(/(?<=INITIAL_CLUSTER=")[^"]*/, (members) => members.split(',').sort().join())
+    .replace(/.*yes or no\.\nyes\n/, '');
+}
+
+/** Runs a block, compares the output with what the page shows, and returns it for each command. */
+async function follow(machine: GuideMachine, block: Block | undefined, { fill = {}, retry }: Reader = {}) {
+  if (block === undefined) throw new Error('the guide has fewer blocks than the test expects');
+  const outputs: string[] = [];
+  for (const command of block) {
+    done.add(command);
+    if (notRun.has(command.text)) continue;
+    const text = Object.entries(fill).reduce((line, [from, to]) => line.split(from).join(to), command.text);
+    const printed = await (retry ? eventually(text, () => machine.run(text)) : machine.run(text));
+    const shown = machine.local(command.output);
+    if (shown !== '' && !isShownAs(comparable(printed), comparable(shown))) {
+      throw new Error(`${text}\nprints:\n${printed}\nnot:\n${shown}`);
+    }
+    outputs.push(printed.trim());
+  }
+  return outputs;
+}
+
+async function prints(machine: GuideMachine, command: string, expected: RegExp): Promise<string> {
+  let printed = '';
+  return eventually(
+    () => `${machine.name}$ ${command}\nshould match ${expected}, but prints:\n${printed}`,
+    async () => {
+      printed = await machine.run(command);
+      return expected.test(printed) && printed;
+    },
+  );
+}
+
+/** The last column of `member list` says whether the member is a learner. */
+const hasVoters = (machine: GuideMachine, count: number): Promise<string> =>
+  prints(machine, 'rollcall member list', new RegExp(`^(.*, started, .*, false\\n){${count}}$`));
+
+const idOf = (members: string, name: string): string => new RegExp(`^(\\w+), \\w+, ${name},`, 'm').exec(members)![1]!;
+
+function define(host: GuideMachine, service: string): void {
+  writeFileSync(host.local(`/etc/rollcall/services/${service}.yaml`), `service: ${service}\nport: 8080\n`);
+}
+
+const resolves = (client: GuideMachine, service: string, host: GuideMachine): Promise<string> =>
+  prints(
+    client,
+    `dig @127.0.0.1 -p 8600 +short ${service}.service.rollcall.internal`,
+    new RegExp(`^${host.local(host.address)}\\n$`),
+  );
+
+const onEach = <T>(machines: readonly GuideMachine[], act: (machine: GuideMachine) => Promise<T>): Promise<T[]> =>
+  Promise.all(machines.map(act));
+
+test('every section with commands belongs to one test, and every exception is still in a guide', (t) => {
+  const commands = [...sections.values()].flat(2).map(({ text }) => text);
+  t.deepEqual([...claimed].sort(), [...sections.keys()].sort());
+  for (const text of notRun.keys()) t.true(commands.includes(text), text);
+});
+
+test('code that the test would overlook is an error', (t) => {
+  t.throws(() => blocksByHeading('# Title\n\n    rollcall get foo\n'), { message: /fenced block/ });
+  t.throws(() => blocksByHeading('# Title\n\n```bash\nrollcall get foo\n```\n'), { message: /not "bash"/ });
+});
+
+guideTest(
+  'five hosts form a secure cluster, which gets deleted keys back and survives the loss of all core nodes',
+  {
+    start: 'operations: First start of five hosts',
+    save: 'backup: Take a backup',
+    daily: 'backup: Daily backups',
+    ca: 'backup: Keep a copy of the CA',
+    online: 'backup: Into a running cluster',
+    lost: 'backup: If the cluster was started with `--init`',
+  },
+  async (t, { start, save, daily, ca, online, lost }) => {
+    const machine = await guideNetwork(t);
+    const [first, ...others] = [machine('core-1', 1), machine('core-2', 2), machine('core-3', 3)] as const;
+    const [host4, host5] = [machine('host-4', 4), machine('host-5', 5)];
+
+    const [found, joinCore, listMembers, joinHost, joinFirst, lookUp, check] = start;
+    const [coreToken, hostToken] = (await follow(first, found)).slice(-2);
+    const fill = { 'rollcall1.core.…': coreToken!, 'rollcall1.host.…': hostToken! };
+    await onEach(others, (core) => follow(core, joinCore, { fill }));
+    t.is((await follow(others[0], listMembers))[0]!.split('\n').length, 3);
+    await onEach([host4, host5], (host) => follow(host, joinHost, { fill }));
+    await follow(first, joinFirst, { fill });
+    define(host4, 'web');
+    await onEach([first, ...others, host4, host5], (host) => resolves(host, 'web', host4));
+    t.true((await follow(host5, lookUp))[0]!.includes(host4.local(host4.address)));
+    await follow(first, check);
+    await hasVoters(first, 3);
+
+    const keys = ['gone/1', 'gone/2', 'changed', 'same/1', 'same/2', 'same/3'];
+    await Promise.all(keys.map((key) => first.run(`rollcall put /config/${key} saved`)));
+    await follow(first, save[0]);
+    await follow(first, daily[0]);
+    t.not(readdirSync(first.local('/var/lib/rollcall-backups')).length, 0);
+    await follow(first, daily[1], { fill: { DIR: '/var/backups/' } });
+    await follow(first, ca[0]);
+
+    await first.run('rollcall del --prefix /config/gone/');
+    await first.run('rollcall put /config/changed later');
+    await first.run('rollcall put /config/draft later');
+    await follow(first, online[0]);
+    t.is(await first.run('rollcall get --prefix /config/ --print-value-only'), 'saved\n'.repeat(keys.length));
+
+    const [stop, restore, restart, rejoin] = lost;
+    await first.run('rollcall put /config/changed later');
+    await onEach([first, ...others], (core) => follow(core, stop));
+    await follow(first, restore);
+    const newToken = (await follow(first, restart)).at(-1)!;
+    await onEach(others, (core) => follow(core, rejoin, { fill: { 'rollcall1.core.…': newToken } }));
+    await hasVoters(first, 3);
+    t.is(await others[1].run('rollcall get /config/changed --print-value-only'), 'saved\n');
+    define(host5, 'api');
+    await resolves(host4, 'api', host5);
+  },
+);
+
+guideTest(
+  'machines join with tokens, get rights and users, and are replaced or removed',
+  {
+    tokens: 'security: Join tokens',
+    rights: 'security: What a host may do',
+    remove: 'security: Remove a host',
+    client: 'security: Commands, programs and monitoring',
+    rotate: 'security: Certificates and the CA',
+    users: 'security: Users and roles',
+    replace: 'recovery: Replace a member',
+  },
+  async (t, { tokens, rights, remove, client, rotate, users, replace }) => {
+    const machine = await guideNetwork(t);
+    const [first, second, third] = [machine('core-1', 1), machine('core-2', 2), machine('core-3', 3)];
+    const [host, successor] = [machine('host-4', 4), machine('new', 7)];
+    /** Runs each command on the machine of its prompt. TOKEN is what the command before has printed. */
+    const session = async (block: Block): Promise<void> => {
+      let TOKEN = '';
+      for (const command of block) {
+        const at = [first, second, host, successor].find(({ name }) => name === command.machine)!;
+        const DIR = `/var/lib/rollcall/${at === host ? 'agent' : 'server'}`;
+        TOKEN = (await follow(at, [command], { fill: { DIR, TOKEN } }))[0]!;
+      }
+    };
+    const register = async (Name: string): Promise<number> => {
+      const url = host.local('http://127.0.0.1:8500/v1/agent/service/register');
+      return (await fetch(url, { method: 'PUT', body: JSON.stringify({ Name, Port: 80 }) })).status;
+    };
+
+    await session(tokens[0]!);
+    const token = (await first.run('rollcall join-token create --core')).trim();
+    await third.run(`rollcall server --data-dir /var/lib/rollcall/server --join ${token}`);
+    await hasVoters(first, 3);
+    const [list, revoke] = tokens[1]!;
+    const ID = /^[0-9a-f]{12}\b/m.exec((await follow(first, [list!]))[0]!)![0];
+    await follow(first, [revoke!], { fill: { ID } });
+    t.regex(await first.run('rollcall join-token list'), new RegExp(`^${ID} .* revoked `, 'm'));
+
+    await eventually('the host may not register db', async () => (await register('db')) === 403);
+    await follow(first, rights[0]);
+    await eventually('the host may register db', async () => (await register('db')) === 200);
+    await resolves(host, 'db', host);
+
+    await follow(first, users[0], { fill: { 'add alice': "add alice <<< $'secret\\nsecret'" } });
+    await follow(first, client[0]);
+    const tls = '/var/lib/rollcall/server/tls';
+    const asAlice = `rollcall --cert ${tls}/alice/cert.pem --key ${tls}/alice/key.pem`;
+    await t.notThrowsAsync(first.run(`${asAlice} get /services/a`));
+    await t.throwsAsync(first.run(`${asAlice} put /services/a b`), { message: /permission denied/ });
+
+    await follow(first, rotate[0]);
+    await second.process('server').end('SIGKILL');
+    await session(replace[0]!);
+    t.regex(await hasVoters(first, 3), new RegExp(`core-2, https://${successor.local(successor.address)}:2380`));
+
+    await follow(first, remove[0]);
+    t.notRegex(await first.run('rollcall node list'), /host-4/);
+  },
+);
+
+guideTest(
+  'an open cluster is restored, replaces and moves a member, and recovers from the loss of its majority',
+  {
+    start: 'operations: Without joining',
+    status: 'recovery: Outages and lost members',
+    lost: 'backup: In other clusters',
+    replace: 'recovery: By hand',
+    move: 'recovery: Move a member',
+    majority: 'recovery: When the majority is lost',
+  },
+  async (t, { start, status, lost, replace, move, majority }) => {
+    const machine = await guideNetwork(t);
+    const cores = [machine('core-1', 1), machine('core-2', 2), machine('core-3', 3)] as const;
+    const [first, second, third] = cores;
+    const [host, target] = [machine('host-4', 4), machine('core-3', 6)];
+    /** Puts in the machine's own name and address, except in the list of all members. */
+    const asItself = ({ name, address }: GuideMachine): Reader => ({
+      fill: {
+        'NAME=core-1': `NAME=${name}`,
+        '--name core-1': `--name ${name}`,
+        'URLS=http://10.0.0.1': `URLS=http://${address}`,
+        'urls http://10.0.0.1': `urls http://${address}`,
+      },
+    });
+
+    const [endpoints, member, startCore, health, startHost] = start;
+    await onEach([...cores, host], (each) => follow(each, endpoints));
+    await onEach(cores, (core) => follow(core, member, asItself(core)));
+    await onEach(cores, (core) => follow(core, startCore));
+    await hasVoters(first, 3);
+    await follow(first, health, { retry: true });
+    await follow(host, startHost);
+    t.is((await follow(first, status[0]))[0]!.match(/:2379/g)?.length, 3);
+
+    await first.run('rollcall put kept saved');
+    await first.run('rollcall snapshot save /var/backups/rollcall.db');
+    await first.run('rollcall put kept later');
+    for (const core of [second, third]) await core.run(`cp ../1/var/backups/rollcall.db /var/backups/`);
+    await onEach(cores, (core) => follow(core, lost[0]));
+    await onEach(cores, (core) => follow(core, lost[1], asItself(core)));
+    await onEach(cores, (core) => prints(core, 'rollcall get kept --print-value-only', /^saved\n$/));
+    define(host, 'web');
+    await prints(first, 'rollcall service resolve web', /:8080/);
+
+    const members = await hasVoters(first, 3);
+    await second.process('server').end('SIGKILL');
+    const fill = { ee274cacce804b21: idOf(members, 'core-2') };
+    const added = (await follow(first, replace[0], { fill, retry: true }))[1]!;
+    await second.run(`sed -i -E '/^ROLLCALL_(NAME|INITIAL_CLUSTER|INITIAL_ADVERTISE_PEER_URLS)=/d' ${settings}`);
+    appendFileSync(second.local(settings), `${added.match(/^ETCD_.*/gm)!.join('\n')}\n`);
+    await second.run('mv /var/lib/rollcall/server /var/lib/rollcall/server.lost');
+    await second.run('systemctl start rollcall-server');
+    await follow(first, replace[1], { fill: { '996163fc3034791a': /Member +(\w+)/.exec(added)![1]! }, retry: true });
+    await hasVoters(first, 3);
+
+    await follow(first, move[0], { fill: { ID: idOf(members, 'core-3') }, retry: true });
+    await third.run('systemctl stop rollcall-server');
+    await target.run('cp -r ../3/var/lib/rollcall/server /var/lib/rollcall/');
+    await target.run(`sed /_URLS=/s/10.0.0.3/10.0.0.6/ ../3${settings} > ${settings}`);
+    await target.run('systemctl start rollcall-server');
+    await prints(target, 'rollcall get kept --print-value-only', /^saved\n$/);
+
+    const [compare, stop, force, restart] = majority;
+    await onEach([second, target], (core) => core.process('server').end('SIGKILL'));
+    t.regex((await follow(first, compare))[0]!, /RAFT INDEX/);
+    t.is(await first.run('rollcall get --consistency=s kept --print-value-only'), 'saved\n');
+    await follow(first, stop);
+    await follow(first, force);
+    const forced = first.process('server');
+    await follow(first, restart);
+    t.regex(forced.output(), /starting a new cluster with only this member/);
+    await hasVoters(first, 1);
+    define(host, 'api');
+    await prints(first, 'rollcall service resolve api', /:8080/);
+  },
+);
+
+guideTest('a secure cluster moves a member, and recovers from the loss of its majority', {}, async (t) => {
+  const machine = await guideNetwork(t);
+  const [first, second, target] = [machine('core-1', 1), machine('core-2', 2), machine('core-2', 6)];
+  const [found, joinCore] = sections.get('operations: First start of five hosts')!;
+  const [move] = sections.get('recovery: Move a member')!;
+  const [compare, stop, force, restart] = sections.get('recovery: When the majority is lost')!;
+  const [coreToken] = (await follow(first, found)).slice(-2);
+  const join = { fill: { 'rollcall1.core.…': coreToken!, ' rollcall-backup.timer rollcall-host': '' } };
+  const third = machine('core-3', 3);
+  await onEach([second, third], (core) => follow(core, joinCore, join));
+  const members = await hasVoters(first, 3);
+  await first.run(`sed -i s/^ROLLCALL_INIT=true/ROLLCALL_JOIN=${coreToken}/ ${settings}`);
+
+  await follow(first, move, { fill: { ID: idOf(members, 'core-2'), 'http:': 'https:' }, retry: true });
+  await second.run('systemctl stop rollcall-server');
+  await target.run('cp -r ../2/var/lib/rollcall/server /var/lib/rollcall/');
+  await target.run(`cp ../2${settings} ${settings}`);
+  await target.run(`echo ROLLCALL_ADDRESS=10.0.0.6 >> ${settings}`);
+  await target.run('systemctl start rollcall-server');
+  await prints(first, 'rollcall endpoint --cluster health', /\.6:2379 is healthy/);
+
+  await onEach([target, third], (core) => core.process('server').end('SIGKILL'));
+  // Here the command asks all members, so it also reports the lost ones.
+  await t.throwsAsync(follow(first, compare), { message: /RAFT INDEX/ });
+  for (const step of [stop, force, restart]) await follow(first, step);
+  await hasVoters(first, 1);
+  const token = (await first.run('rollcall join-token create --core')).trim();
+  await machine('core-2', 7).run(`rollcall server --data-dir /var/lib/rollcall/server --join ${token}`);
+  await hasVoters(first, 2);
+});
+
+guideTest(
+  'prepared secrets found a cluster and let a host join',
+  { prepare: 'security: Create tokens before the cluster runs' },
+  async (t, { prepare }) => {
+    const core = (await guideNetwork(t))('core-1', 1);
+
+    await follow(core, prepare[0]);
+    await core.run('rollcall server --init --init-dir secrets --data-dir /var/lib/rollcall/server');
+    await core.run('rollcall host --join-file secrets/host.token --data-dir /var/lib/rollcall/agent');
+
+    await prints(core, 'rollcall node list', /core-1/);
+  },
+);
+
+guideTest('a core node serves on a Unix socket', { socket: 'security: Unix sockets' }, async (t, { socket }) => {
+  await follow((await guideNetwork(t))('core-1', 1), socket[0]);
+});
