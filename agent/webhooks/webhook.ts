@@ -12,7 +12,7 @@ import { PendingEntries } from '../../registry/journal/pending-entries.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 
 const entriesPerRequestMax = 100;
-/** With the pauses below, a receiver may be away for about ten minutes. */
+/** With the pauses below, a receiver may be away for about six minutes. */
 const attemptsMax = 14;
 const retryPauses = { minMs: 1_000, maxMs: 60_000 } as const;
 
