@@ -19,6 +19,7 @@ import { backlogKey, indexedKey, progressKey } from '../../registry/model/keeper
 import { parseInstance } from '../../registry/model/key-layout.ts';
 import { labelHashesPrefix, labelsPrefix } from '../../registry/model/service-labels.ts';
 import { namesPrefix } from '../../registry/model/service-names.ts';
+import { callersPrefix } from '../../registry/model/usage-keys.ts';
 import { Etcd } from '../harness/etcd.ts';
 import type { Scope } from '../harness/rollcall.ts';
 
@@ -47,11 +48,11 @@ export class RegistryEtcd extends Etcd {
   }
 
   /**
-   * All that agents have registered. The journal, notes, and what the keeper wrote outlive them.
+   * All that agents have registered. The journal, notes, usage reports and what the keeper wrote outlive them.
    */
   async registered(): Promise<Readonly<Record<string, string>>> {
     const indexes = [namesPrefix(), labelsPrefix(), labelHashesPrefix(), addressesPrefix('/rollcall/'), indexedKey('')];
-    const lasting = [journalPrefix(), notesPrefix(), progressKey(), backlogKey(), ...indexes];
+    const lasting = [journalPrefix(), notesPrefix(), callersPrefix(), progressKey(), backlogKey(), ...indexes];
     const keys = Object.entries(await this.keys('/rollcall/'));
     return Object.fromEntries(keys.filter(([key]) => !lasting.some((prefix) => key.startsWith(prefix))));
   }
