@@ -99,11 +99,11 @@ const writers: Readonly<Record<ForwarderName, Writer>> = {
       '};',
     ]),
   ],
-  coredns: ({ zone, zone: { ttlSeconds } }, addresses) => [
+  coredns: ({ zone }, addresses) => [
     '# Corefile: add this block to those that are there.',
     `${zone.all.map(({ domain }) => `${domain}:53`).join(' ')} {`,
     '    errors',
-    ...(ttlSeconds > 0 ? [`    cache ${ttlSeconds}`] : []),
+    // Without `cache`, each answer has a new order.
     `    forward . ${addresses.map(formatHostPort).join(' ')}`,
     '}',
   ],

@@ -39,6 +39,10 @@ test('CoreDNS, which may run in a pod, gets addresses on the network, other reso
   t.throws(() => printed('dnsmasq', '--listen', ':0'), { instanceOf: UsageError });
 });
 
+test('CoreDNS is told to cache nothing, so that each answer has a new order', (t) => {
+  t.notRegex(printed('coredns', '--listen', '10.0.0.4:8600').join('\n'), /cache/);
+});
+
 test('the link for systemd-resolved gets our domains, and is no route for other names', (t) => {
   const lines = printed('systemd-resolved-link', '--domain', 'rollcall.internal,consul');
   const settings = lines.flatMap((line) => /^ExecStart=resolvectl (.*)/.exec(line)?.[1] ?? []);
