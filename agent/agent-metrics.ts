@@ -15,7 +15,7 @@ const counters: Readonly<Record<keyof RegistrarCounters, { readonly name: string
   failures: { name: 'failures', help: 'Registration attempts that failed and were retried.' },
   leasesGranted: { name: 'leases_granted', help: 'Leases granted to this agent.' },
   leasesLost: { name: 'leases_lost', help: 'Leases lost before the agent revoked them.' },
-  audits: { name: 'audits', help: 'Comparisons of own records with those in the cluster.' },
+  audits: { name: 'audits', help: 'Times that the agent compared its records with those in the cluster.' },
   repairs: { name: 'repairs', help: 'Records that were missing or changed and were written again.' },
 };
 
@@ -26,10 +26,7 @@ export interface AgentMetricsSources {
   readonly registrar: () => Registrar | undefined;
 }
 
-/**
- * Returns a function that prints the metrics. `registry` may have others as well (process metrics).
- */
-export function registerAgentMetrics(registry: MetricsRegistry, sources: AgentMetricsSources): () => string {
+export function registerAgentMetrics(registry: MetricsRegistry, sources: AgentMetricsSources): void {
   for (const [field, { name, help }] of Object.entries(counters)) {
     registry.reads({
       name: `rollcall_agent_${name}_total`,
@@ -43,10 +40,14 @@ export function registerAgentMetrics(registry: MetricsRegistry, sources: AgentMe
     help: 'Whether the agent has a lease; without one, nothing is registered.',
     read: () => (sources.registrar()?.leaseId === undefined ? 0 : 1),
   });
-  const services = registry.gauge({
+  registry.readsSeries({
     name: 'rollcall_agent_services',
     help: 'Services of this agent by the status of their worst check.',
     labels: ['status'],
+    read: () => {
+      const list = sources.services();
+      return checkStatuses.map((status) => [[status], list.filter((service) => service.status === status).length]);
+    },
   });
   registry.readsSeries({
     name: 'rollcall_agent_instances',
@@ -54,13 +55,6 @@ export function registerAgentMetrics(registry: MetricsRegistry, sources: AgentMe
     labels: ['service', 'status'],
     read: () => instancesByService(sources.services()),
   });
-  return () => {
-    const list = sources.services();
-    for (const status of checkStatuses) {
-      services.with(status).set(list.filter((service) => service.status === status).length);
-    }
-    return registry.text();
-  };
 }
 
 /** One series for each service and status; services after the first thousand are left out. */

@@ -66,8 +66,8 @@ export class Agent implements AgentControl {
     this.registrations = new ApiSource({ ...options, table, defaults: { node } });
     this.runs = new RunSource({ table, registrations: this.registrations, publisher, node });
     const services = (): readonly LocalService[] => table.list();
-    const metrics = registerAgentMetrics(options.metrics, { services, registrar: () => publisher.registrar });
-    this.#metricsPage = new MetricsPage(clock, metrics);
+    registerAgentMetrics(options.metrics, { services, registrar: () => publisher.registrar });
+    this.#metricsPage = new MetricsPage(clock, () => options.metrics.text());
     this.#critical = new CriticalServices({
       clock,
       services,

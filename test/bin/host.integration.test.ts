@@ -84,6 +84,7 @@ for (const follow of ['auto', 'used']) {
     await eventually('the route', async () => (await textOf(`http://127.0.0.1:${route}/`)) === 'hello');
     const through = `--endpoints=http://127.0.0.1:${host.proxy}`;
     t.is(await succeed(t, through, 'service', 'resolve', 'web'), `127.0.0.1:${web}\n`);
+    t.regex(await textOf(`http://127.0.0.1:${probes}/metrics`), /^rollcall_agent_services\{status="passing"\} 1$/m);
     const names = (await textOf(`${host.api}/metrics`)).match(/(?<=^# TYPE )\S+/gm)!;
     t.is(new Set(names).size, names.length, 'Prometheus refuses a metric that is declared twice');
     for (const name of ['agent_has_lease', 'dns_responses_total', 'proxy_endpoints_ready', 'registry_age_seconds']) {

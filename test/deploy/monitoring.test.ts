@@ -45,14 +45,14 @@ function metricNames(): ReadonlySet<string> {
   registerSiteMetrics(dns, { remotes: new Map(), placements: new Map() } as never);
   registerSyncMetrics(dns, 'prod', () => undefined);
   const agent = new MetricsRegistry();
-  const printAgent = registerAgentMetrics(agent, { services: () => [], registrar: () => undefined });
+  registerAgentMetrics(agent, { services: () => [], registrar: () => undefined });
   registerProbeMetrics(agent, { gate: { running: 0, queued: 0 }, late: { count: 0 } } as unknown as Parameters<
     typeof registerProbeMetrics
   >[1]);
   const server = new ServerMetrics(realClock);
   server.observeBackups({ atMs: undefined });
   server.stop();
-  const text = server.registry.text() + registry.text() + dns.text() + printAgent();
+  const text = server.registry.text() + registry.text() + dns.text() + agent.text();
   return new Set([...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name!));
 }
 
