@@ -33,6 +33,7 @@ test('all words of a filter must match', (t) => {
   t.deepEqual(found('tag:blue'), ['cart']);
   t.deepEqual(found('is:failing'), ['cart', 'search']);
   t.deepEqual(found('is:paused'), ['jobs']);
+  t.deepEqual(found('is:available'), ['cart', 'web', 'jobs']);
   t.deepEqual(found('is:ok v'), []);
   t.deepEqual(found('cart-1'), ['cart']);
   t.deepEqual(found('JOBS-0 node:host-1'), ['jobs']);

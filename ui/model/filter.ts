@@ -13,10 +13,13 @@ export interface Filter {
 
 type Test = (row: ServiceRow) => boolean;
 
+const available: readonly Condition[] = ['errors', 'failing', 'flapping', 'warning', 'missing', 'held', 'paused', 'ok'];
+
 /** What `is:` accepts besides the names of the conditions. */
 const groups: Readonly<Record<string, readonly Condition[]>> = {
   failing: ['down', 'errors', 'failing', 'flapping', 'warning', 'missing'],
-  answered: ['errors', 'failing', 'flapping', 'warning', 'missing', 'held', 'paused', 'ok'],
+  available,
+  answered: available,
 };
 
 export function parseFilter(text: string): Filter {
