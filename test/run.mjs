@@ -85,7 +85,7 @@ for await (const line of createInterface({ input: child.stdout })) {
   } else {
     if (mark !== '') failed.push(title);
     else if (failed.length > 0 && /^ +message: /.test(line) && reasons.length < 20) reasons.push(line.slice(0, 300));
-    console.log(line);
+    if (line !== '' || failed.length > 0) console.log(line);
   }
 }
 clearInterval(progress);
