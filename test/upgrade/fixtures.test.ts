@@ -11,11 +11,12 @@ import { realClock } from '../../common/runtime/real-clock.ts';
 import { openRegistryCopy } from '../../registry/follow/registry-copy.ts';
 import { parseHeldRecord } from '../../registry/model/held-record.ts';
 import { defaultPrefix } from '../../registry/model/key-layout.ts';
+import { parseUsageRecord } from '../../registry/model/usage-record.ts';
 import { eventually } from '../harness/eventually.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
 import { base64, Installation, plain } from './installation.ts';
-import { agentData, type Expected, history, routingData, storeData } from './stored-data.ts';
+import { accessData, agentData, type Expected, history, routingData, storeData } from './stored-data.ts';
 
 const fixtures = join(import.meta.dirname, '../../../test/upgrade/fixtures');
 
@@ -56,6 +57,8 @@ for (const name of readdirSync(fixtures)) {
     if (expected.routing !== undefined) t.like(await routingData(at), expected.routing as object);
     await at.start('agent');
     t.deepEqual(await agentData(at), expected.agent);
+    const { access } = expected;
+    if (access !== undefined) t.like(await accessData(at, access.headers), access.data as object);
     // The lease of the old agent lasts for an hour.
     const services = async () => (await at.rows('/rollcall/services/')).map(({ key }) => plain(key).split('/')[3]);
     await eventually('each instance is there once', async () => (await services()).join() === 'api,fixed,paused,ttl');
@@ -109,4 +112,12 @@ test('0.2.0: a saved copy of only the services in use is read, with policies and
   t.deepEqual([services, isWhole], [['api'], false]);
   t.regex(JSON.stringify(routing), /dc2.*127\.0\.0\.1:1/);
   t.regex(JSON.stringify(routing), /api.*failover/);
+});
+
+test('0.3.0: a usage report is read', async (t) => {
+  const { at, expected } = await unpacked(t, 'format-2-0.3.0.tar.gz');
+  await at.start('server');
+  const rows = await at.rows('/rollcall/usage/', expected.revisions.last);
+  const uses = rows.flatMap(({ value = '' }) => parseUsageRecord(Buffer.from(value, 'base64'))?.uses ?? []);
+  t.true(uses.some(({ name, how }) => name === 'api' && how === 'api'));
 });

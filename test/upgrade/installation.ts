@@ -108,8 +108,17 @@ export class Installation {
   }
 
   /** A call of the agent's API that must succeed. */
-  async agent<T>(line: string, body?: unknown): Promise<T> {
-    return succeeded(line, await this.request('agent', line, body));
+  async agent<T>(line: string, body?: unknown, headers: Record<string, string> = {}): Promise<T> {
+    return succeeded(line, await this.request('agent', line, body, headers));
+  }
+
+  /** Turns ACLs on with `--log-only`, and resolves with the header of a management token. */
+  async logAcls(): Promise<Record<string, string>> {
+    const headers = { 'x-consul-token': (await this.cli('acl', 'bootstrap')).stdout.trim() };
+    await this.cli('acl', 'enable', '--log-only');
+    const self = () => this.request('agent', 'GET /v1/acl/token/self', undefined, headers);
+    await eventually('the agent has the ACLs', async () => (await self()).status === 200);
+    return headers;
   }
 
   /** A call of etcd's API that must succeed. */

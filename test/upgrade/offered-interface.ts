@@ -18,9 +18,11 @@ import {
   clusterRequests,
   commandsWithJson,
   commandsWithTables,
+  requestsWithToken,
   routingCommands,
   routingRequests,
   routingSetup,
+  usageCommands,
   v3Calls,
 } from './sample-requests.ts';
 
@@ -48,8 +50,9 @@ async function commandsAndFlags(at: Installation): Promise<string[]> {
     ...(words!.match(/\S+/g) ?? []).map((word) => `command ${`${place} ${word}`.trim()}`),
     ...(flags!.match(/\S+/g) ?? []).flatMap((flag) => (everywhere.includes(flag) ? [] : `flag ${place} ${flag}`)),
   ]);
-  const ofRoles = ['server', 'host', 'agent', 'dns', 'proxy', 'dev', 'run', 'validate'].map(async (role) => {
-    const flags = (await at.run(role, '--help')).stdout.match(/(?<=^ {2}(?:-\w,| {3}) )--[\w-]+/gm) ?? [];
+  const roles = ['server', 'host', 'agent', 'dns', 'proxy', 'dev', 'run', 'validate', 'sync kubernetes', 'sync consul'];
+  const ofRoles = roles.map(async (role) => {
+    const flags = (await at.run(...role.split(' '), '--help')).stdout.match(/(?<=^ {2}(?:-\w,| {3}) )--[\w-]+/gm) ?? [];
     return flags.map((flag) => `flag ${role} ${flag}`);
   });
   return [...everywhere.map((flag) => `flag client ${flag}`), ...ofVerbs, ...(await Promise.all(ofRoles)).flat()];
@@ -103,6 +106,24 @@ async function routing(at: Installation): Promise<string[]> {
   for (const command of routingSetup) await at.cli(...command.split(' '));
   const lines = await commandOutputs(at, routingCommands);
   for (const line of routingRequests) lines.push(...routeLines(`agent ${line}`, await at.request('agent', line)));
+  return lines;
+}
+
+async function usage(at: Installation): Promise<string[]> {
+  const lists = async (name: string, argument: string) => {
+    await at.request('agent', `GET /v1/health/service/${name}`);
+    return (await at.cli('service', 'callers', argument)).stdout.includes('host-a');
+  };
+  await eventually('the report', async () => (await lists('wbe', '--missing')) && lists('web', 'web'));
+  return commandOutputs(at, usageCommands);
+}
+
+async function aclsAndQueries(at: Installation): Promise<string[]> {
+  const headers = await at.logAcls();
+  const lines: string[] = [];
+  for (const [line, body] of requestsWithToken) {
+    lines.push(...routeLines(`agent ${line}`, await at.request('agent', line, body, headers)));
+  }
   return lines;
 }
 
@@ -160,6 +181,7 @@ export async function offeredInterface(t: Scope, bin: string): Promise<ReadonlyS
   lines.push(...(await storedValues(at)), ...(await commandOutputs(at, commandsWithJson, commandsWithTables)));
   lines.push(...(await versionLines(at)), ...(await agentRoutes(at)));
   if (lines.includes('command datacenter')) lines.push(...(await routing(at)));
+  if (lines.includes('command service callers')) lines.push(...(await usage(at)), ...(await aclsAndQueries(at)));
   for (const port of ['server', 'proxy'] as const) lines.push(...(await clusterRoutes(at, port)));
   for (const port of ['server', 'agent', 'proxy'] as const) lines.push(...(await metrics(at, port)));
   if (hasDnsMetrics) lines.push(...(await metrics(at, 'dnsMetrics')));

@@ -108,3 +108,19 @@ export const routingSetup: readonly string[] = [
 /** After `routingSetup`; each has both JSON and a table. */
 export const routingCommands: readonly string[] = ['datacenter list', 'service policy show'];
 export const routingRequests: readonly string[] = gets('/v1/health/service/web?policy');
+
+/** After a lookup of `web` and one of `wbe`; each has both JSON and a table. */
+export const usageCommands: readonly string[] = ['service callers web', 'service callers --missing'];
+
+const query = { Name: 'near', Service: { Service: 'web' } };
+const policy = { Name: 'reader', Rules: 'service_prefix "" { policy = "read" }' };
+/** In this order, with a management token, while ACLs are only logged. */
+export const requestsWithToken: readonly (readonly [line: string, body?: unknown])[] = [
+  ['POST /v1/query', query],
+  ['PUT /v1/acl/policy', policy],
+  ['PUT /v1/acl/role', { Name: 'readers', Policies: [{ Name: policy.Name }] }],
+  ['PUT /v1/acl/token', { Description: 'shop', Roles: [{ Name: 'readers' }] }],
+  ...gets(`/v1/query /v1/query/near/execute /v1/query/near/explain /v1/acl/policies /v1/acl/policy/name/reader
+    /v1/acl/roles /v1/acl/role/name/readers /v1/acl/tokens /v1/acl/token/self /v1/acl/replication
+    /v1/rollcall/callers/web`).map((line) => [line] as const),
+];

@@ -23,6 +23,8 @@ export interface Expected {
   readonly history?: readonly string[];
   /** Absent if the release has no policies and datacenters. */
   readonly routing?: unknown;
+  /** Absent if the release has no ACLs, prepared queries, named ports and usage reports. */
+  readonly access?: { readonly headers: Record<string, string>; readonly data: unknown };
 }
 
 export interface AgentData {
@@ -70,4 +72,10 @@ export async function routingData(at: Installation): Promise<unknown> {
     policies: await json('service', 'policy', 'show'),
     datacenters: datacenters.map(({ name, urls }) => ({ name, urls })),
   };
+}
+
+/** `headers` has a management token. */
+export async function accessData(at: Installation, headers: Record<string, string>): Promise<unknown> {
+  const paths = ['acl/policy/name/shop', 'acl/roles', 'acl/tokens', 'query', 'agent/service/api-1'];
+  return Promise.all(paths.map((path) => at.agent(`GET /v1/${path}`, undefined, headers)));
 }

@@ -16,7 +16,7 @@ import {
   temporaryDirectory,
 } from '../harness/rollcall.ts';
 import { base64, Installation, withScope } from './installation.ts';
-import { agentData, type Expected, history, leaseId, routingData, storeData } from './stored-data.ts';
+import { accessData, agentData, type Expected, history, leaseId, routingData, storeData } from './stored-data.ts';
 
 const rootPassword = 'fixture';
 
@@ -86,6 +86,23 @@ async function fillRouting(at: Installation): Promise<Running> {
   return at.start('proxy', ...flags);
 }
 
+/** What came with 0.3.0: named ports, a usage report, ACLs and a prepared query. */
+async function fillAccess(at: Installation): Promise<NonNullable<Expected['access']>> {
+  const Ports = [
+    { Name: 'http', Port: 8080, Default: true },
+    { Name: 'admin', Port: 9090 },
+  ];
+  await at.agent('PUT /v1/agent/service/register', { Name: 'api', ID: 'api-1', Tags: ['v2'], Ports });
+  await at.agent('GET /v1/health/service/api');
+  await eventually('the report', async () => (await at.cli('service', 'callers', 'api')).stdout.includes('host-a'));
+  const headers = await at.logAcls();
+  await at.agent('PUT /v1/acl/policy', { Name: 'shop', Rules: 'key_prefix "shop/" { policy = "write" }' }, headers);
+  await at.agent('PUT /v1/acl/role', { Name: 'shops', Policies: [{ Name: 'shop' }] }, headers);
+  await at.agent('PUT /v1/acl/token', { Description: 'shop', Roles: [{ Name: 'shops' }] }, headers);
+  await at.agent('POST /v1/query', { Name: 'new-api', Service: { Service: 'api', Tags: ['v2'] } }, headers);
+  return { headers, data: await accessData(at, headers) };
+}
+
 async function writeFixture(t: Scope, bin: string, file: string): Promise<void> {
   const directory = temporaryDirectory(t);
   const at = await Installation.at(t, { bin, directory });
@@ -107,6 +124,7 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   await fillAgent(at);
   if (!isFirstRelease) await fillLater(t, at, bin);
   const proxy = (await at.run('datacenter', '--help')).code === 0 ? await fillRouting(at) : undefined;
+  const access = (await at.run('acl', '--help')).code === 0 ? await fillAccess(at) : undefined;
   const ofAgent = await agentData(at);
   await agent.end('SIGKILL');
   await dns?.end('SIGTERM');
@@ -115,6 +133,7 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   const expected: Expected = {
     ...(isFirstRelease ? {} : { rootPassword, history: await history(at) }),
     ...(proxy === undefined ? {} : { routing: await routingData(at) }),
+    ...(access === undefined ? {} : { access }),
     endpoint: at.address('server'),
     revisions,
     store: await storeData(at, revisions),
