@@ -71,7 +71,7 @@ export const options = defineOptions({
     help: 'how long registrations remain after the agent has crashed',
   },
   'drop-expired': dropExpired(
-    'drop the services of this agent as soon as its lease expires; by default, they stay available while they accept connections if many agents became unreachable at once',
+    'drop the instances of this agent as soon as its lease expires; by default, if a service loses most or all of its instances at once, they stay available while they accept connections',
   ),
   node: {
     kind: 'string',
@@ -93,14 +93,14 @@ export const options = defineOptions({
     default: '',
     placeholder: 'ADDR',
     section,
-    help: 'address of services without their own (default: the local address of the route to the cluster)',
+    help: 'address for services that have none of their own (default: the local address of the route to the cluster)',
   },
   'advertise-wan': {
     kind: 'string',
     default: '',
     placeholder: 'ADDR',
     section,
-    help: 'the same for clients in other datacenters (default: as --advertise)',
+    help: 'address that clients in other datacenters get for services without their own (default: --advertise)',
   },
   ...siteOptions,
   ...foreignOptions,

@@ -32,9 +32,10 @@ const shared = defineOptions({
   'join-file': { ...joinOptions['join-file'], env: ['ROLLCALL_JOIN_FILE'], section: 'Cluster' },
   'data-dir': {
     ...agentOptions['data-dir'],
-    help: "directory for registrations and a copy of the registry; an agent's can be taken over",
+    help: 'directory for registrations and a copy of the registry; may be one that rollcall agent used before',
   },
   'drop-expired': agentOptions['drop-expired'],
+  prefix: { ...registryOptions.prefix, help: 'key prefix of the registry; any but the default needs --agent=false' },
   follow: { ...registryOptions.follow, default: 'auto' },
   domain: dnsOptions.domain,
   agent: part('run the agent; --agent=false turns it off'),

@@ -7,16 +7,16 @@ import type { DnsStats } from './stats.ts';
 type CounterName = { [Name in keyof DnsStats]: DnsStats[Name] extends number ? Name : never }[keyof DnsStats];
 
 const counters: Readonly<Partial<Record<CounterName, readonly [name: string, help: string]>>> = {
-  nodata: ['nodata', 'Responses without an answer to a name that exists.'],
+  nodata: ['nodata', 'Empty responses for a name that exists (NODATA).'],
   dropped: ['dropped', 'Messages that got no response.'],
   truncated: ['truncated', 'Answers that were cut because they did not fit.'],
-  cacheHits: ['cache_hits', 'Answers that were cached.'],
+  cacheHits: ['cache_hits', 'Answers served from the cache.'],
   cacheMisses: ['cache_misses', 'Answers that had to be built.'],
   stale: ['stale', 'Answers from the last known state while the cluster was unavailable.'],
   forwarded: ['forwarded', 'Questions sent to recursors.'],
-  forwardedFromCache: ['forwarded_from_cache', 'Foreign names answered from the cache.'],
-  forwardFailures: ['forward_failures', 'Foreign names that no recursor answered.'],
-  udpSendErrors: ['udp_send_errors', 'Responses that could not be sent.'],
+  forwardedFromCache: ['forwarded_from_cache', 'Queries for other domains answered from the cache.'],
+  forwardFailures: ['forward_failures', 'Queries for other domains that no recursor answered.'],
+  udpSendErrors: ['udp_send_errors', 'UDP responses that could not be sent.'],
   tcpAccepted: ['tcp_connections_accepted', 'TCP connections accepted.'],
   tcpEvicted: ['tcp_connections_evicted', 'TCP connections closed because there were too many.'],
   tcpBroken: ['tcp_connections_broken', 'TCP connections on which something other than DNS was sent.'],

@@ -48,7 +48,7 @@ export const options = defineOptions({
     placeholder: 'DOMAIN,…',
     repeatable: true,
     section: dns,
-    help: 'domain of the service names; further ones have the same names',
+    help: 'domains of the service names; each service has its names in all of them',
   },
   ttl: {
     kind: 'duration',
@@ -94,7 +94,7 @@ export const options = defineOptions({
     default: undefined,
     section: dns,
     flagOnly: true,
-    help: 'print the configuration with which another resolver forwards the domain here, and exit',
+    help: 'print the configuration that makes another resolver forward the domain here, and exit',
   },
   ...clientOptions,
   ...registryOptions,
@@ -104,14 +104,14 @@ export const options = defineOptions({
     default: '',
     placeholder: 'NAME=PEERURL,…',
     section: bootstrap,
-    help: 'members in _etcd-server._tcp.DOMAIN until the cluster is available',
+    help: 'members to return for _etcd-server._tcp.DOMAIN until the cluster is available',
   },
   'bootstrap-clients': {
     kind: 'list',
     default: '',
     placeholder: 'URL,…',
     section: bootstrap,
-    help: 'client URLs in _etcd-client._tcp.DOMAIN until the cluster is available',
+    help: 'client URLs to return for _etcd-client._tcp.DOMAIN until the cluster is available',
   },
   ...listenerTlsOptions,
   'listen-metrics-urls': {
@@ -145,7 +145,7 @@ export const options = defineOptions({
     section: limits,
     min: 1,
     max: 65_535,
-    help: 'limit of TCP connections; a new one then closes the one that has been idle longest',
+    help: 'limit of TCP connections; at the limit, a new one replaces the one that has been idle longest',
   },
   'tcp-idle': {
     kind: 'duration',

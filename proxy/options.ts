@@ -15,7 +15,7 @@ export const options = defineOptions({
     kind: 'address',
     default: '127.0.0.1:23790',
     section,
-    help: 'listen address for clients: gRPC, JSON and WebSocket on one port; also unix:///path',
+    help: 'listen address for clients of the etcd API: gRPC, JSON and WebSocket on one port; also unix:///path',
   },
   ...clientOptions,
   'dial-timeout': {
@@ -36,7 +36,7 @@ export const options = defineOptions({
     kind: 'duration',
     default: '0s',
     section,
-    help: 'time limit for one response of the cluster, except for streams; 0 means no limit',
+    help: 'time limit for one response of the cluster, except for streams, locks and election campaigns; 0 means no limit',
   },
   'failure-wait': {
     kind: 'duration',
@@ -50,7 +50,7 @@ export const options = defineOptions({
     default: '1.5MiB',
     min: 1024,
     section,
-    help: 'largest request accepted from a client',
+    help: 'largest request accepted from a client of the etcd API',
   },
   namespace: {
     kind: 'string',
@@ -128,20 +128,20 @@ export const options = defineOptions({
     kind: 'duration',
     default: '0s',
     section: services,
-    help: 'after this time without a response, a second instance gets a GET, HEAD or OPTIONS as well; 0 means never',
+    help: 'send a GET, HEAD or OPTIONS request to a second instance too if the first has not responded within this time; 0 means never',
   },
   'http-response-timeout': {
     kind: 'duration',
     default: '60s',
     minMs: 100,
     section: services,
-    help: 'how long an instance that has the whole request may take until its response begins',
+    help: 'how long an instance may take to begin its response after it has received the whole request; not for gRPC calls',
   },
   'http-idle-timeout': {
     kind: 'duration',
     default: '1h',
     section: services,
-    help: 'how long a request, a response, a WebSocket or a tunnel may be silent or unread; 0 means no limit',
+    help: 'how long a request, a response, a WebSocket or a tunnel may be idle or unread; gRPC calls may be idle for longer; 0 means no limit',
   },
   'access-log': {
     kind: 'string',

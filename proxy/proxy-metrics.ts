@@ -45,7 +45,7 @@ export function createProxyMetrics(
     registry,
     calls: (method, code) => calls.with(method, String(code)),
     watchStreams: gauge('rollcall_proxy_watch_streams', 'Watch streams of clients.'),
-    watches: gauge('rollcall_proxy_watches', 'Watches on those streams.'),
+    watches: gauge('rollcall_proxy_watches', 'Watches of clients.'),
     leaseStreams: gauge('rollcall_proxy_lease_streams', 'Lease keepalive streams of clients.'),
     upstreamWatchStreams: gauge('rollcall_proxy_upstream_watch_streams', 'Watch streams to the cluster.'),
     upstreamWatches: gauge('rollcall_proxy_upstream_watches', 'Watches on the streams to the cluster.'),

@@ -23,8 +23,8 @@ export function registerSyncMetrics(metrics: MetricsRegistry, name: string, copy
     'Whether this copy cannot use its source.',
     (it) => it.sourceTrouble !== undefined,
   );
-  add('rollcall_sync_instances', 'Instances that the leader keeps registered.', (it) => it.publisher?.instanceCount);
+  add('rollcall_sync_instances', 'Registered instances; 0 except on the leader.', (it) => it.publisher?.instanceCount);
   add('rollcall_sync_problems', 'Open problems, such as wrong annotations.', (it) => it.publisher?.problemCount);
-  add('rollcall_sync_writes_total', 'Instances that this copy has put or deleted.', (it) => it.counters.writes);
+  add('rollcall_sync_writes_total', 'Instances put or deleted, and writes to Consul.', (it) => it.counters.writes);
   add('rollcall_sync_write_failures_total', 'Writes that failed and were retried.', (it) => it.counters.failures);
 }

@@ -12,7 +12,7 @@ export const syncOptions = defineOptions({
     default: '',
     placeholder: 'NAME',
     section,
-    help: 'name of the source among those of this registry; all copies of one sync have the same (required)',
+    help: 'unique name of this source in the registry; all copies of one sync use the same name (required)',
   },
   'keep-for': {
     kind: 'duration',
@@ -20,7 +20,7 @@ export const syncOptions = defineOptions({
     minMs: 10_000,
     maxMs: 7 * 86_400_000,
     section,
-    help: 'how long the instances stay after the last copy has ended',
+    help: 'how long the instances stay registered after the last copy of this sync has stopped',
   },
   'listen-metrics-urls': {
     kind: 'url-list',

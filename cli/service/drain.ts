@@ -39,7 +39,7 @@ export const serviceDrain = defineVerb({
   name: 'service drain',
   usage: 'NAME ID [flags]',
   summary: 'makes an instance unavailable, and waits until no client gets it',
-  details: `${details}It lasts until --undo, or until the instance is deregistered.`,
+  details: `${details}It lasts until --undo or until the instance is deregistered, for at most 30 days.`,
   options,
   async run({ args, values, session }) {
     const [service, id, ...more] = args;

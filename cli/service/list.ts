@@ -18,7 +18,7 @@ import { readTroubles, withTroubles } from './usage-read.ts';
 export const serviceList = defineVerb({
   name: 'service list',
   usage: '[flags]',
-  summary: 'lists the services with their numbers of passing instances, and their problems',
+  summary: 'lists the services with their numbers of available instances, and their problems',
   options: { at: textFlag('', 'TIME', 'the services as they were at 14:05, at 2026-03-01T12:00:00Z, or 2h ago') },
   async run({ values, session }) {
     const atMs = values.at === '' ? undefined : pastMoment('--at', values.at, session.clock.wallMs());

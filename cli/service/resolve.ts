@@ -16,11 +16,11 @@ import { placeOf } from './place.ts';
 export const serviceResolve = defineVerb({
   name: 'service resolve',
   usage: 'NAME [flags]',
-  summary: 'prints host:port of each passing instance of a service',
+  summary: 'prints host:port of each available instance of a service',
   options: {
     tag: textFlag('', 'TAG', 'only instances with this tag'),
     port: textFlag('', 'NAME', 'the port with this name instead of the default one; only instances that have it'),
-    datacenter: textFlag('', 'NAME', 'all passing instances of this datacenter, whatever the policy says'),
+    datacenter: textFlag('', 'NAME', 'the available instances of this datacenter, whatever zones and failover say'),
   },
   async run({ args, values, session }) {
     const service = serviceNameOf(args, 'service resolve');

@@ -71,7 +71,7 @@ export const authSetup = defineVerb({
 
 const keeperAdvice = `
 No registered host may become the keeper of the registry. Without a keeper there is no journal, and
-instances of silent hosts are dropped. Unless a separate "rollcall dns" or "rollcall proxy" runs,
+instances of unreachable hosts are dropped. Unless a separate "rollcall dns" or "rollcall proxy" runs,
 name a few hosts: rollcall auth setup --keeper NODE,NODE,NODE
 `;
 

@@ -18,6 +18,6 @@ export const browserOptions = defineOptions({
     default: '',
     placeholder: 'NAME,…',
     section,
-    help: 'host names to accept in HTTP requests, besides IP addresses and localhost; * for all',
+    help: 'host names to accept in plaintext HTTP requests, besides IP addresses and localhost; * for all; default: any name, except on loopback',
   },
 });

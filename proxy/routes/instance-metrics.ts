@@ -16,11 +16,11 @@ const instanceMetrics: readonly (readonly [string, string, Select])[] = [
   ['requests_total', 'Requests and connections to an instance whose outcome is known.', ({ outcomes }) => outcomes],
   [
     'errors_total',
-    'Requests and connections to an instance that failed, also with status 5xx.',
+    'Failed requests and connections to an instance, including responses with status 5xx.',
     ({ faults }) => faults,
   ],
   ['responses_total', 'Responses of an instance.', ({ responses }) => responses],
-  ['response_seconds_total', 'Time until the responses of an instance began.', ({ waitedMs }) => waitedMs / 1000],
+  ['response_seconds_total', 'Total time until the responses of an instance began.', ({ waitedMs }) => waitedMs / 1000],
 ];
 
 /** Returns what must be called with the latency of each response. Only the first thousand instances have series. */

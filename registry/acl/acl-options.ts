@@ -7,9 +7,12 @@ const file = { kind: 'string', default: '', placeholder: 'FILE', section: 'ACLs'
 export const aclOptions = defineOptions({
   'acl-default-token-file': {
     ...file,
-    help: 'file with the secret of the token for requests without one, and for DNS; default: the anonymous token',
+    help: 'file with the secret of the ACL token for DNS and for requests that have no token; default: the anonymous token',
   },
-  'acl-dns-token-file': { ...file, help: 'file with the secret of another token for DNS' },
+  'acl-dns-token-file': {
+    ...file,
+    help: 'file with the secret of the ACL token for DNS; default: --acl-default-token-file',
+  },
 });
 
 export type AclValues = OptionValues<typeof aclOptions>;

@@ -26,7 +26,7 @@ export const followOptions = defineOptions({
     values: ['all', 'used', 'auto'],
     default: 'all',
     section,
-    help: 'which services to keep in memory; auto is all up to about 20,000 instances, and used above',
+    help: 'which services to keep in memory: all, or those that clients use; auto means all up to about 20,000 instances, and used above that',
   },
   'follow-services': {
     kind: 'list',
@@ -34,7 +34,7 @@ export const followOptions = defineOptions({
     repeatable: true,
     placeholder: 'NAME,…',
     section,
-    help: 'services to follow before their first use, so that they are known during an outage',
+    help: 'services to keep in memory even before their first use, so that they are known during an outage',
   },
   'report-usage': {
     kind: 'boolean',

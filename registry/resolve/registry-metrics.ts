@@ -10,7 +10,7 @@ export function registerRegistryMetrics(
   const { silent } = registry.catalog;
   metrics.reads({
     name: 'rollcall_registry_age_seconds',
-    help: 'How long ago the registry was last in sync with the cluster; 0 while it is.',
+    help: 'Time since the local copy of the registry was last in sync with the cluster; 0 while it is in sync.',
     read: () => registry.lostForMs / 1000,
   });
   metrics.reads({
@@ -20,7 +20,7 @@ export function registerRegistryMetrics(
   });
   metrics.reads({
     name: 'rollcall_registry_has_keeper',
-    help: 'Whether a process decides which instances are held; without one, they are dropped after some seconds.',
+    help: 'Whether there is a keeper to decide which instances are held; always 0 on dns or proxy with --drop-expired.',
     read: () => (silent?.hasKeeper ? 1 : 0),
   });
 }

@@ -8,14 +8,14 @@ export function registerSiteMetrics(metrics: MetricsRegistry, resolver: Resolver
   metrics.readsSeries({
     ...gauge,
     name: 'rollcall_datacenter_age_seconds',
-    help: 'How long ago another datacenter that this process uses was last in sync; 0 while it is.',
+    help: 'Time since this process was last in sync with another datacenter that it uses; 0 while it is in sync.',
     labels: ['datacenter'],
     read: () => Array.from(resolver.remotes, ([name, { lostForMs }]) => [[name], lostForMs / 1000]),
   });
   metrics.readsSeries({
     ...gauge,
     name: 'rollcall_service_failed_over',
-    help: 'Is 1 for a service, or else a tag of it, that is served from another datacenter.',
+    help: '1 if a service, or only one of its tags, is served from another datacenter.',
     labels: ['service', 'tag', 'datacenter'],
     read: () =>
       [...resolver.placements]
@@ -30,7 +30,7 @@ export function registerSiteMetrics(metrics: MetricsRegistry, resolver: Resolver
   metrics.readsSeries({
     ...gauge,
     name: 'rollcall_service_outside_zone',
-    help: 'Is 1 for a service that prefers the zone of this process, and is served from elsewhere.',
+    help: '1 if a service prefers the zone of this process, but is served from elsewhere.',
     labels: ['service'],
     read: () =>
       [...resolver.placements]

@@ -86,7 +86,7 @@ function observeStore(readers: Readers, { store, sizes }: CoreNode, quotaBytes: 
   const { counts } = store;
   counter('etcd_mvcc_range_total', 'Ranges read.', () => counts.ranges);
   counter('etcd_mvcc_put_total', 'Puts applied.', () => counts.puts);
-  counter('etcd_mvcc_delete_total', 'Deletions applied.', () => counts.deletes);
+  counter('etcd_mvcc_delete_total', 'Delete operations applied.', () => counts.deletes);
   counter('etcd_mvcc_txn_total', 'Transactions applied.', () => counts.txns);
   gauge('etcd_debugging_mvcc_total_put_size_in_bytes', 'Bytes of keys and values put.', () => counts.putBytes);
   untyped('etcd_debugging_mvcc_keys_total', 'Live keys.', () => store.liveKeys);
@@ -99,7 +99,11 @@ const stepBucketsMs = exponentialBuckets(1, 2, 13);
 const passBucketsMs = exponentialBuckets(100, 2, 14);
 
 function observeCompaction({ registry, gauge, counter }: Readers, { compactor }: CoreNode): void {
-  counter('etcd_debugging_mvcc_db_compaction_keys_total', 'Rows deleted.', () => compactor.deletedRows);
+  counter(
+    'etcd_debugging_mvcc_db_compaction_keys_total',
+    'Old revisions of keys that compaction has deleted.',
+    () => compactor.deletedRows,
+  );
   gauge('etcd_debugging_mvcc_db_compaction_last', 'When the last compaction ended (Unix time).', () =>
     Math.floor(compactor.finishedWallMs / 1000),
   );
@@ -123,7 +127,7 @@ function observeWatches({ counter, untyped }: Readers, { watches }: CoreNode): v
   untyped('etcd_debugging_mvcc_watcher_total', 'Watches.', () => watches.watcherCount);
   untyped(
     'etcd_debugging_mvcc_slow_watcher_total',
-    'Watches that are behind and read history.',
+    'Watches that are behind and are catching up from history.',
     () => watches.unsyncedCount,
   );
   counter('etcd_debugging_mvcc_events_total', 'Events sent to watchers.', () => watches.eventsSent);
@@ -158,7 +162,7 @@ function observeClients({ counter, gauge, registry }: Readers, { admission, clie
   );
   ofBusiest(
     'rollcall_busiest_client_cost_per_second',
-    'The work that the busiest client causes; writing one small key costs 1.',
+    'The work that the busiest client causes; each call costs 2, plus 1 for each small key that it writes.',
     'costPerSecond',
   );
   registry.readsSeries({
@@ -180,7 +184,7 @@ function observeLeases({ counter, gauge }: Readers, { leaseClock, lessor }: Core
   const { counts } = lessor;
   counter(
     'rollcall_lease_clock_stopped_seconds_total',
-    'Time that did not count for leases, because this member could not have renewed them.',
+    'Time that did not count towards lease expiry, because this member could not have renewed leases.',
     () => leaseClock.stoppedMs / 1000,
   );
   gauge('rollcall_leases', 'Leases.', () => lessor.size);

@@ -106,7 +106,7 @@ export class PeerMetrics {
     this.#pairs('etcd_network_known_peers', 'Other members.', 'gauge', transport, local, () => 1);
     this.#pairs(
       'etcd_network_active_peers',
-      'Other members that are connected.',
+      'Whether another member is connected.',
       'gauge',
       transport,
       local,

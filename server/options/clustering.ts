@@ -22,14 +22,14 @@ export const clusteringOptions = defineOptions({
     default: undefined,
     defaultText: 'http://localhost:2379',
     section,
-    help: 'client URLs of this member that clients and other members get; required with --listen-client-urls',
+    help: 'client URLs that this member advertises to clients and other members; required with --listen-client-urls',
   },
   'initial-advertise-peer-urls': {
     kind: 'url-list',
     default: undefined,
     defaultText: 'http://localhost:2380',
     section,
-    help: 'peer URLs of this member that the other members get',
+    help: 'peer URLs that this member advertises to the other members',
   },
   'initial-cluster': {
     kind: 'string',
@@ -51,14 +51,14 @@ export const clusteringOptions = defineOptions({
     values: ['new', 'existing'],
     default: 'new',
     section,
-    help: 'new: found the initial cluster; existing: join it',
+    help: 'new: create the cluster of --initial-cluster; existing: join it',
   },
   single: {
     kind: 'enum',
     values: ['yes', 'no'],
     default: 'yes',
     section,
-    help: 'whether a node without data, whose settings name no cluster, may found a cluster of its own',
+    help: 'whether a node may create a single-member cluster if it has no data and its settings name no cluster',
   },
   'strict-reconfig-check': {
     kind: 'boolean',
@@ -93,7 +93,7 @@ export const clusteringOptions = defineOptions({
     defaultText: '1h',
     placeholder: 'SPAN',
     section,
-    help: 'how much history to keep: a duration (a bare number is hours) or a number of revisions; 0 keeps all',
+    help: 'how much history to keep: a duration (a bare number is hours) or a number of revisions; 0 keeps all, and is the default in revision mode',
   },
   'pre-vote': {
     kind: 'boolean',
@@ -119,7 +119,7 @@ export const clusteringOptions = defineOptions({
     min: 0,
     aliases: ['experimental-max-learners'],
     section,
-    help: 'limit of learners, which do not vote yet',
+    help: 'limit of learners (members that do not vote yet)',
   },
   discovery: {
     ...discovery,
@@ -171,7 +171,7 @@ export const clusteringOptions = defineOptions({
     kind: 'boolean',
     default: true,
     section,
-    help: 'connect to --discovery-endpoints without a scheme in plaintext',
+    help: 'use plaintext for --discovery-endpoints that have no scheme',
   },
   'discovery-insecure-skip-tls-verify': {
     kind: 'boolean',

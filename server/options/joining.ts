@@ -17,16 +17,16 @@ export const joiningOptions = defineOptions({
     kind: 'boolean',
     default: false,
     section,
-    help: 'found a secure cluster, with its own CA, that others can join; later starts change nothing',
+    help: 'create a secure cluster, with its own CA, that others can join; has no effect on later starts',
   },
   ...joinOptions,
   address: {
     kind: 'string',
     default: '',
-    defaultText: 'the address from which the others are reached',
+    defaultText: 'the local address of the route to the others',
     placeholder: 'ADDR',
     section,
-    help: 'with --init or --join: address or name of this node, for all four URL settings and its certificate',
+    help: 'with --init or --join: address or name of this node, for its certificate and as the default of its listen and advertise URLs',
   },
   'init-dir': {
     kind: 'string',
@@ -40,7 +40,7 @@ export const joiningOptions = defineOptions({
     default: undefined,
     placeholder: 'ADDR[:PORT],…',
     section,
-    help: 'with --init-dir on all core nodes: their addresses; the first founds the cluster when no other has data, and the others join',
+    help: 'addresses of all core nodes, each of which needs --init-dir; the first creates the cluster if no other has data, and the others join',
   },
   'cert-names': {
     kind: 'list',
@@ -53,7 +53,7 @@ export const joiningOptions = defineOptions({
     kind: 'boolean',
     default: false,
     section,
-    help: 'with --init, on restored data: if the key of its CA is missing, use the CA of --init-dir or a new one',
+    help: 'with --init, on the only member of a restored cluster: if the key of its CA is missing, use the CA of --init-dir or a new one',
   },
   'cert-lifetime': {
     kind: 'duration',
@@ -62,7 +62,7 @@ export const joiningOptions = defineOptions({
     minMs: 15_000,
     maxMs: 3650 * 86_400_000,
     section,
-    help: 'with --init or --join: how long certificates are valid from now on, in the whole cluster',
+    help: 'with --init or --join: how long newly issued certificates are valid; applies to the whole cluster',
   },
 });
 

@@ -36,7 +36,7 @@ export const memberOptions = defineOptions({
     kind: 'url-list',
     default: '',
     section,
-    help: 'additional addresses for clients; etcd serves only HTTP there',
+    help: 'additional addresses for clients; unlike in etcd, they serve gRPC as well as HTTP',
   },
   'listen-peer-urls': {
     kind: 'url-list',
@@ -55,7 +55,7 @@ export const memberOptions = defineOptions({
     ...millis,
     default: '1000ms',
     minMs: 1,
-    help: 'time without a heartbeat after which followers elect another leader (a bare number is milliseconds)',
+    help: 'time without a heartbeat after which followers elect another leader; from five heartbeat intervals to 50s (a bare number is milliseconds)',
   },
   'quota-backend-bytes': {
     kind: 'size',
@@ -86,7 +86,7 @@ export const memberOptions = defineOptions({
     default: 30_000,
     min: 2,
     section,
-    help: 'limit of connections to each client port, within three quarters of the limit of open files; one address may have half',
+    help: 'limit of connections to each client port, capped at three quarters of the open-file limit; one address may use half of them',
   },
   'listen-metrics-urls': {
     kind: 'url-list',

@@ -29,16 +29,16 @@ export const proxyModeOptions = defineOptions({
   'proxy-dial-timeout': {
     ...millis,
     default: '1000ms',
-    help: 'how long a call waits for a connection to a member; 0 means as long as the system tries',
+    help: 'how long a call waits for a connection to a member; 0 means two minutes',
   },
   'proxy-write-timeout': {
     ...millis,
     default: '5000ms',
-    help: 'how long a member may leave sent data unacknowledged; 0 means no limit',
+    help: 'how long a member may leave sent data unacknowledged; 0 means one hour',
   },
   'proxy-read-timeout': {
     ...millis,
     default: '0s',
-    help: 'time limit for one response of the cluster, except for streams; 0 means no limit',
+    help: 'time limit for one response of the cluster, except for streams, locks and election campaigns; 0 means no limit',
   },
 });

@@ -79,7 +79,7 @@ export const securityOptions = defineOptions({
   'max-leases-per-client': {
     ...perClient,
     default: clientLimitDefaults.leases,
-    help: 'limit of leases that this member grants to each client; 0 means no limit',
+    help: 'limit of live leases that each client may have from this member; 0 means no limit',
   },
   'unsafe-no-fsync': {
     ...base,

@@ -17,6 +17,10 @@ const peer = (key: string): readonly [string] => [`peer-transport-security.${key
 
 export const tlsOptions = defineOptions({
   ...listenerTlsOptions,
+  'client-cert-auth': {
+    ...listenerTlsOptions['client-cert-auth'],
+    help: 'require clients to present a certificate, and use its common name as their user name',
+  },
   'client-crl-file': { ...file, help: 'revoked client certificates (CRL)' },
   'client-cert-allowed-cn': {
     ...names,

@@ -23,7 +23,7 @@ export const options = defineOptions({
   'cluster-name': {
     ...clusterName,
     default: defaultBridgeName,
-    help: 'name of the bridge among the syncs of this registry; all its copies have the same',
+    help: 'unique name of this sync in the registry; all its copies use the same name',
   },
   ...shared,
 });
