@@ -202,7 +202,13 @@ withEtcdctl(
     const again = await fetch(`${cluster.endpoints[0]}/v2/members/${added}`, { method: 'DELETE' });
     t.is(again.status, 410);
     await cluster.members[2]!.process!.end('SIGKILL');
-    const health = await ctl(cluster.endpoints.slice(0, 2), ['cluster-health']);
+    const checkHealth = () => ctl(cluster.endpoints.slice(0, 2), ['cluster-health']);
+    // If that was the leader, the others are unhealthy until they have elected a new one.
+    await eventually(
+      'two members are healthy',
+      async () => (await checkHealth()).stdout.match(/ is healthy: /g)?.length === 2,
+    );
+    const health = await checkHealth();
     t.is(health.code, 5);
     t.regex(health.stdout, /^member [0-9a-f]+ is unreachable: \[http:\/\/127\.0\.0\.1:\d+\] are all unreachable$/m);
     t.regex(health.stdout, /^cluster is degraded$/m);
