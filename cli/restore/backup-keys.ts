@@ -11,6 +11,7 @@ import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
 import { aclPrefix } from '../../registry/acl/acl-records.ts';
+import { hostsPrefix } from '../../registry/model/join-records.ts';
 import { formatKey, formatRefusal } from '../../registry/model/key-format.ts';
 import type { KeyBudget } from './key-budget.ts';
 import { digestOf, isRestored, type Saved, savedState } from './key-rules.ts';
@@ -38,18 +39,21 @@ interface Change {
   readonly position: number;
 }
 
-type Contents = Pick<BackupKeys, 'keys' | 'hasAcls'>;
+type Contents = Pick<BackupKeys, 'keys' | 'hasAcls' | 'hosts'>;
 
 export class BackupKeys {
   /** The keys with the prefix, except those that are not restored. */
   readonly keys: ReadonlyMap<string, BackupKey>;
   /** Whether the prefix covers keys of ACLs in the file, restored or not. */
   readonly hasAcls: boolean;
+  /** The keys of joined hosts in the file that the prefix covers, restored or not. */
+  readonly hosts: ReadonlySet<string>;
   readonly #file: RandomAccess;
 
   /** Rejects if the file is damaged, is not a snapshot, or has a newer format. */
   static async read(file: RandomAccess, options: BackupOptions): Promise<BackupKeys> {
-    if (!hasHash(file.size)) throw new Error(`${file.name} has no hash: it is cut short, or not from "snapshot save"`);
+    if (!hasHash(file.size))
+      throw new Error(`${file.name} has no hash: it is incomplete, or "snapshot save" did not write it`);
     await checkHash(file).catch((error: unknown) => {
       throw new Error(`${file.name} is damaged: ${messageOf(error)}`, { cause: error });
     });
@@ -57,10 +61,11 @@ export class BackupKeys {
     return new BackupKeys(file, await newestKeys(file, options));
   }
 
-  private constructor(file: RandomAccess, { hasAcls, keys }: Contents) {
+  private constructor(file: RandomAccess, { hasAcls, hosts, keys }: Contents) {
     this.#file = file;
     this.keys = keys;
     this.hasAcls = hasAcls;
+    this.hosts = hosts;
   }
 
   /** Yields the newest values of the wanted keys, in the order in which they were written. */
@@ -97,10 +102,12 @@ async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<C
   const keyOfFormat = formatKey();
   let hasNewerFormat = false;
   let hasAcls = false;
+  const hosts = new Set<string>();
   for await (const { key, kv, isDeletion, position } of changesOf(file)) {
     onProgress(position);
     if (key === keyOfFormat) hasNewerFormat = !isDeletion && formatRefusal(kv) !== undefined;
     hasAcls ||= key.startsWith(aclPrefix) && key.startsWith(prefix);
+    if (key.startsWith(hostsPrefix) && key.startsWith(prefix)) hosts[isDeletion ? 'delete' : 'add'](key);
     if (!isRestored(key, prefix)) continue;
     if (keys.delete(key)) budget.release(key);
     if (isDeletion) continue;
@@ -108,7 +115,7 @@ async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<C
     keys.set(key, { saved: savedState(key, kv), position, valueBytes: kv.value.length });
   }
   if (hasNewerFormat) throw new Error(`the keys in ${file.name} have a newer format: restore it with a newer rollcall`);
-  return { keys, hasAcls };
+  return { keys, hasAcls, hosts };
 }
 
 /** All puts and deletions, the oldest first. */

@@ -7,14 +7,14 @@ import { aclModeKey, aclPrefix, aclVersionKey } from '../../registry/acl/acl-rec
 import { aclUsePrefix } from '../../registry/acl/acl-use.ts';
 import { readersPrefix } from '../../registry/catalog/reader-presence.ts';
 import { journalPrefix } from '../../registry/journal/journal-batch.ts';
-import { joinPrefix } from '../../registry/model/join-records.ts';
+import { hostsPrefix, joinPrefix } from '../../registry/model/join-records.ts';
 import { registryPrefix } from '../../registry/model/keeper-keys.ts';
 import { type KeyLayout, nodesPrefix, servicesPrefix } from '../../registry/model/key-layout.ts';
 import { readStoredValue, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataPrefix, kvPrefix } from '../../registry/model/kv-layout.ts';
 import { usagePrefix } from '../../registry/model/usage-keys.ts';
 
-/** Old records of tokens and joined machines would undo revocations, and an old mode could turn ACLs off. */
+/** Old records of join tokens would undo revocations, and an old mode could turn ACLs off. */
 const coordinationPrefixes: readonly string[] = [
   registryPrefix(),
   journalPrefix(),
@@ -25,6 +25,9 @@ const coordinationPrefixes: readonly string[] = [
   aclUsePrefix,
   usagePrefix(),
 ];
+
+/** Old ACLs bring back deleted tokens, and old records of hosts let removed ones in, so a restore must name these. */
+const guardedPrefixes: readonly string[] = [aclPrefix, hostsPrefix];
 
 /**
  * Consul's clients give these flags to the keys of a semaphore (`SemaphoreFlagValue`). One of them
@@ -58,17 +61,13 @@ export interface KeyStates {
 /** Whether the key describes the running cluster, so that an older value would be false. */
 function isCoordination(key: string): boolean {
   if (key.startsWith(kvPrefix)) return !key.startsWith(dataPrefix);
-  return coordinationPrefixes.some((prefix) => key.startsWith(prefix));
-}
-
-/** Old ACLs bring back deleted tokens and rights, so a restore must name them. */
-export function asksForAcls(prefix: string): boolean {
-  return prefix.startsWith(aclPrefix);
+  return !key.startsWith(hostsPrefix) && coordinationPrefixes.some((prefix) => key.startsWith(prefix));
 }
 
 /** Whether a restore of this prefix may write or delete the key. */
 export function isRestored(key: string, prefix: string): boolean {
-  return key.startsWith(prefix) && !isCoordination(key) && (asksForAcls(prefix) || !key.startsWith(aclPrefix));
+  const isUnnamed = (guarded: string): boolean => key.startsWith(guarded) && !prefix.startsWith(guarded);
+  return key.startsWith(prefix) && !isCoordination(key) && !guardedPrefixes.some(isUnnamed);
 }
 
 /** Whether all keys with this prefix are for coordination. */
@@ -92,6 +91,8 @@ export function decide(key: string, { saved, current, isRegistration }: KeyState
   if (current === undefined) {
     return saved === undefined ? { action: 'ignore' } : { action: 'create', key, modRevision: 0, lockIndex: 0 };
   }
+  // The name may belong to another machine now.
+  if (key.startsWith(hostsPrefix)) return { action: 'ignore' };
   const entry = key.startsWith(dataPrefix) ? readStoredValue(current.value) : undefined;
   const isInUse = current.lease !== 0n || entry?.holder !== undefined || entry?.flags === semaphoreFlags;
   const basis = { key, modRevision: current.modRevision, lockIndex: entry?.lockIndex ?? 0 };

@@ -7,6 +7,7 @@ import type { RandomAccess } from '../../common/bbolt/random-access.ts';
 import { silentLogger } from '../../common/log.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
+import { hostsPrefix } from '../../registry/model/join-records.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { goQuote } from '../format/go-quote.ts';
@@ -21,7 +22,7 @@ import { hasOnlyCoordination, registrationPrefixes } from './key-rules.ts';
 import { PlanWriter } from './plan-writer.ts';
 import { ProgressReport } from './progress-report.ts';
 import { planRestore, type RestorePlan } from './restore-plan.ts';
-import { aclWarning, outcomeLines, outcomeProblem, planLines } from './restore-text.ts';
+import { aclWarning, hostsWarning, outcomeLines, outcomeProblem, planLines } from './restore-text.ts';
 
 export interface OnlineRestore {
   readonly file: string;
@@ -73,11 +74,19 @@ async function compare(session: Session, file: RandomAccess, prefix: string): Pr
   if (backup.hasAcls) session.out.complain(aclWarning(prefix));
   const client = withFormatGuard(session.client, { clock: session.clock, log: silentLogger });
   const cluster = new ClusterKeys(client, session);
+  const refusedHosts = await countMissing(backup.hosts, cluster, prefix.startsWith(hostsPrefix) ? prefix : hostsPrefix);
+  if (refusedHosts > 0) session.out.complain(hostsWarning(prefix, refusedHosts));
   const plan = await progress.during(
     (keys) => `Comparing: ${keys} keys of the cluster read`,
     (onProgress) => planRestore({ backup: backup.keys, cluster, prefix, registrations, budget, onProgress }),
   );
   return { backup, cluster, plan };
+}
+
+async function countMissing(keys: ReadonlySet<string>, cluster: ClusterKeys, prefix: string): Promise<number> {
+  let missing = keys.size;
+  if (missing > 0) for await (const key of cluster.names(prefix)) if (keys.has(key)) missing--;
+  return missing;
 }
 
 /** Asks only at a terminal, and only if a value would be lost. */

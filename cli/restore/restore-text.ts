@@ -2,8 +2,9 @@
 // because they can be any bytes. Pure.
 
 import { aclPrefix } from '../../registry/acl/acl-records.ts';
+import { hostsPrefix } from '../../registry/model/join-records.ts';
 import { goQuote } from '../format/go-quote.ts';
-import { asksForAcls, type Write } from './key-rules.ts';
+import type { Write } from './key-rules.ts';
 import type { Outcome } from './plan-writer.ts';
 import type { RestorePlan } from './restore-plan.ts';
 
@@ -30,9 +31,17 @@ export function* planLines(plan: RestorePlan, isDryRun: boolean): Generator<stri
 /** For a backup with ACLs. Without it, a new cluster could stay open unnoticed. */
 export function aclWarning(prefix: string): string {
   const mode = 'a restore turns ACLs neither on nor off; see "rollcall acl status"';
-  return asksForAcls(prefix)
+  return prefix.startsWith(aclPrefix)
     ? `Warning: this brings back tokens and rights that were removed after the backup; ${mode}`
     : `Warning: the ACLs of the backup are left out, unless you give --prefix ${aclPrefix}; ${mode}`;
+}
+
+/** For hosts that had joined at the time of the backup, and that the cluster refuses now. */
+export function hostsWarning(prefix: string, count: number): string {
+  const hosts = `the cluster refuses ${count} of the hosts in the backup, because their records were deleted`;
+  return prefix.startsWith(hostsPrefix)
+    ? `Warning: ${hosts}; this lets them in again, including those that you have removed with "node forget"`
+    : `Warning: ${hosts}; to let them in again, repeat this command with --prefix ${hostsPrefix}`;
 }
 
 /** Lists every key that was not restored, because no later run can tell which they were. */

@@ -71,7 +71,7 @@ test('flags of the other kind of restore, and a prefix that is never restored, a
     [['--online', '--skip-hash-check'], '--skip-hash-check cannot be used with --online'],
     [['--prefix='], '--prefix requires --online'],
     [['--dry-run'], '--dry-run requires --online'],
-    [['--online', '--prefix=/rollcall-join/'], 'describe the running cluster, and are never restored'],
+    [['--online', '--prefix=/rollcall-join/tokens/'], 'describe the running cluster, and are never restored'],
   ] as const;
   for (const [flags, message] of cases) {
     const { exitCode, stderr } = await runToEnd(['snapshot', 'restore', 'absent.db', ...flags]);

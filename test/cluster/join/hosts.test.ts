@@ -95,6 +95,32 @@ test.serial('a forgotten host stays out, also when another machine has its name'
   await core.hasInstances('db/host-4', 'web/host-5');
 });
 
+test.serial(
+  'after all keys were deleted, an online restore lets the hosts in again, but only on request',
+  async (t) => {
+    t.timeout(120_000);
+    const [core] = await foundCluster(t, 1);
+    const host = await (await hostNode(t, 'host-4')).start(await core.token('--services=web'));
+    await host.register('web');
+    await core.hasInstances('web/host-4');
+    const file = `${host.directory}/backup.db`;
+    const restore = (...flags: string[]) =>
+      runToEnd([...core.flags(), 'snapshot', 'restore', file, '--online', ...flags]);
+    await core.run('snapshot', 'save', file);
+    t.notRegex((await restore()).stderr, /refuses/);
+
+    await core.run('del', '--prefix', '/');
+    await host.logs(/was removed from the cluster/);
+    t.regex((await restore()).stderr, /refuses 1 of the hosts .* --prefix \/rollcall-join\/hosts\/$/m);
+    await core.hasInstances();
+
+    const newer = await (await hostNode(t, 'host-5')).start(await core.token());
+    await newer.register('db');
+    t.regex((await restore('--prefix=/rollcall-join/hosts/')).stdout, /^Keys created: 1, replaced: 0, deleted: 0$/m);
+    await core.hasInstances('db/host-5', 'web/host-4');
+  },
+);
+
 test.serial('a host that was installed again gets its name, but not the rights of the old one', async (t) => {
   t.timeout(120_000);
   const [core] = await foundCluster(t, 1);
