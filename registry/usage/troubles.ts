@@ -16,6 +16,8 @@ import {
 import { parseFields } from '../model/stored-json.ts';
 
 const namedHostsMax = 10;
+/** A share of fewer requests may be far from the true one, so the text names their number. */
+const reliableRequestsMin = 50;
 
 const kindTexts: Readonly<Record<FaultKind, string>> = {
   status: '5xx',
@@ -107,5 +109,7 @@ function textOf(
   const who = `${seenBy} of ${usedBy} ${usedBy === 1 ? 'host' : 'hosts'} ${seenBy === 1 ? 'sees' : 'see'} errors`;
   const share = kind === 'frozen' || failed === 0 ? '' : `${Math.round((100 * failed) / requests)} % `;
   const avoided = avoidedBy === 0 ? '' : `; ${avoidedBy} ${avoidedBy === 1 ? 'avoids' : 'avoid'} it`;
-  return `${who}: ${share}${kindTexts[kind]}${portName === undefined ? '' : ` at the port ${portName}`}${avoided}`;
+  const port = portName === undefined ? '' : ` at the port ${portName}`;
+  const sample = share !== '' && failed < requests && requests < reliableRequestsMin ? ` in ${requests} requests` : '';
+  return `${who}: ${share}${kindTexts[kind]}${port}${sample}${avoided}`;
 }

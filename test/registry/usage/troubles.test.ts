@@ -30,7 +30,10 @@ function failsWith(share: number, hostCount = Infinity) {
 test('a canary that fails for three of four hosts is reported within 15 s, and its recovery too', async (t) => {
   const { events, send, world } = await canary(4);
   await send(15_000, failsWith(0.5, 3));
-  t.regex((await world.troubles()).join(), /^canary: 3 of 4 hosts see errors: [3-7]\d % 5xx(; 1 avoids it)?$/);
+  t.regex(
+    (await world.troubles()).join(),
+    /^canary: 3 of 4 hosts see errors: [3-7]\d % 5xx in \d\d requests(; 1 avoids it)?$/,
+  );
   t.like(world.errorEntries(), [{ event: 'errors', service: 'web', name: 'canary', actor: 'proxy on h1, h2, h3' }]);
   await send(minute);
   t.deepEqual(await world.troubles(), []);
