@@ -102,7 +102,8 @@ async function runFor({ clock, env, out }: Session, { command, entry, timeoutMs 
 }
 
 function variablesOf(entry: JournalEntry): CommandEnvironment {
-  const { before, after } = changeWords(entry);
+  // Errors of requests change no status.
+  const { before, after } = entry.kind === 'traffic' ? { before: '', after: '' } : changeWords(entry);
   const values = {
     SERVICE: entry.service,
     INSTANCE: entry.name,

@@ -54,14 +54,9 @@ withEtcd('a broken canary is found on etcd, by hosts with least rights', async (
   const hooks = [`--webhook=http://127.0.0.1:${hook}/`, '--webhook-on=errors'];
   const a = await startHost(t, endpoint, '--node=a', ...hooks, ...user('rollcall-agent-a'));
   const b = await startHost(t, endpoint, '--node=b', ...user('rollcall-agent-b'));
-  const watch = spawnRollcall(t, [
-    'service',
-    'watch',
-    'web',
-    '--on=errors',
-    `--endpoints=${endpoint}`,
-    ...user('rollcall-reader'),
-  ]);
+  const watchErrors = ['service', 'watch', 'web', '--on=errors', `--endpoints=${endpoint}`, ...user('rollcall-reader')];
+  const watch = spawnRollcall(t, watchErrors);
+  const runner = spawnRollcall(t, [...watchErrors, '--', 'env']);
   let count = 0;
   const canary = await serve(t, (_, response) => response.writeHead(count++ % 3 === 0 ? 500 : 200).end());
   await a.api('/v1/agent/service/register', { Name: 'web', ID: 'web-1', Port: await startWeb(t, 'ok') });
@@ -76,6 +71,7 @@ withEtcd('a broken canary is found on etcd, by hosts with least rights', async (
   t.regex((await reader.run('doctor')).stdout, /\nwarning {2}traffic: web\/web-2 on b is passing, but/);
   await outputWith(reader, 'service history web', /errors +web\/web-2 +b +- +\d of 2 hosts see/);
   await eventually('the watch', () => / errors +web\/web-2 /.test(watch.stdout));
+  await eventually('the command', () => /^ROLLCALL_EVENT_STATUS=$/m.test(runner.stdout));
   await eventually('the webhook', () => delivered.length > 0);
   t.like(delivered, [{ event: 'errors', kind: 'traffic', service: 'web', name: 'web-2' }]);
   t.regex(await reader.ok('service callers web'), /\na +web +- +proxy +any +dc1 .+\nb +web +- +proxy/);
