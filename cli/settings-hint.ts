@@ -71,7 +71,7 @@ function endpointHint(host: HostSettings, endpoints: Origin | undefined): string
   }
   switch (access) {
     case 'none':
-      return `no endpoints were given: ${howToName}`;
+      return `no endpoints were given: ${howToName}; if this machine has joined, load client.env or admin.env from its data directory`;
     case 'read':
       return `no endpoints were given: ${howToName}, for all users in ${hostSettingsPath}`;
     case 'denied':
