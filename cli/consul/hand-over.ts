@@ -28,7 +28,7 @@ export const handOver = defineMode({
   summary: "prepares a host that runs both Consul's agent and Rollcall's for stopping one of them",
   details:
     'The bridge must run with --export. For ten minutes, or until one agent stops, both registries list the\n' +
-    "host's instances twice. It exits with 1 if the two agents differ in their services, ports or health.",
+    "host's instances twice. It exits with 1 if the two agents differ in their services, addresses, ports or health.",
   options: {
     'hand-over': textFlag('', 'NODE', 'the name of the host in both registries'),
     timeout: {

@@ -13,7 +13,16 @@ import { refusal } from './refusal.ts';
 const serverService = 'consul';
 
 interface CatalogNode {
-  readonly Services: Record<string, { readonly ID: string; readonly Service: string; readonly Port: number }> | null;
+  readonly Node: { readonly Address: string };
+  readonly Services: Record<string, CatalogService> | null;
+}
+
+interface CatalogService {
+  readonly ID: string;
+  readonly Service: string;
+  /** Empty if it is that of the node. */
+  readonly Address: string;
+  readonly Port: number;
 }
 
 /** Throws an ExitError if one of the registries does not know the host. */
@@ -34,8 +43,8 @@ export async function readHost({ consul, node, session }: Bridge, host: string):
   };
 }
 
-function serviceOf({ id, port, service, status }: Instance): HostService {
-  return { id, service, port, isPassing: status === 'passing' };
+function serviceOf({ address, id, port, service, status }: Instance): HostService {
+  return { id, service, address, port, isPassing: status === 'passing' };
 }
 
 /** Undefined if there is no such node. */
@@ -55,9 +64,10 @@ async function consulServices(consul: ConsulApi, node: string): Promise<readonly
   const failing = new Set(checks.filter(({ Status }) => Status !== 'passing').map(({ ServiceID }) => ServiceID));
   return Object.values(listed.Services ?? {})
     .filter(({ ID }) => ID !== serverService)
-    .map(({ ID, Port, Service }) => ({
+    .map(({ Address, ID, Port, Service }) => ({
       id: ID,
       service: Service,
+      address: Address || listed.Node.Address,
       port: Port,
       isPassing: !failing.has('') && !failing.has(ID),
     }));

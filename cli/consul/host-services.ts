@@ -3,6 +3,7 @@
 export interface HostService {
   readonly id: string;
   readonly service: string;
+  readonly address: string;
   readonly port: number;
   readonly isPassing: boolean;
 }
@@ -35,10 +36,16 @@ export function disagreements(sides: HostSides): readonly string[] {
       if (twin === undefined) return `${nameOf(each)} is only in ${here}, and would vanish ${stop}`;
       if (each.isPassing && !twin.isPassing)
         return `${nameOf(each)} is not passing in ${there}, and would fail ${stop}`;
-      const isMoved = from === 'consul' && each.port !== twin.port;
-      return isMoved ? `${nameOf(each)} has port ${each.port} in ${here}, but ${twin.port} in ${there}` : [];
+      return from === 'consul' ? placeDifference(each, twin) : [];
     });
   });
+}
+
+function placeDifference(inConsul: HostService, ours: HostService): string | [] {
+  const name = nameOf(inConsul);
+  if (inConsul.port !== ours.port) return `${name} has port ${inConsul.port} in Consul, but ${ours.port} in Rollcall`;
+  if (inConsul.address.toLowerCase() === ours.address.toLowerCase()) return [];
+  return `${name} has the address ${inConsul.address} in Consul, but ${ours.address} in Rollcall; see --advertise of the host`;
 }
 
 export function missingCopies(sides: HostSides): readonly string[] {

@@ -70,10 +70,13 @@ test('it writes nothing without an exporting bridge, or unless both agents agree
   await register('host-a', 'web', { Status: 'critical' });
   await register('host-a', 'moved', { Port: 81 });
   await register('host-a', 'api\u001b');
+  await putInstance({ node: 'host-a', service: 'astray', address: '127.0.0.2' });
+  await register('host-a', 'astray');
   t.deepEqual((await complaint()).trimEnd().split('\n'), [
     "  new/new is only in Rollcall, and would vanish when Rollcall's agent stops",
     "  web/web is not passing in Consul, and would fail when Rollcall's agent stops",
     "  api\\u001b/api\\u001b is only in Consul, and would vanish when Consul's agent stops",
+    '  astray/astray has the address 127.0.0.1 in Consul, but 127.0.0.2 in Rollcall; see --advertise of the host',
     '  moved/moved has port 81 in Consul, but 80 in Rollcall',
     'Error: the agents of host-a differ; keep both until they agree',
   ]);
