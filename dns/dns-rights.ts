@@ -4,7 +4,8 @@
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import type { Holder, HostAcls } from '../registry/acl/host-acls.ts';
 import type { Need, Rights } from '../registry/acl/rights.ts';
-import { idOf, seesEverything } from '../registry/acl/sight.ts';
+import { idOf, seesEverything, seesNothing } from '../registry/acl/sight.ts';
+import type { DnsLack } from '../registry/catalog/reader-presence.ts';
 
 /** Timers have 31 bits. */
 const waitMsMax = 86_400_000;
@@ -19,13 +20,13 @@ export interface Limits {
 export class DnsRights {
   readonly #acls: HostAcls;
   readonly #clock: Clock;
-  readonly #onChange: (lacksToken: boolean) => void;
+  readonly #onChange: (lack: DnsLack | undefined) => void;
   readonly #forget: () => void;
   #state = '';
   #expiry: Timer | undefined;
 
   /** `onChange`: cached answers may be wrong now. */
-  constructor(acls: HostAcls, clock: Clock, onChange: (lacksToken: boolean) => void) {
+  constructor(acls: HostAcls, clock: Clock, onChange: (lack: DnsLack | undefined) => void) {
     this.#acls = acls;
     this.#clock = clock;
     this.#onChange = onChange;
@@ -63,6 +64,11 @@ export class DnsRights {
     this.#expiry = leftMs ? this.#clock.after(Math.min(leftMs + 1, waitMsMax), () => this.#review()) : undefined;
     if (state === this.#state) return;
     this.#state = state;
-    this.#onChange(mode !== 'off' && knowledge !== 'missing' && holder === undefined);
+    this.#onChange(mode === 'off' || knowledge === 'missing' ? undefined : lackOf(holder));
   }
+}
+
+function lackOf(holder: Holder | undefined): DnsLack | undefined {
+  if (holder === undefined) return 'lacksToken';
+  return seesNothing(holder.rights) ? 'lacksRights' : undefined;
 }

@@ -112,9 +112,9 @@ export async function serve(
   const members = memberFeed({ service, bootstrap, clock, log, news });
   const rights =
     acls &&
-    new DnsRights(acls, clock, (lacksToken) => {
+    new DnsRights(acls, clock, (lack) => {
       resolver.outdate();
-      registry.setLacksToken(lacksToken);
+      registry.setDnsLack(lack);
     });
   const view = {
     rights,

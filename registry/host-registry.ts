@@ -5,7 +5,13 @@
 import type { Service } from '../common/api/generated/service.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
-import { type OpenTraffic, openField, ReaderPresence, type ReaderState } from './catalog/reader-presence.ts';
+import {
+  type DnsLack,
+  type OpenTraffic,
+  openField,
+  ReaderPresence,
+  type ReaderState,
+} from './catalog/reader-presence.ts';
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { createKeeper } from './create-keeper.ts';
 import { Datacenter } from './follow/datacenter.ts';
@@ -71,7 +77,7 @@ export class HostRegistry {
   #toldKeeper: boolean | undefined;
   #toldPosition: { readonly followed: string; readonly marks: readonly number[] } = { followed: '0', marks: [0] };
   #isReading = false;
-  #lacksToken = false;
+  #dnsLack: DnsLack | undefined;
   #leaving: Promise<unknown> | undefined;
 
   /** Throws a UsageError for invalid prefixes. Nothing is read from the cluster or written yet. */
@@ -165,10 +171,10 @@ export class HostRegistry {
     return this.usage && new TrafficReporter({ ...this.#options, prefix, reporter: reporterNamed(name) });
   }
 
-  /** For operators: see `ReaderRecord.lacksToken`. */
-  setLacksToken(lacksToken: boolean): void {
-    if (lacksToken === this.#lacksToken) return;
-    this.#lacksToken = lacksToken;
+  /** For operators, who read it in the record of this process. */
+  setDnsLack(lack: DnsLack | undefined): void {
+    if (lack === this.#dnsLack) return;
+    this.#dnsLack = lack;
     this.#presence.changed();
   }
 
@@ -257,7 +263,7 @@ export class HostRegistry {
       ...this.home.position,
       ...(complaints.length > 0 && { complaints }),
       ...openIn(undefined),
-      ...(this.#lacksToken && { lacksToken: true }),
+      ...(this.#dnsLack && { [this.#dnsLack]: true }),
       ttlSeconds: Math.max(0, ...this.#answering.map(({ ttlSeconds = 0 }) => ttlSeconds)),
       remotes: Array.from(this.datacenters.links, ([name, { clusterId, datacenter }]) => ({
         clusterId,

@@ -1,12 +1,16 @@
 // `acl enable` and `acl disable`: whether hosts enforce the ACLs.
 
-import { type AclMode, modeTexts } from '../../registry/acl/acl-records.ts';
+import { type AclMode, anonymousToken, modeTexts } from '../../registry/acl/acl-records.ts';
 import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
+import { seesNothing } from '../../registry/acl/sight.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, noOptions } from '../verb.ts';
 import { changeAcls, checkUsage, printOutcome } from './cluster-acls.ts';
 import { hasLinks } from './token-links.ts';
+
+const anonymousWarning =
+  'Warning: under ACLs, a host without --acl-default-token-file finds no service in DNS; "rollcall doctor" lists such hosts';
 
 export const aclEnable = defineVerb({
   name: 'acl enable',
@@ -18,12 +22,14 @@ export const aclEnable = defineVerb({
   },
   async run({ args, session, values: { force, logOnly } }) {
     checkUsage(session, args);
-    await setMode(session, logOnly ? 'log-only' : 'enforce', (table) => {
+    const table = await setMode(session, logOnly ? 'log-only' : 'enforce', (table) => {
       const wallMs = session.clock.wallMs();
       if (logOnly || force || table.all('tokens').some((token) => hasLinks(token) && !isExpired(token, wallMs))) return;
       const advice = 'run "rollcall acl import" or "rollcall acl bootstrap" first, or add --force';
       throw new ExitError(exitCodes.error, `no token has any rights, so every request would be denied; ${advice}`);
     });
+    const anonymous = table.get('tokens', anonymousToken.id);
+    if (anonymous === undefined || seesNothing(table.rightsOf(anonymous, ''))) session.out.complain(anonymousWarning);
     return 0;
   },
 });
@@ -41,10 +47,11 @@ export const aclDisable = defineVerb({
 });
 
 /** Also `off` is stored: without a mode, hosts assume that the cluster has lost its ACLs. */
-async function setMode(session: Session, mode: AclMode, check?: (table: AclTable) => void): Promise<void> {
-  await changeAcls(session, (table) => {
+async function setMode(session: Session, mode: AclMode, check?: (table: AclTable) => void): Promise<AclTable> {
+  const { table } = await changeAcls(session, (table) => {
     check?.(table);
-    return { batches: [[{ mode }]] };
+    return { table, batches: [[{ mode }]] };
   });
   printOutcome(session, modeTexts[mode], { mode });
+  return table;
 }

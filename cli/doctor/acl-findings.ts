@@ -31,6 +31,7 @@ export function aclFindings(facts: AclFacts): Finding[] {
     ...oldHostFindings(facts),
     ...dataDirFindings(facts),
     ...defaultTokenFindings(facts),
+    ...dnsRightsFindings(facts),
     ...shortened(missedRules(table, facts.exported).map((text) => problem(subject, text, missedRulesAdvice))),
     ...recordFindings(table),
     ...queryFindings(facts),
@@ -85,6 +86,14 @@ function defaultTokenFindings({ readers, table }: AclFacts): Finding[] {
   const advice =
     'put a valid secret into the file of --acl-default-token-file or --acl-dns-token-file, and send SIGHUP';
   return [(table.mode === 'enforce' ? problem : warning)(subject, text, advice)];
+}
+
+/** Only a warning, because such a host may have no DNS clients. */
+function dnsRightsFindings({ readers }: AclFacts): Finding[] {
+  const names = enforcingNames(readers.filter(({ lacksRights }) => lacksRights === true));
+  if (names.length === 0) return [];
+  const text = `these find no service in DNS under ACLs, because their default token may read none: ${listed(names)}`;
+  return [warning(subject, text, 'give --acl-default-token-file a token that may read services and nodes')];
 }
 
 /** ACLs do not bind the clients of a proxy. */

@@ -84,6 +84,12 @@ export class Rights {
     return other?.isAllowed ? other : decision;
   }
 
+  /** Whether some rule lets it read something of this kind. */
+  readsAny(kind: Kind): boolean {
+    const { exact, prefixes } = this.#kinds.get(kind) ?? {};
+    return [...(exact?.values() ?? []), ...(prefixes?.values() ?? [])].some(({ level }) => level !== 'deny');
+  }
+
   #ruleFor(need: Need): Grant | undefined {
     const { isTree, kind, label } = need;
     const rules = this.#kinds.get(kind);

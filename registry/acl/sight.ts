@@ -19,6 +19,10 @@ export function seesEverything(rights: Rights): boolean {
   return rights.readsAllServices && rights.readsAllNodes;
 }
 
+export function seesNothing(rights: Rights): boolean {
+  return !rights.readsAny('service') || !rights.readsAny('node');
+}
+
 /** What the rights lack to see the instance. */
 export function lackFor(rights: Rights, instance: Instance): Need | undefined {
   const needs = [toRead('service', instance.service), toRead('node', shownNodeOf(instance))];

@@ -65,11 +65,16 @@ export interface ReaderState extends ReadPosition {
   readonly lacksDataDir?: true;
   /** The ACLs do not have the token with which it answers DNS. */
   readonly lacksToken?: true;
+  /** That token may read no instance. */
+  readonly lacksRights?: true;
   /** The instances that fail for its proxy. `parseReaderRecord` leaves them out. */
   readonly complaints?: readonly Complaint[];
   /** How long clients may go on using an answer. */
   readonly ttlSeconds: number;
 }
+
+/** Why a DNS responder answers no name under ACLs. */
+export type DnsLack = keyof Pick<ReaderState, 'lacksToken' | 'lacksRights'>;
 
 /** What a reader says about itself, in its own cluster. */
 export interface ReaderRecord extends ReaderState {
@@ -111,7 +116,7 @@ export function readerOfKey(key: Buffer, prefix?: string): Reporter {
 export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
   try {
     const fields = JSON.parse(value.toString()) as Fields;
-    const { lacksDataDir, lacksToken, name, remotes, ttlSeconds } = fields;
+    const { lacksDataDir, lacksRights, lacksToken, name, remotes, ttlSeconds } = fields;
     const position = positionOf(fields);
     if (typeof name !== 'string' || position === undefined) return undefined;
     const record = { name, ...position, ttlSeconds: typeof ttlSeconds === 'number' ? ttlSeconds : 0 };
@@ -123,6 +128,7 @@ export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
     const lacks: Partial<ReaderRecord> = {
       ...(lacksDataDir === true && { lacksDataDir }),
       ...(lacksToken === true && { lacksToken }),
+      ...(lacksRights === true && { lacksRights }),
     };
     return { ...record, remotes: remotes.flatMap(read), ...lacks };
   } catch {

@@ -31,7 +31,9 @@ test('enable refuses to lock everybody out, until bootstrap has made a token', a
   const [first, second] = await Promise.all([acl('bootstrap'), json('bootstrap')]);
   writeFileSync(file, first.stdout);
 
-  t.is((await acl('enable')).exitCode, 0);
+  const enabled = await acl('enable');
+  t.is(enabled.exitCode, 0);
+  t.regex(enabled.stderr, /^Warning: .* without --acl-default-token-file finds no service in DNS/);
   t.like(await json('status'), { mode: 'enforce', tokens: 4 });
   t.like(await json('explain', '--token-file', file, 'acl', 'write'), { isAllowed: true });
   t.false((await acl('tokens', '-w', 'json')).stdout.includes(second.secret));

@@ -93,6 +93,9 @@ test('doctor finds an open cluster, a damaged record, and a responder without a 
   t.regex(report, /PROBLEM {2}acls: \/rollcall\/acl\/policies\/x cannot be read/);
   t.regex(report, /warning {2}acls: the cluster has no authentication/);
   t.notRegex(report, /older than|token for DNS/);
+  await eventually('the anonymous token', async () =>
+    /warning {2}acls: these find no service .*: dns on /.test(await doctor()),
+  );
 
   const tokenFile = join(temporaryDirectory(t), 'default.token');
   writeFileSync(tokenFile, 'late');
