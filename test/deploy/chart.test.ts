@@ -39,6 +39,7 @@ withHelm('wrong and missing values are refused by their names', async (t) => {
     'sync.keepFor=9s': /sync\.keepFor must be/,
     'host.ports.dns=8500': /host\.ports must differ/,
     'sync.namespaces={c},sync.onlyNamespaces={a}': /sync\.namespaces has c/,
+    'extraDomains={local}': /domain must not cover clusterDomain/,
     'domain=local': /domain must not cover clusterDomain/,
   };
   for (const [values, message] of Object.entries(refusals)) t.regex((await template(values)).stderr, message);
@@ -54,6 +55,14 @@ withHelm('for a cluster outside, there are only hosts and the sync, with the giv
     ['DaemonSet', 'Deployment', 'NetworkPolicy', 'Role', 'RoleBinding', 'Service', 'ServiceAccount'],
   );
   t.deepEqual(output.stdout.match(/(?<=secretName: ")[\w-]+/g), ['for-hosts', 'for-sync']);
+});
+
+withHelm('hosts and CoreDNS get further domains, and hosts their default ACL token', async (t) => {
+  const { stdout } = await template('extraDomains={consul},coredns.forward=true,host.aclTokenSecret=for-dns');
+  t.regex(stdout, /ROLLCALL_HOST_DOMAIN\W+value: "rollcall\.internal,consul"/);
+  t.regex(stdout, /--domain=rollcall\.internal,consul/);
+  t.regex(stdout, /ROLLCALL_HOST_ACL_DEFAULT_TOKEN_FILE\W+value: "\/etc\/rollcall\/acl\/token"/);
+  t.regex(stdout, /name: acl, mountPath: \/etc\/rollcall\/acl,.*name: acl\s+secret:\s+secretName: "for-dns"/s);
 });
 
 withHelm('releases share no object, and a long name still gives DNS labels', async (t) => {

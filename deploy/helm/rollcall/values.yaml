@@ -10,6 +10,8 @@ image:
 
 # The domain of the service names.
 domain: rollcall.internal
+# Further domains with the same names, such as consul.
+extraDomains: []
 # The domain of Kubernetes' own names, for the certificates of the core nodes.
 clusterDomain: cluster.local
 # Listen on IPv6 too. Set it if pods or nodes have IPv6 as their first address.
@@ -51,6 +53,8 @@ host:
   enabled: true
   # A Secret whose key "token" has a join token.
   existingSecret: ""
+  # A Secret whose key "token" has the default ACL token. Pods need it for DNS once ACLs are enabled.
+  aclTokenSecret: ""
   ports: { agent: 8500, dns: 8600, metrics: 8601 }
   # A directory on each node. By default /var/lib/NAME-node, where NAME is that of the StatefulSet.
   dataDir: ""

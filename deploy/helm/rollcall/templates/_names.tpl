@@ -38,3 +38,8 @@ metadata:
 {{- $part := last . -}}
 {{- (get $root.Values $part).existingSecret | default (printf "%s-%s" (include "rollcall.name" $root) $part) | quote -}}
 {{- end }}
+
+{{- /* All domains of the service names, as the value of --domain. */}}
+{{- define "rollcall.domains" -}}
+{{ prepend .Values.extraDomains .Values.domain | uniq | join "," }}
+{{- end }}

@@ -15,8 +15,10 @@
 {{- if and .Values.coredns.forward (not .Values.host.enabled) }}
 {{- fail "coredns.forward needs host.enabled, because the hosts answer the queries" }}
 {{- end }}
-{{- if hasSuffix (print "." .Values.domain) (print "." .Values.clusterDomain) }}
-{{- fail "domain must not cover clusterDomain, whose names Kubernetes answers" }}
+{{- range include "rollcall.domains" . | splitList "," }}
+{{- if hasSuffix (print "." .) (print "." $.Values.clusterDomain) }}
+{{- fail "a domain must not cover clusterDomain, whose names Kubernetes answers" }}
+{{- end }}
 {{- end }}
 {{- if not (or .Values.sync.readNodes .Values.sync.onlyNamespaces) }}
 {{- fail "sync.readNodes=false needs sync.onlyNamespaces" }}

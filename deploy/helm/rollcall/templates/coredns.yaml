@@ -3,7 +3,7 @@
 {{- $name := include "rollcall.name" . }}
 {{- $job := print $name "-coredns" }}
 {{- $global := print (include "rollcall.globalName" .) ".coredns" }}
-{{- $args := list "coredns" "add" (print "--domain=" .Values.domain) (printf "--config-map=%s/%s" $coredns.namespace $coredns.configMap) (printf "$(NAMESPACE)/%s-dns" $name) -}}
+{{- $args := list "coredns" "add" (print "--domain=" (include "rollcall.domains" .)) (printf "--config-map=%s/%s" $coredns.namespace $coredns.configMap) (printf "$(NAMESPACE)/%s-dns" $name) -}}
 # Reads the address of the responders' Service, and writes it into the configuration of CoreDNS.
 {{ include "rollcall.job" (list . $job $args) }}
 ---

@@ -10,12 +10,15 @@
   "ROLLCALL_HOST_DATA_DIR" "/var/lib/rollcall/agent"
   "ROLLCALL_HOST_DNS_LISTEN" (printf "%s:%d" (.Values.ipv6 | ternary "[$(HOST_IP)]" "$(HOST_IP)") (int $host.ports.dns))
   "ROLLCALL_HOST_DNS_LISTEN_METRICS_URLS" (printf "http://%s:%d" $any (int $host.ports.metrics))
-  "ROLLCALL_HOST_DOMAIN" .Values.domain
+  "ROLLCALL_HOST_DOMAIN" (include "rollcall.domains" .)
   "ROLLCALL_HOST_HTTP_ADDR" (printf "%s:%d" $any (int $host.ports.agent))
   "ROLLCALL_HOST_JOIN_FILE" "/etc/rollcall/join/token"
   "ROLLCALL_HOST_NODE" "$(NODE)"
   "ROLLCALL_HOST_PROXY" "false"
--}}
+}}
+{{- if $host.aclTokenSecret }}
+{{- $_ := set $env "ROLLCALL_HOST_ACL_DEFAULT_TOKEN_FILE" "/etc/rollcall/acl/token" }}
+{{- end -}}
 apiVersion: v1
 kind: Service
 {{ include "rollcall.metadata" (list . (print $release "-dns")) }}
@@ -96,6 +99,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/rollcall }
             - { name: join, mountPath: /etc/rollcall/join, readOnly: true }
+            {{- if $host.aclTokenSecret }}
+            - { name: acl, mountPath: /etc/rollcall/acl, readOnly: true }
+            {{- end }}
       volumes:
         # On the node, so that the host's key, its registrations and its copy of the registry outlast the pod.
         - name: data
@@ -105,4 +111,11 @@ spec:
             secretName: {{ include "rollcall.secret" (list . "host") }}
             items: [{ key: token, path: token }]
             defaultMode: 288 # 0440
+        {{- with $host.aclTokenSecret }}
+        - name: acl
+          secret:
+            secretName: {{ quote . }}
+            items: [{ key: token, path: token }]
+            defaultMode: 288 # 0440
+        {{- end }}
 {{- end }}
