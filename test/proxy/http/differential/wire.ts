@@ -183,7 +183,8 @@ async function askHttp1({ later, client }: Case, request: string, port: number, 
 }
 
 async function askHttp2({ headers, body }: Exclude<Case['request'], string>, port: number, seen: Seen): Promise<void> {
-  const session = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => {});
+  // A session that has refused too many fields can abort Node.js when it is garbage-collected.
+  const session = connectHttp2(`http://127.0.0.1:${port}`, { maxHeaderListPairs: 4_000 }).on('error', () => {});
   const pairs = (raw: string[]): [string, string][] =>
     raw.flatMap((name, at) => (at % 2 === 0 && name[0] !== ':' ? [[name, raw[at + 1]!] as [string, string]] : []));
   try {
