@@ -299,12 +299,15 @@ test('the time for a response begins when the instance has the whole request', a
     return request({ port, host: '127.0.0.1', method: 'POST', headers: { host: web, 'content-length': 5 } });
   };
   const slow = upload();
+  // The instance responds to the fifth byte, before the client ends its request.
+  const answered = once(slow, 'response') as Promise<[IncomingMessage]>;
   for (let sent = 1; sent <= 5; sent++) {
     slow.write('x');
     await gets(sent);
     if (sent < 5) clock.advance(9_000);
   }
-  const [response] = (await once(slow.end(), 'response')) as [IncomingMessage];
+  slow.end();
+  const [response] = await answered;
   t.is(response.statusCode, 200);
   response.resume();
   // A client that stops sending is no failure of the instance.
