@@ -2,20 +2,20 @@
 // rules of the HTTP API decide who may open it.
 
 import type { IncomingMessage } from 'node:http';
+import type { ClusterClient } from '../common/client/cluster-client.ts';
+import { outgoingCall } from '../common/client/outgoing-call.ts';
+import type { Logger } from '../common/log.ts';
+import type { Routes } from '../common/port/routes/routes.ts';
+import type { Clock } from '../common/runtime/clock.ts';
+import type { Random } from '../common/runtime/random.ts';
+import type { DnsNeighbor } from '../common/runtime/role.ts';
+import { productVersion } from '../common/version.ts';
 import {
   type Member,
   MemberListRequest,
   StatusRequest,
   type StatusResponse,
-} from '../common/api/generated/messages.ts';
-import type { ClusterClient } from '../common/client/cluster-client.ts';
-import { outgoingCall } from '../common/client/outgoing-call.ts';
-import type { Logger } from '../common/log.ts';
-import type { Clock } from '../common/runtime/clock.ts';
-import type { Random } from '../common/runtime/random.ts';
-import type { DnsNeighbor } from '../common/runtime/role.ts';
-import type { Routes } from '../common/serve/routes.ts';
-import { productVersion } from '../common/version.ts';
+} from '../common/wire/api/generated/messages.ts';
 import { Dashboard, type PageCaller } from '../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
 import type { CommandAccess } from '../dashboard/messages.ts';

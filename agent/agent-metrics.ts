@@ -1,6 +1,6 @@
 // Prometheus metrics about the agent's own work.
 
-import type { MetricsRegistry } from '../common/operations/metrics.ts';
+import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { checkStatuses } from '../registry/model/instance.ts';
 import type { Registrar } from '../registry/publish/registrar.ts';
 import type { RegistrarCounters } from '../registry/publish/registrar-options.ts';

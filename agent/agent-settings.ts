@@ -2,17 +2,18 @@
 // agent opens its data directory or a port.
 
 import { consulTls } from '../common/consul/consul-options.ts';
+import type { ListenAddress } from '../common/port/serve/client-port.ts';
+import { openTokenSource, type TokenSource } from '../common/port/serve/token-source.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
-import type { ListenAddress } from '../common/serve/client-port.ts';
-import { openTokenSource, type TokenSource } from '../common/serve/token-source.ts';
 import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { foreignLayoutsOf } from '../registry/catalog/foreign-options.ts';
+import type { NodeDetails } from '../registry/model/node.ts';
 import { homeOf } from '../registry/sites/site-options.ts';
 import { dockerSocket } from './docker/docker-options.ts';
 import { ConsulUpstream } from './forward/consul-upstream.ts';
 import { forwardUrl } from './forward/forward-options.ts';
 import { type Identity, resolveIdentity } from './identity.ts';
-import { type NodeDetails, readNodeDetails } from './node-details.ts';
+import { readNodeDetails } from './node-details.ts';
 import type { AgentValues } from './options.ts';
 import { type WebhookSettings, webhookSettings } from './webhooks/webhooks.ts';
 

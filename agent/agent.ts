@@ -1,17 +1,18 @@
 // Connects the table of services (state/) with its sources, its store and its publisher, and shows
 // the result to the HTTP API. It decides nothing itself.
 
-import type { MaybePromise } from '../common/api/call.ts';
-import type { HostAddress } from '../common/host/host-address.ts';
-import type { MetricsRegistry } from '../common/operations/metrics.ts';
-import { MetricsPage } from '../common/operations/metrics-page.ts';
+import type { HostAddress } from '../common/client/host-address.ts';
+import type { MetricsRegistry } from '../common/metrics/metrics.ts';
+import { MetricsPage } from '../common/port/operations/metrics-page.ts';
+import type { MaybePromise } from '../common/wire/api/call.ts';
+import type { NodeDetails } from '../registry/model/node.ts';
 import type { JoinedAccess } from '../registry/start-roles.ts';
 import { registerAgentMetrics } from './agent-metrics.ts';
-import type { AgentControl } from './api/agent-routes.ts';
+import type { AgentControl } from './api/agent-control.ts';
 import type { NodeHealth, SelfDescription } from './api/consul-shapes.ts';
 import { LongPolls } from './api/long-polls.ts';
 import type { ContainerService } from './docker/containers.ts';
-import type { NodeDetails } from './node-details.ts';
+import { Publisher } from './publish/publisher.ts';
 import { ApiSource } from './sources/api-source.ts';
 import { FileSource } from './sources/file-source.ts';
 import { RunSource } from './sources/run-source.ts';
@@ -22,7 +23,6 @@ import { nodeSubject } from './state/maintenance.ts';
 import type { LocalCheck } from './state/running-checks.ts';
 import { ServiceTable, type ServiceTableOptions } from './state/service-table.ts';
 import type { RegistrationStore } from './store/registration-store.ts';
-import { Publisher } from './sync/publisher.ts';
 
 export interface AgentOptions
   extends Omit<ServiceTableOptions, 'onChange' | 'onService' | 'onRemoval' | 'hostAddress'> {

@@ -2,8 +2,8 @@
 // but operators read its times, and certificates seem expired or not valid yet.
 
 import type { ServerFacts } from '../common/client/server-facts.ts';
-import { formatDuration } from '../common/config/units.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
+import { formatDuration } from '../common/runtime/units.ts';
 
 const periodMs = 3_600_000;
 /** Until a core node answers for the first time. */

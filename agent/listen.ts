@@ -2,17 +2,17 @@
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
-import { bind } from '../common/listener/bind.ts';
-import { withinDescriptors } from '../common/listener/descriptor-limit.ts';
-import { farewell } from '../common/listener/farewell.ts';
-import { answerHalfOpen } from '../common/listener/half-open.ts';
-import { limitConnections } from '../common/listener/http-connections.ts';
-import { httpPort } from '../common/listener/http-port.ts';
-import { isKept } from '../common/listener/kept-sockets.ts';
 import type { Logger } from '../common/log.ts';
+import { bind } from '../common/port/listener/bind.ts';
+import { withinDescriptors } from '../common/port/listener/descriptor-limit.ts';
+import { farewell } from '../common/port/listener/farewell.ts';
+import { answerHalfOpen } from '../common/port/listener/half-open.ts';
+import { limitConnections } from '../common/port/listener/http-connections.ts';
+import { httpPort } from '../common/port/listener/http-port.ts';
+import { isKept } from '../common/port/listener/kept-sockets.ts';
+import type { ListenAddress } from '../common/port/serve/client-port.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { StartError } from '../common/runtime/role.ts';
-import type { ListenAddress } from '../common/serve/client-port.ts';
 
 /** Enough for thousands of long polls from one host. */
 const connectionsMax = 10_000;

@@ -5,15 +5,13 @@ import { UsageError } from '../common/runtime/role.ts';
 import { quoted } from '../registry/model/dns-label.ts';
 import { parseAddress } from '../registry/model/instance-value.ts';
 import { locality } from '../registry/model/locality.ts';
-import type { Node } from '../registry/model/node.ts';
+import type { NodeDetails } from '../registry/model/node.ts';
 import { homeOf } from '../registry/sites/site-options.ts';
 import { metaProblem } from './definitions/consul-service.ts';
 import { FieldReader } from './definitions/field-reader.ts';
 import { readMeta } from './definitions/read-service.ts';
 import { forwardUrl } from './forward/forward-options.ts';
 import type { AgentValues } from './options.ts';
-
-export type NodeDetails = Pick<Node, 'consulForward' | 'datacenter' | 'meta' | 'wanAddress' | 'zone'>;
 
 /** Throws a UsageError. */
 export function readNodeDetails(values: AgentValues): NodeDetails {

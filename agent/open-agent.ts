@@ -1,17 +1,17 @@
 // Puts together the part of an agent that registers services: their table, the data directory and
 // the registrar. It opens no port and touches no real resource, so the simulator runs it as it is.
 
-import type { Service } from '../common/api/generated/service.ts';
 import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { agentHolder, type HolderPlace } from '../registry/model/lease-record.ts';
 import { deniedProblems } from '../registry/publish/denied-key.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import { Agent, type AgentOptions } from './agent.ts';
+import type { DataDirectory } from './data-directory.ts';
 import type { FileContent } from './definitions/definition-files.ts';
+import { AgentMemory } from './publish/agent-memory.ts';
 import { recoverRegistrations } from './sources/registry-source.ts';
-import type { DataDirectory } from './store/data-directory.ts';
-import { AgentMemory } from './sync/agent-memory.ts';
 
 /** How long a stopping agent waits for the cluster to remove its registrations. */
 const revokeTimeoutMs = 3000;

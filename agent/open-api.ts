@@ -2,22 +2,22 @@
 // and the dashboard.
 
 import type { ClusterClient } from '../common/client/cluster-client.ts';
-import { BodyReader } from '../common/gateway/request-body.ts';
+import { BodyReader } from '../common/port/gateway/request-body.ts';
+import { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
+import { isOpenToNetwork } from '../common/port/serve/exposure.ts';
+import { inTurns } from '../common/port/serve/pipelined-requests.ts';
 import { atMost } from '../common/runtime/at-most.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
-import { BrowserPolicy } from '../common/serve/browser-policy.ts';
-import { isOpenToNetwork } from '../common/serve/exposure.ts';
-import { inTurns } from '../common/serve/pipelined-requests.ts';
-import type { Declaration } from '../common/serve/routes.ts';
+import type { Declaration } from '../common/runtime/route-declaration.ts';
 import { UnreadSockets } from '../common/wire/unread-output.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { addAclRoutes } from './acl/acl-routes.ts';
 import type { Agent } from './agent.ts';
 import { agentDashboard, commandAccess } from './agent-dashboard.ts';
+import { agentRequestListener } from './agent-routes.ts';
 import type { AgentSettings } from './agent-settings.ts';
-import { agentRequestListener } from './api/agent-routes.ts';
 import { ApiAccess } from './api/api-access.ts';
 import { IgnoredFields } from './api/ignored-fields.ts';
 import { requestBytesMax } from './api/json-body.ts';

@@ -6,9 +6,9 @@ import type { Need } from '../registry/catalog/source.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import { nodeNameOf } from '../registry/model/node.ts';
 import type { ReadHealth } from './checks/alias-probe.ts';
+import type { AliasTarget } from './checks/check-definition.ts';
 import { worstStatus } from './checks/check-status.ts';
 import { type ProbeResult, probeResult } from './checks/probe.ts';
-import type { AliasTarget } from './definitions/service-definition.ts';
 import type { LocalService } from './state/local-service.ts';
 
 /** Consul's words: tests of its client libraries compare them. */

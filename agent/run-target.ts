@@ -1,20 +1,20 @@
 // Opens what `rollcall run` registers with: the cluster, or the agent of its host. Either one also
 // tells the address of the host. exec/choose-way.ts decides which.
 
-import { RangeRequest } from '../common/api/generated/messages.ts';
 import { type EndpointAddress, parseEndpoint } from '../common/client/endpoint-address.ts';
+import { chosenAddress, followHostAddress, type HostAddress } from '../common/client/host-address.ts';
 import { OpenSockets } from '../common/client/open-sockets.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { createRoleClient } from '../common/client/role-client.ts';
 import { isLoopback } from '../common/config/host-port.ts';
 import type { OptionValues } from '../common/config/option.ts';
 import { readSecretLine } from '../common/files/user-file.ts';
-import { chosenAddress, followHostAddress, type HostAddress } from '../common/host/host-address.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { silentLogger } from '../common/log.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
+import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { keeperKey } from '../registry/model/keeper-keys.ts';
 import type { AgentFacts } from './api/run-messages.ts';

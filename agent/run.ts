@@ -4,8 +4,8 @@
 // clients are not sent to a process that is about to stop (gliderlabs/registrator#685). If this
 // process is killed, the registration expires, and the wrapped process continues unregistered.
 
+import { addressDecided } from '../common/client/host-address.ts';
 import type { OptionValues } from '../common/config/option.ts';
-import { addressDecided } from '../common/host/host-address.ts';
 import { type Mark, signalMarked } from '../common/host/marked-processes.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { randomMark } from '../common/runtime/random.ts';

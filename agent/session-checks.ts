@@ -2,13 +2,13 @@
 // itself, because the registry learns of a change a little later.
 
 import type { CheckStatus } from '../registry/model/instance.ts';
-import type { AgentControl } from './api/agent-routes.ts';
+import type { AgentControl } from './api/agent-control.ts';
 import { catalogReads } from './api/catalog-reads.ts';
 import type { RegistrySource } from './api/catalog-routes.ts';
 import type { CatalogCheck } from './api/catalog-shapes.ts';
-import { agentCheckId } from './api/consul-shapes.ts';
 import { readQuery } from './api/read-query.ts';
 import type { SessionChecks } from './api/session-routes.ts';
+import { agentCheckId } from './state/running-checks.ts';
 
 type OwnServices = Pick<AgentControl, 'services' | 'nodeHealth'>;
 

@@ -4,7 +4,6 @@
 import { options as agentOptions } from '../agent/options.ts';
 import { clientOptions } from '../common/config/client-options.ts';
 import { type Environment, environmentName } from '../common/config/environment.ts';
-import { joinOptions } from '../common/config/join-options.ts';
 import {
   defineOptions,
   type Option,
@@ -12,6 +11,7 @@ import {
   type OptionValues,
   propertyName,
 } from '../common/config/option.ts';
+import { joinOptions } from '../common/join/join-options.ts';
 import { options as dnsOptions } from '../dns/options.ts';
 import { options as proxyOptions } from '../proxy/options.ts';
 import { aclOptions } from '../registry/acl/acl-options.ts';

@@ -3,7 +3,7 @@
 
 import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
-import { checkJoinValues } from '../common/config/join-options.ts';
+import { checkJoinValues } from '../common/join/join-options.ts';
 import type { Closers } from '../common/runtime/closers.ts';
 import { type RoleEnvironment, type RunningRole, StartError, UsageError } from '../common/runtime/role.ts';
 import * as dns from '../dns/main.ts';

@@ -29,7 +29,7 @@ async function dispatch(argv: readonly string[]): Promise<number> {
   const role = roleNames.find((name) => name === word);
   if (role !== undefined) return (await import('./run-role.ts')).runRole(role, rest, context);
   if (isConsulMode(argv)) {
-    return (await import('../cli/consul/modes.ts')).runConsulMode(rest.slice(1), verbEnvironment(context, []));
+    return (await import('../cli/consul-modes.ts')).runConsulMode(rest.slice(1), verbEnvironment(context, []));
   }
   if (word === 'sync') return dispatchSync(rest);
   if (word === 'dev') return (await import('./dev.ts')).runDev(rest, context);

@@ -3,7 +3,7 @@
 
 import { uptime } from 'node:os';
 import { onProcessSignals } from '../agent/exec/process-signals.ts';
-import { findMachineSettings } from '../cli/join/own-machine.ts';
+import { findMachineSettings } from '../cli/own-machine.ts';
 import type { SessionEnvironment } from '../cli/session.ts';
 import { lookupSrv } from '../common/client/srv-lookup.ts';
 import { readUserText } from '../common/files/user-file.ts';

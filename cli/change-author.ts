@@ -1,8 +1,8 @@
 // Says in the journal who changed the registry with a client command, and with which one.
 
-import { isApiError } from '../common/api/errors.ts';
-import { type RequestOp, TxnRequest } from '../common/api/generated/messages.ts';
 import { ownUserName } from '../common/host/own-user-name.ts';
+import { isApiError } from '../common/wire/api/errors.ts';
+import { type RequestOp, TxnRequest } from '../common/wire/api/generated/messages.ts';
 import { noteOperation } from '../registry/model/change-note.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { orExit } from './exit-error.ts';

@@ -1,7 +1,7 @@
 // The endpoints that `endpoint …` and `defrag` query one by one: --endpoints or, with --cluster,
 // all client URLs of the member list.
 
-import { MemberListRequest } from '../common/api/generated/messages.ts';
+import { MemberListRequest } from '../common/wire/api/generated/messages.ts';
 import { exitCodes, orExit } from './exit-error.ts';
 import type { Session } from './session.ts';
 import { flag } from './verb.ts';

@@ -1,7 +1,7 @@
 // The command after `watch … --`: runs once for each event, one after the other, with the event in
 // ETCD_WATCH_* variables, whose values are quoted as in Go, like etcdctl's.
 
-import type { WatchResponse } from '../common/api/generated/messages.ts';
+import type { WatchResponse } from '../common/wire/api/generated/messages.ts';
 import { type CommandEnvironment, runCommand } from './child-command.ts';
 import { goQuote } from './format/go-quote.ts';
 import { eventName } from './printers/names.ts';

@@ -13,7 +13,7 @@ import { messageOf } from '../common/runtime/error-text.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { foreignOptions } from '../registry/catalog/foreign-options.ts';
 import { type GlobalValues, globalOptions } from './global-options.ts';
-import type { FoundMachine } from './join/own-machine.ts';
+import type { FoundMachine } from './own-machine.ts';
 
 export const hostSettingsPath = '/etc/rollcall/rollcall.env';
 const prefix = 'ROLLCALL_';

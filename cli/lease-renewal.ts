@@ -6,9 +6,9 @@
 // to count then. So a response that was read late, because this process was stopped or the machine
 // was suspended, proves nothing.
 
-import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../common/api/generated/messages.ts';
 import { createReopeningStream } from '../common/client/reopening-stream.ts';
 import type { Timer } from '../common/runtime/clock.ts';
+import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../common/wire/api/generated/messages.ts';
 import type { Session } from './session.ts';
 
 /**

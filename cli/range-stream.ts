@@ -1,8 +1,8 @@
 // Reads a range with RangeStream (etcd 3.7) and merges its parts as protobuf merges messages: lists
 // are appended; for other fields, the last value that is not zero counts.
 
-import { RangeRequest, RangeResponse, type RangeStreamResponse } from '../common/api/generated/messages.ts';
 import { consumeStream, type StreamHandle } from '../common/client/service-stream.ts';
+import { RangeRequest, RangeResponse, type RangeStreamResponse } from '../common/wire/api/generated/messages.ts';
 import type { Session } from './session.ts';
 
 export function rangeByStream({ client, global }: Session, request: RangeRequest): Promise<RangeResponse> {

@@ -1,10 +1,10 @@
 // The release that each member and each host runs. etcd's API has no place for it: the status of a
 // member names the version of the API, from which clients derive what they may ask.
 
-import type { Member } from '../common/api/generated/messages.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
 import { printableLine } from '../common/printable-text.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
+import type { Member } from '../common/wire/api/generated/messages.ts';
 import type { LeaseRecord } from '../registry/model/lease-record.ts';
 import type { Session } from './session.ts';
 

@@ -2,7 +2,6 @@
 // and calls with the command's deadline. One session serves one command.
 
 import type { Readable } from 'node:stream';
-import type { Call } from '../common/api/call.ts';
 import { type ClusterClient, createClient } from '../common/client/cluster-client.ts';
 import type { EndpointDiscovery } from '../common/client/cluster-tracker.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
@@ -14,6 +13,7 @@ import type { Random } from '../common/runtime/random.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import type { RestoreSnapshot } from '../common/snapshot/restore.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
+import type { Call } from '../common/wire/api/call.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
 import { createDebugLog } from './debug-log.ts';
 import type { GlobalValues } from './global-options.ts';

@@ -1,9 +1,9 @@
 // Adds to an error which setting caused it, if the user has not typed that setting.
 
-import { isApiError } from '../common/api/errors.ts';
 import { noEndpointText } from '../common/client/endpoint-pool.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { StartError } from '../common/runtime/role.ts';
+import { isApiError } from '../common/wire/api/errors.ts';
 import { ExitError, RemoteError } from './exit-error.ts';
 import { type HostSettings, hostSettingsPath } from './host-settings.ts';
 

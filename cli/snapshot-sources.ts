@@ -1,9 +1,9 @@
 // Decides from which members a snapshot is taken. A member that is cut off still gives one, of an
 // old state, so those that have a leader come first, and of them the one with the longest log.
 
-import { StatusRequest } from '../common/api/generated/messages.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import { StatusRequest } from '../common/wire/api/generated/messages.ts';
 import type { Session } from './session.ts';
 
 export interface SnapshotSource {

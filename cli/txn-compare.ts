@@ -5,7 +5,7 @@ import {
   Compare,
   CompareCompareResult as Result,
   CompareCompareTarget as Target,
-} from '../common/api/generated/messages.ts';
+} from '../common/wire/api/generated/messages.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
 import { bytesOf } from './format/byte-text.ts';
 import { parseInt64 } from './format/go-number.ts';

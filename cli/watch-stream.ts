@@ -3,18 +3,18 @@
 // because etcdctl prints their headers, and several watches share it, because an interactive
 // session can have many. Progress requests apply to all of them.
 
-import {
-  WatchCreateRequest,
-  WatchProgressRequest,
-  WatchRequest,
-  WatchResponse,
-} from '../common/api/generated/messages.ts';
-import type { Service } from '../common/api/generated/service.ts';
 import { createReopeningStream, type ReopeningStream } from '../common/client/reopening-stream.ts';
 import { isLasting } from '../common/client/stream-errors.ts';
 import { watchWithIds } from '../common/client/watch-ids.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
+import {
+  WatchCreateRequest,
+  WatchProgressRequest,
+  WatchRequest,
+  WatchResponse,
+} from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 
 /** Limit for the watches of an interactive session; each costs the server a watcher. */
 export const watchesMax = 1_000;

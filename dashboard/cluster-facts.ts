@@ -1,10 +1,10 @@
 // What the page shows about the members of the cluster: who leads, who lags, and whether one more
 // may fail. Pure: the answers of the members in, facts out.
 
-import { isApiError } from '../common/api/errors.ts';
-import type { Member, StatusResponse } from '../common/api/generated/messages.ts';
 import { isDenied } from '../common/client/is-denied.ts';
 import { isTlsProblem } from '../common/tls/tls-problem.ts';
+import { isApiError } from '../common/wire/api/errors.ts';
+import type { Member, StatusResponse } from '../common/wire/api/generated/messages.ts';
 import type { ClusterFacts, MemberFacts } from './messages.ts';
 
 export interface AskedMember {

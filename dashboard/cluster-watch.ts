@@ -1,8 +1,8 @@
 // Asks the members of the cluster for their status while a page is open.
 
-import type { Member, StatusResponse } from '../common/api/generated/messages.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import type { Member, StatusResponse } from '../common/wire/api/generated/messages.ts';
 import { type AskedMember, clusterFacts } from './cluster-facts.ts';
 import type { ClusterFacts } from './messages.ts';
 

@@ -3,12 +3,12 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
-import { ApiError, Status } from '../common/api/status.ts';
-import { errorAnswer, errorJson } from '../common/gateway/error-answer.ts';
 import type { Logger } from '../common/log.ts';
+import { errorAnswer, errorJson } from '../common/port/routes/error-answer.ts';
+import type { Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
-import type { Routes } from '../common/serve/routes.ts';
+import { ApiError, Status } from '../common/wire/api/status.ts';
 import { type Need, toRead, toWrite } from '../registry/acl/rights.ts';
 import { keyLabel, reads, wholeCatalog, writes } from '../registry/acl/route-needs.ts';
 import { defaultPrefix } from '../registry/model/key-layout.ts';

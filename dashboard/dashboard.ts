@@ -2,10 +2,10 @@
 // the streams. It follows both only while a page is open. `dashboard-routes.ts` puts it on a port.
 
 import type { ServerResponse } from 'node:http';
-import type { Service } from '../common/api/generated/service.ts';
 import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';

@@ -2,8 +2,8 @@
 // of its own. A record is removed only if nobody keeps it registered: a running process would
 // write it again.
 
-import type { Call } from '../common/api/call.ts';
-import { isApiError } from '../common/api/errors.ts';
+import type { Call } from '../common/wire/api/call.ts';
+import { isApiError } from '../common/wire/api/errors.ts';
 import {
   Compare,
   CompareCompareResult,
@@ -16,14 +16,14 @@ import {
   RequestOp,
   TxnRequest,
   type TxnResponse,
-} from '../common/api/generated/messages.ts';
-import type { Service } from '../common/api/generated/service.ts';
-import { ApiError, Status } from '../common/api/status.ts';
-import { confirmationSpreadMs, drainProgress } from '../registry/catalog/drain-progress.ts';
+} from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
+import { ApiError, Status } from '../common/wire/api/status.ts';
 import { noteOperation } from '../registry/model/change-note.ts';
 import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../registry/model/drained-instances.ts';
 import { formatInstance } from '../registry/model/instance.ts';
 import { instanceKey, parseInstance } from '../registry/model/key-layout.ts';
+import { confirmationSpreadMs, drainProgress } from '../registry/presence/drain-progress.ts';
 import type { DrainState } from './messages.ts';
 
 export const instanceVerbs = ['remove', 'drain', 'resume'] as const;

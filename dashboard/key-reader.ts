@@ -1,15 +1,15 @@
 // Reads keys for the page: one level of the tree at a time, and single keys with their earlier
 // values and their lease. Every request has a limited number of calls, whatever the store contains.
 
-import type { Call } from '../common/api/call.ts';
+import { prefixRange } from '../common/client/prefix-range.ts';
+import type { Call } from '../common/wire/api/call.ts';
 import {
   type KeyValue,
   LeaseTimeToLiveRequest,
   RangeRequest,
   type RangeResponse,
-} from '../common/api/generated/messages.ts';
-import type { Service } from '../common/api/generated/service.ts';
-import { prefixRange } from '../common/client/prefix-range.ts';
+} from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import type { KeyDetails, KeyEntry, KeyLevel, KeyValueText, LeaseDetails } from './messages.ts';
 
 /** The cluster as one client may use it. */

@@ -1,13 +1,13 @@
 // Everything about one service, for the page that shows it: its instances with the reason why each
 // is answered or not, those that disappeared, and the DNS answer.
 
-import type { Call } from '../common/api/call.ts';
-import { RangeRequest } from '../common/api/generated/messages.ts';
-import type { Service } from '../common/api/generated/service.ts';
 import { prefixRange } from '../common/client/prefix-range.ts';
 import { formatHostPort } from '../common/config/host-port.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { shellWord } from '../common/shell-word.ts';
+import type { Call } from '../common/wire/api/call.ts';
+import { RangeRequest } from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { InstanceEntry } from '../registry/catalog/selection.ts';
 import { type ExplainedInstance, explain } from '../registry/journal/explanation.ts';

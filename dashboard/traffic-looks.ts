@@ -1,9 +1,9 @@
 // The live traffic that pages ask for. A look starts with the first request for a service that some
 // host proxies, and ends when the requests cease. Clients with different rights share no look.
 
-import type { Service } from '../common/api/generated/service.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { lookedAtMax } from '../registry/model/proxy-reports.ts';
 import { TrafficLook } from '../registry/usage/traffic-look.ts';
 import type { TrafficRow } from '../registry/usage/traffic-sum.ts';

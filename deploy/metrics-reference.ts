@@ -9,7 +9,7 @@ import { startOnPorts } from '../bin/dev-ports.ts';
 import { loadRole } from '../bin/roles.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { silentLogger } from '../common/log.ts';
-import { type MetricOptions, MetricsRegistry } from '../common/operations/metrics.ts';
+import { type MetricOptions, MetricsRegistry } from '../common/metrics/metrics.ts';
 import { realClock } from '../common/runtime/real-clock.ts';
 import type { RunningRole } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';

@@ -1,6 +1,6 @@
 // The counters of the responder as metrics.
 
-import type { MetricsRegistry } from '../common/operations/metrics.ts';
+import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import type { DnsStats } from './stats.ts';
 

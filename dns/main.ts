@@ -5,20 +5,20 @@
 
 import { isIPv4 } from 'node:net';
 import { availableParallelism, hostname } from 'node:os';
-import type { Service } from '../common/api/generated/service.ts';
 import { formatHostPort } from '../common/config/host-port.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { lookUpHost } from '../common/host/look-up-host.ts';
-import { hasInherited } from '../common/listener/kept-sockets.ts';
 import type { Logger } from '../common/log.ts';
+import { hasInherited } from '../common/port/listener/kept-sockets.ts';
+import { urlOf } from '../common/port/serve/client-port.ts';
 import { seededRandom } from '../common/runtime/random.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
-import { urlOf } from '../common/serve/client-port.ts';
 import { readServerTls } from '../common/tls/server-tls.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
-import { HostAddresses } from '../registry/catalog/host-addresses.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
+import { HostAddresses } from '../registry/resolve/host-addresses.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { outdatedMsMax } from './answer-cache.ts';
 import { BootstrapNames } from './bootstrap.ts';

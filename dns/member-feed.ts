@@ -1,11 +1,11 @@
 // Keeps the bootstrap names in sync with the cluster's member list.
 
-import type { Service } from '../common/api/generated/service.ts';
 import { MemberFollower } from '../common/client/member-follower.ts';
 import { type MemberNews, memberListText } from '../common/client/member-news.ts';
 import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import type { BootstrapNames } from './bootstrap.ts';
 
 const periodMs = 30_000;

@@ -4,13 +4,13 @@
 import { parseHostPort } from '../common/config/host-port.ts';
 import { parseUnixUrl } from '../common/config/unix-url.ts';
 import type { Logger } from '../common/log.ts';
-import type { MetricsRegistry } from '../common/operations/metrics.ts';
-import { Operations } from '../common/operations/operations-routes.ts';
+import type { MetricsRegistry } from '../common/metrics/metrics.ts';
+import { Operations } from '../common/port/operations/operations-routes.ts';
+import { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
+import type { ListenAddress } from '../common/port/serve/client-port.ts';
+import { openOperationsPort } from '../common/port/serve/operations-port.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
-import { BrowserPolicy } from '../common/serve/browser-policy.ts';
-import type { ListenAddress } from '../common/serve/client-port.ts';
-import { openOperationsPort } from '../common/serve/operations-port.ts';
 import { type ListenerTlsValues, readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { productVersion } from '../common/version.ts';
 import type { Freshness, Source } from '../registry/catalog/source.ts';

@@ -8,7 +8,7 @@ import type { AnswerRecord, ResourceRecord } from './record.ts';
 import type { RegistryLookup } from './registry-lookup.ts';
 import type { Zone } from './zone.ts';
 
-/** The known addresses of host names outside the zone (registry/catalog/host-addresses.ts). */
+/** The known addresses of host names outside the zone (registry/resolve/host-addresses.ts). */
 export interface KnownHosts extends Versioned {
   /**
    * The addresses of a host in lower case, as octets; undefined before the first successful lookup.

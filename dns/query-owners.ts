@@ -3,7 +3,7 @@
 //   geo-db.query         A AAAA SRV; the name may have dots
 //   _geo-db._tcp.query   the same, with any protocol
 
-import { parseDuration } from '../common/config/units.ts';
+import { parseDuration } from '../common/runtime/units.ts';
 import { partOf, type Selection } from '../registry/catalog/selection.ts';
 import { shownNodeOf } from '../registry/model/node.ts';
 import type { Name } from './name.ts';

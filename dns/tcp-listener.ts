@@ -6,7 +6,7 @@
 
 import type { Socket } from 'node:net';
 import { TCPServer } from 'dns2';
-import { bind } from '../common/listener/bind.ts';
+import { bind } from '../common/port/listener/bind.ts';
 import { FrameReader } from './frame-reader.ts';
 import type { Responder } from './responder.ts';
 import type { DnsStats } from './stats.ts';

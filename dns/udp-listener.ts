@@ -3,7 +3,7 @@
 
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
-import { openKept } from '../common/listener/kept-sockets.ts';
+import { openKept } from '../common/port/listener/kept-sockets.ts';
 import type { DatagramBatches } from './datagram-batches.ts';
 import type { Responder } from './responder.ts';
 import type { DnsStats } from './stats.ts';

@@ -2,9 +2,9 @@
 // the metadata that etcd servers read, and its path through proxies. Everything else (user-agent,
 // cookies, headers of HTTP intermediaries) is removed.
 
-import type { Call } from '../common/api/call.ts';
 import { callToken } from '../common/client/call-token.ts';
-import { extendProxyClients, extendProxyPath, proxyClientsName, proxyPathName } from '../common/client/proxy-path.ts';
+import type { Call } from '../common/wire/api/call.ts';
+import { extendProxyClients, extendProxyPath, proxyClientsName, proxyPathName } from '../common/wire/api/proxy-path.ts';
 
 /**
  * Besides the token: etcd's WithRequireLeader and client version, and trace context

@@ -1,8 +1,8 @@
 // Metrics of the proxy. The names are our own, because etcd's grpc-proxy has no comparable ones.
 
-import type { Status } from '../common/api/status.ts';
 import type { EndpointStatus } from '../common/client/cluster-client.ts';
-import { type Counter, type Gauge, MetricsRegistry } from '../common/operations/metrics.ts';
+import { type Counter, type Gauge, MetricsRegistry } from '../common/metrics/metrics.ts';
+import type { Status } from '../common/wire/api/status.ts';
 
 export interface ProxyMetrics {
   readonly registry: MetricsRegistry;

@@ -1,13 +1,13 @@
 // The proxy as a `Service` on top of another `Service`: unary calls and server streams are
 // forwarded; watches, keepalives and serializable reads are shared among clients (front/).
 
-import type { Call, MaybePromise } from '../common/api/call.ts';
-import type { RangeRequest, RangeResponse, TxnRequest, TxnResponse } from '../common/api/generated/messages.ts';
-import { type MethodName, methods, type Service } from '../common/api/generated/service.ts';
-import type { Method } from '../common/api/method.ts';
-import { ApiError, Status } from '../common/api/status.ts';
 import { isRead } from '../common/client/retry-policy.ts';
 import type { OpenStream } from '../common/client/service-stream.ts';
+import type { Call, MaybePromise } from '../common/wire/api/call.ts';
+import type { RangeRequest, RangeResponse, TxnRequest, TxnResponse } from '../common/wire/api/generated/messages.ts';
+import { type MethodName, methods, type Service } from '../common/wire/api/generated/service.ts';
+import type { Method } from '../common/wire/api/method.ts';
+import { ApiError, Status } from '../common/wire/api/status.ts';
 import { forwardCall } from './forwarded-call.ts';
 import { CallerGroups } from './front/caller-groups.ts';
 import { ClientKeepalives } from './front/client-keepalives.ts';

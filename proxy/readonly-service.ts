@@ -2,15 +2,15 @@
 // that changes the cluster is refused before it is sent. Logging in is not a change: without it,
 // nobody could read from a cluster that has users.
 
-import type { Call, MaybePromise } from '../common/api/call.ts';
-import { apiError } from '../common/api/errors.ts';
+import { isRead } from '../common/client/retry-policy.ts';
+import type { OpenStream } from '../common/client/service-stream.ts';
+import type { Call, MaybePromise } from '../common/wire/api/call.ts';
+import { apiError } from '../common/wire/api/errors.ts';
 import {
   DowngradeRequestDowngradeAction as DowngradeAction,
   type DowngradeRequest,
-} from '../common/api/generated/messages.ts';
-import type { MethodName, Service } from '../common/api/generated/service.ts';
-import { isRead } from '../common/client/retry-policy.ts';
-import type { OpenStream } from '../common/client/service-stream.ts';
+} from '../common/wire/api/generated/messages.ts';
+import type { MethodName, Service } from '../common/wire/api/generated/service.ts';
 
 type Rule = 'passes' | 'refused' | ((request: unknown) => boolean);
 

@@ -2,9 +2,9 @@
 // registry, the balancer and the access log. Without such a port, the registry is not read.
 
 import { formatHostPort } from '../common/config/host-port.ts';
-import { listenFailure } from '../common/listener/listen-failure.ts';
+import { listenFailure } from '../common/port/listener/listen-failure.ts';
+import type { ExposedPort } from '../common/port/serve/exposure.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../common/runtime/role.ts';
-import type { ExposedPort } from '../common/serve/exposure.ts';
 import type { SharedParts } from '../registry/start-roles.ts';
 import { AccessLog } from './access-log.ts';
 import { type HttpPort, openHttpPort } from './http/http-port.ts';

@@ -2,14 +2,14 @@
 // client finds a connection. Beside other roles, it asks only for a health check. It makes no
 // decisions.
 
-import type { StatusResponse } from '../common/api/generated/messages.ts';
-import { RangeRequest, StatusRequest } from '../common/api/generated/messages.ts';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { isDenied } from '../common/client/is-denied.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
-import type { HealthChecks, Versions } from '../common/operations/operations-routes.ts';
+import type { HealthChecks, Versions } from '../common/port/operations/operations-routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { apiVersion, productVersion } from '../common/version.ts';
+import type { StatusResponse } from '../common/wire/api/generated/messages.ts';
+import { RangeRequest, StatusRequest } from '../common/wire/api/generated/messages.ts';
 
 const periodMs = 10_000;
 const timeoutDefaultMs = 5_000;

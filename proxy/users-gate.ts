@@ -2,14 +2,14 @@
 // without users, a certificate gives every right, and the proxy shows it for all its clients. So
 // calls pass only while the cluster demands a user of each client.
 
-import { type Call, type Inbound, type MaybePromise, type Outbound, when } from '../common/api/call.ts';
-import { apiError, isApiError } from '../common/api/errors.ts';
-import { RangeRequest } from '../common/api/generated/messages.ts';
-import { methods, type Service } from '../common/api/generated/service.ts';
-import type { Method } from '../common/api/method.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import type { OpenStream } from '../common/client/service-stream.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
+import { type Call, type Inbound, type MaybePromise, type Outbound, when } from '../common/wire/api/call.ts';
+import { apiError, isApiError } from '../common/wire/api/errors.ts';
+import { RangeRequest } from '../common/wire/api/generated/messages.ts';
+import { methods, type Service } from '../common/wire/api/generated/service.ts';
+import type { Method } from '../common/wire/api/method.ts';
 
 /** How long after `auth disable` a call may still pass, and an open stream may go on. */
 const trustedMs = 1_000;

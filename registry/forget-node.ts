@@ -1,10 +1,15 @@
 // Removes the records of a failed host before their time is over, for the command and for Consul's
 // API. They all belong to one lease.
 
-import type { Call } from '../common/api/call.ts';
-import { isApiError } from '../common/api/errors.ts';
-import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest, RangeRequest } from '../common/api/generated/messages.ts';
-import type { Service } from '../common/api/generated/service.ts';
+import type { Call } from '../common/wire/api/call.ts';
+import { isApiError } from '../common/wire/api/errors.ts';
+import {
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  PutRequest,
+  RangeRequest,
+} from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { goneForMs } from './journal/explanation.ts';
 import { failedNodesPrefix, forgottenNodesPrefix } from './model/failed-records.ts';
 

@@ -2,16 +2,9 @@
 // for the keeper, and one record for drains. Agent, DNS responder and proxy get it as an argument,
 // so in one process they share it, and cannot disagree.
 
-import type { Service } from '../common/api/generated/service.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
-import {
-  type DnsLack,
-  type OpenTraffic,
-  openField,
-  ReaderPresence,
-  type ReaderState,
-} from './catalog/reader-presence.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { layoutsOf, type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { createKeeper } from './create-keeper.ts';
 import { Datacenter } from './follow/datacenter.ts';
@@ -28,6 +21,13 @@ import type { Keeper } from './keeper/keeper.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import type { Complaint } from './model/proxy-reports.ts';
 import { reporterNamed } from './model/usage-keys.ts';
+import {
+  type DnsLack,
+  type OpenTraffic,
+  openField,
+  ReaderPresence,
+  type ReaderState,
+} from './presence/reader-presence.ts';
 import { Resolver } from './resolve/resolver.ts';
 import { remoteAccess } from './sites/remote-access.ts';
 import { homeOf } from './sites/site-options.ts';

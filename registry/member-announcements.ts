@@ -2,8 +2,6 @@
 // into a key under its lease, and the others watch that key. Without the key, for example with a
 // keeper before version 0.3, each client reads the list itself (common/client/member-pace.ts).
 
-import * as m from '../common/api/generated/messages.ts';
-import type { Service } from '../common/api/generated/service.ts';
 import { isDenied } from '../common/client/is-denied.ts';
 import { type MemberNews, memberListText } from '../common/client/member-news.ts';
 import { createMirror, type Mirror } from '../common/client/mirror.ts';
@@ -13,6 +11,8 @@ import { type Logger, silentLogger } from '../common/log.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { Random } from '../common/runtime/random.ts';
+import * as m from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { keeperKey, registryPrefix } from './model/keeper-keys.ts';
 
 const periodMs = 1_000;

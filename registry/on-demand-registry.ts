@@ -1,10 +1,10 @@
 // The registry for the dashboard of a process that does not need it otherwise: read while a page is
 // open and for a moment after, so that reloading the page does not read everything again.
 
-import type { Service } from '../common/api/generated/service.ts';
 import type { Logger } from '../common/log.ts';
 import type { Clock, Timer } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Catalog } from './catalog/catalog.ts';
 import type { Freshness } from './catalog/source.ts';
 import { Datacenter } from './follow/datacenter.ts';

@@ -2,15 +2,15 @@
 // registry and one set of metrics. A role alone and `rollcall host` start in the same way. Beside
 // other roles, a proxy forwards calls over connections of its own.
 
-import type { MaybePromise } from '../common/api/call.ts';
 import type { ClientOptions, ClusterClient } from '../common/client/cluster-client.ts';
 import { MemberNews } from '../common/client/member-news.ts';
 import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';
-import { MetricsRegistry } from '../common/operations/metrics.ts';
-import { registerProcessMetrics } from '../common/operations/process-metrics.ts';
+import { MetricsRegistry } from '../common/metrics/metrics.ts';
+import { registerProcessMetrics } from '../common/metrics/process-metrics.ts';
 import { Closers } from '../common/runtime/closers.ts';
 import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
+import type { MaybePromise } from '../common/wire/api/call.ts';
 import type { AclValues } from './acl/acl-options.ts';
 import { HostAcls } from './acl/host-acls.ts';
 import { type RegistryValues, withSlash } from './catalog/registry-options.ts';

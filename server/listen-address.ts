@@ -2,8 +2,8 @@
 // with a certificate and an http URL accepts both, so that clients and members can change over one
 // by one.
 
+import { type ListenAddress, urlOf } from '../common/port/serve/client-port.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
-import { type ListenAddress, urlOf } from '../common/serve/client-port.ts';
 import type { ServerTls } from '../common/tls/server-tls.ts';
 import type { ListenUrl } from './options/server-config.ts';
 

@@ -2,19 +2,19 @@
 // them; open-store.ts opens the node's files, first-start.ts or join/ finds the cluster, and
 // peer-links.ts connects to the other members.
 
-import { apiError } from '../common/api/errors.ts';
-import { keepForNext } from '../common/listener/kept-sockets.ts';
 import type { Logger } from '../common/log.ts';
-import type { HealthChecks } from '../common/operations/operations-routes.ts';
+import { keepForNext } from '../common/port/listener/kept-sockets.ts';
+import type { HealthChecks } from '../common/port/operations/operations-routes.ts';
+import { urlOf } from '../common/port/serve/client-port.ts';
+import { warnOfExposure } from '../common/port/serve/exposure.ts';
+import { type ServedService, serveService } from '../common/port/serve/serve-service.ts';
+import { addV2KeysRoutes } from '../common/port/v2-api/keys/v2-keys-routes.ts';
+import { addV2MembersRoutes } from '../common/port/v2-api/v2-members-routes.ts';
 import { collectGarbage } from '../common/runtime/collect-garbage.ts';
 import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
-import { urlOf } from '../common/serve/client-port.ts';
-import { warnOfExposure } from '../common/serve/exposure.ts';
-import { type ServedService, serveService } from '../common/serve/serve-service.ts';
 import type { ServerTls } from '../common/tls/server-tls.ts';
-import { addV2KeysRoutes } from '../common/v2-api/keys/v2-keys-routes.ts';
-import { addV2MembersRoutes } from '../common/v2-api/v2-members-routes.ts';
 import { apiVersion, productVersion } from '../common/version.ts';
+import { apiError } from '../common/wire/api/errors.ts';
 import { passwordThread } from './auth/password-thread.ts';
 import { bcryptCosts, Passwords } from './auth/passwords.ts';
 import type { SigningKeys } from './auth/signed-tokens.ts';

@@ -1,12 +1,12 @@
 // The cluster for an elected copy. All copies use the same lease, so that alone would let one that
 // was paused and replaced write old states over new ones. Each write therefore compares the election key.
 
-import type { Call } from '../common/api/call.ts';
-import * as m from '../common/api/generated/messages.ts';
-import type { Service } from '../common/api/generated/service.ts';
 import { isRead } from '../common/client/retry-policy.ts';
 import { withCalls } from '../common/client/with-calls.ts';
 import type { Clock } from '../common/runtime/clock.ts';
+import type { Call } from '../common/wire/api/call.ts';
+import * as m from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { callsOf } from '../registry/keeper/term-writes.ts';
 
 export interface Fence {

@@ -1,6 +1,6 @@
 // Reads what the last elected copy has left in the cluster: its lease, and the records under it.
 
-import type { Service } from '../common/api/generated/service.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { copiedQueriesPrefix } from '../registry/model/routing-keys.ts';
 import {
   parseSyncStatus,

@@ -1,9 +1,9 @@
 // The work of the elected copy: it follows the source, and hands the records of each origin that has
 // changed to the registrar. It continues the lease of the last copy, so a takeover writes no instance.
 
-import type { Service } from '../common/api/generated/service.ts';
 import type { Logger } from '../common/log.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { parseKey } from '../registry/model/key-layout.ts';
 import { copiedQueriesPrefix } from '../registry/model/routing-keys.ts';
 import { formatSyncStatus, syncHolder, syncStatusKey } from '../registry/model/sync-records.ts';

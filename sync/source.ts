@@ -1,7 +1,7 @@
 // What a source tells the publisher: which instances should exist, for each origin by itself. An origin
 // is the unit in which the other system changes, such as one Service of Kubernetes.
 
-import type { Service } from '../common/api/generated/service.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Instance } from '../registry/model/instance.ts';
 import type { WriteCounters } from './additions-first.ts';
 

@@ -3,12 +3,12 @@
 // a leader that is cut off. A copy that reads another system than the registered instances came from
 // stays out.
 
-import { DeleteRangeRequest, RequestOp, TxnRequest } from '../common/api/generated/messages.ts';
-import type { Service } from '../common/api/generated/service.ts';
-import { backoffMs } from '../common/client/backoff.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
+import { backoffMs } from '../common/runtime/backoff.ts';
 import type { Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import { DeleteRangeRequest, RequestOp, TxnRequest } from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import { Election, type Term } from '../registry/keeper/election.ts';
 import { syncLeaderKey } from '../registry/model/sync-records.ts';
 import type { WriteCounters } from './additions-first.ts';

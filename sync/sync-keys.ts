@@ -1,11 +1,11 @@
 // A copy's view of the two keys of its sync: who is elected, and what that copy reports.
 
-import { EventEventType, type KeyValue } from '../common/api/generated/messages.ts';
-import type { Service } from '../common/api/generated/service.ts';
 import { createMirror, type Mirror } from '../common/client/mirror.ts';
 import { silentLogger } from '../common/log.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
+import { EventEventType, type KeyValue } from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import {
   parseSyncStatus,
   type SyncStatus,

@@ -1,7 +1,7 @@
 // Prometheus metrics of one copy of a sync. All have the label `sync`, so that alerts can tell
 // several syncs apart, and notice one whose copies are all gone.
 
-import type { MetricsRegistry } from '../common/operations/metrics.ts';
+import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import type { SyncCopy } from './sync-copy.ts';
 
 /** `copy` is undefined until the sync has joined. */

@@ -53,7 +53,7 @@ export const selections = {
     suiteOf(file) === 'main' && textsOf(tests, file, 'harness/tools.js').some((text) => quickSign.test(text)),
   /** The proxy, with the gateway on its etcd port, but without the comparisons with other products. */
   proxy: (_, file) =>
-    /^(proxy|common\/gateway)\/(?!http\/(differential|nginx)|routes\/postgres)/.test(file) && !needsV2(file),
+    /^(proxy|common\/port\/gateway)\/(?!http\/(differential|nginx)|routes\/postgres)/.test(file) && !needsV2(file),
   /** The tests of agent, DNS and proxy that start an etcd. */
   'edge-on-etcd': (tests, file) =>
     edgeFiles.some((pattern) => pattern.test(file)) &&

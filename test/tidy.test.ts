@@ -53,33 +53,75 @@ function source(path: string): Source {
 
 const all = sources();
 
-test('imports go one way: every folder knows only what it may', (t) => {
-  const allowed: [string, RegExp][] = [
-    ['server/raft/', /^(server\/raft\/|common\/runtime\/(random|assert)\.ts$)/],
-    ['common/', /^common\//],
-    ['registry/model/', /^(registry\/model|common)\//],
-    ['registry/keeper/', /^(registry\/(model|keeper)|common)\//],
-    ['registry/journal/', /^(registry\/(model|keeper|journal)|common)\//],
-    ['registry/catalog/', /^(registry\/(model|catalog)|registry\/sites\/site-options|common)[/.]/],
-    ['registry/resolve/', /^(registry\/(model|catalog|resolve)|common)\//],
-    ['registry/publish/', /^(registry\/(model|publish)|registry\/catalog\/reader-presence|common)[/.]/],
-    ['registry/follow/', /^(registry\/(model|catalog|follow|sites)|common)\//],
-    ['registry/', /^(registry|common)\//],
-    ['dashboard/', /^(dashboard|registry|common)\//],
-    ...['server', 'agent', 'proxy', 'dns', 'sync', 'cli', 'ui'].map((role): [string, RegExp] => [
-      `${role}/`,
-      new RegExp(`^(${role}|dashboard|registry|common)/`),
-    ]),
-  ];
-  const wrong: string[] = [];
-  for (const { path, imports } of all) {
-    const rule = allowed.find(([folder]) => path.startsWith(folder));
-    if (rule === undefined) continue;
-    for (const name of imports) {
-      const external = !folders.some((folder) => name.startsWith(`${folder}/`));
-      if (external ? rule[0] === 'server/raft/' : !rule[1].test(name)) wrong.push(`${path} imports ${name}`);
+/**
+ * The directories within each directory. Each may import only those before it, also by way of a file
+ * that lies beside them. Directories that are joined by `|` do not know each other.
+ */
+const order: Readonly<Record<string, string>> = {
+  '.': 'common registry dashboard server|agent|dns|proxy|sync|cli|ui bin deploy',
+  common: 'runtime host files config x509 tls metrics http wire snapshot client port join|consul|kubernetes',
+  'common/wire': 'protobuf api http2 grpc',
+  'common/port': 'listener routes operations gateway v2-api serve',
+  registry: 'model sites kv presence keeper journal catalog publish|resolve|follow usage acl queries etcd-roles join',
+  agent: 'checks definitions store docker state publish kv api webhooks|queries|forward|acl|external sources exec',
+  dns: 'recursion threads',
+  proxy: 'routes http|front',
+  sync: 'consul|kubernetes',
+  cli: 'format printers reads sites restore coredns concurrency completion check join service consul acl doctor certificates verbs',
+  ui: 'model browser views',
+  server:
+    'storage raft commands peer mvcc lease watch cluster bootstrap snapshot-file auth apply replica concurrency service audit node options dashboard proxy-mode metrics join',
+};
+
+const product = all.filter(({ path }) => !path.startsWith('test/'));
+const importsOf = new Map(product.map(({ path, imports }) => [path, imports]));
+
+/** The directory within `parent` that contains the file; empty for a file of `parent` itself. */
+function directoryIn(parent: string, path: string): string | undefined {
+  const [first, ...rest] = relative(parent, path).split('/');
+  if (first === '..' || !importsOf.has(path)) return undefined;
+  return rest.length === 0 ? '' : first;
+}
+
+function wrongImports(parent: string): string[] {
+  const ranks = (order[parent] ?? '').split(' ').map((names) => names.split('|'));
+  const rankOf = (directory: string): number => ranks.findIndex((names) => names.includes(directory));
+  const directories = new Set(product.flatMap(({ path }) => directoryIn(parent, path) || []));
+  const unlisted = directories.size > 1 ? [...directories].filter((name) => rankOf(name) === -1) : [];
+  const wrong = unlisted.map((name) => `${parent}/${name} has no place in the order`);
+  for (const { path, imports } of product) {
+    const own = directoryIn(parent, path);
+    if (!own) continue;
+    const reached = new Map(imports.map((name) => [name, '']));
+    for (const [name, via] of reached) {
+      const other = directoryIn(parent, name);
+      if (other === '') {
+        for (const next of importsOf.get(name)!) if (!reached.has(next)) reached.set(next, ` by way of ${name}`);
+      } else if (other !== undefined && (other !== own || via !== '') && rankOf(other) >= rankOf(own)) {
+        wrong.push(`${path} imports ${name}${via}`);
+      }
     }
   }
+  return wrong;
+}
+
+test('directories import one way, at every level', (t) => {
+  const parents = new Set(['.', ...product.map(({ path }) => dirname(path))]);
+  for (const parent of Object.keys(order)) parents.add(parent);
+  t.deepEqual([...parents].flatMap(wrongImports), []);
+});
+
+test('Raft and the catalog import nothing that does I/O', (t) => {
+  const allowed = {
+    'server/raft/': /^(server\/raft\/|common\/runtime\/(random|assert)\.ts$)/,
+    'registry/catalog/':
+      /^(?!common\/(port|http)\/|common\/client\/(?!prefix-range)|.*\/(clock|disk|user-file|generated\/service)\.ts$)/,
+  };
+  const wrong = Object.entries(allowed).flatMap(([folder, pattern]) =>
+    product
+      .filter(({ path }) => path.startsWith(folder))
+      .flatMap(({ path, imports }) => imports.filter((name) => !pattern.test(name)).map((name) => `${path}: ${name}`)),
+  );
   t.deepEqual(wrong, []);
 });
 
@@ -126,31 +168,31 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/runtime/notify.ts', 'systemd'],
   ['common/runtime/c-library.ts', 'the C library'],
   ['common/winston-log.ts', 'log files'],
-  ['common/operations/process-metrics.ts', 'what the operating system knows of the process'],
+  ['common/metrics/process-metrics.ts', 'what the operating system knows of the process'],
   ['common/wire/protobuf/generate.ts', 'source files: a build tool'],
-  ['common/bbolt/file-access.ts', 'bbolt files'],
+  ['common/snapshot/bbolt/file-access.ts', 'bbolt files'],
   ['common/client/dial.ts', 'connections to endpoints'],
   ['common/client/server-facts.ts', 'connections to endpoints'],
   ['registry/keeper/tcp-reach.ts', 'connections to instances'],
   ['registry/keeper/repeat-check.ts', 'connections to instances'],
   ['registry/follow/registry-copy.ts', 'a file'],
   ['common/client/srv-lookup.ts', 'name lookups'],
-  ['common/serve/client-port.ts', 'a listening socket'],
+  ['common/port/serve/client-port.ts', 'a listening socket'],
   ['common/host/marked-processes.ts', 'the process table'],
   ['common/host/host-network.ts', 'addresses, routes and name lookups of this machine'],
   ['common/host/look-up-host.ts', 'name lookups'],
   ['common/host/system-lookup.ts', 'name lookups'],
-  ['common/listener/http-port.ts', 'a listening socket'],
-  ['common/listener/bind.ts', 'listening sockets and their files'],
-  ['common/listener/kept-sockets.ts', 'listening sockets that systemd keeps'],
-  ['common/listener/socket-store.ts', 'systemd'],
+  ['common/port/listener/http-port.ts', 'a listening socket'],
+  ['common/port/listener/bind.ts', 'listening sockets and their files'],
+  ['common/port/listener/kept-sockets.ts', 'listening sockets that systemd keeps'],
+  ['common/port/listener/socket-store.ts', 'systemd'],
   ['common/tls/client-tls.ts', 'TLS connections to endpoints'],
   ['common/files/user-file.ts', 'files that people write'],
-  ['common/listener/port-marks.ts', 'listening sockets'],
+  ['common/port/listener/port-marks.ts', 'listening sockets'],
   ['common/tls/credentials.ts', 'the TLS library'],
   ['common/tls/tls-acceptor.ts', 'TLS on accepted connections'],
-  ['common/gateway/gateway.ts', 'WebSocket upgrades'],
-  ['common/serve/http-side.ts', 'HTTP/1.1'],
+  ['common/port/gateway/gateway.ts', 'WebSocket upgrades'],
+  ['common/port/serve/http-side.ts', 'HTTP/1.1'],
   ['common/consul/consul-client.ts', 'requests to Consul'],
   ['common/kubernetes/api-client.ts', 'requests to the API server'],
   ['common/kubernetes/exec-plugin.ts', 'a child process'],
@@ -161,7 +203,7 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['server/join/waiting-port.ts', 'listening sockets'],
   ['server/join/keeper-thread.ts', 'the thread of the keeper'],
   ['server/join/keeper-worker.ts', 'the thread of the keeper'],
-  ['cli/join/own-machine.ts', 'the process table, and the files of a joined machine'],
+  ['cli/own-machine.ts', 'the process table, and the files of a joined machine'],
   ['dashboard/page-files.ts', 'the files of the dashboard'],
   ['server/node-tls.ts', 'certificates that the node makes'],
   ['server/bootstrap/node-http.ts', 'HTTP requests'],
@@ -191,14 +233,14 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['agent/definitions/definition-directory.ts', 'definition files'],
   ['agent/docker/engine-socket.ts', 'the socket of a container engine, and the process table'],
   ['agent/exec/child.ts', 'a child process'],
-  ['agent/exec/end-orphans.ts', 'the process table'],
+  ['agent/checks/end-orphans.ts', 'the process table'],
   ['agent/exec/listening-sockets.ts', 'the process table'],
   ['agent/exec/local-agent.ts', 'requests to the agent'],
-  ['agent/sync/udp-ports.ts', 'the table of sockets'],
-  ['agent/exec/run-program.ts', 'a child process'],
+  ['agent/publish/udp-ports.ts', 'the table of sockets'],
+  ['agent/checks/run-program.ts', 'a child process'],
   ['agent/exec/service-name.ts', 'package.json'],
   ['agent/listen.ts', 'a listening socket'],
-  ['agent/store/data-directory.ts', 'the files of --data-dir'],
+  ['agent/data-directory.ts', 'the files of --data-dir'],
   ['agent/webhooks/webhooks.ts', 'the file with the secret'],
   ['cli/certificates/certificate-directory.ts', 'certificates and keys'],
   ['cli/backup-directory.ts', 'snapshot files'],
@@ -270,7 +312,6 @@ const exportsForTests: ReadonlyMap<string, string> = new Map([
 ]);
 
 test('no export is unused: its name occurs somewhere else in the product', (t) => {
-  const product = all.filter(({ path }) => !path.startsWith('test/'));
   const occurrences = new Map<string, number>();
   for (const { code } of product)
     for (const [word] of code.matchAll(/\w+/g)) occurrences.set(word, (occurrences.get(word) ?? 0) + 1);

@@ -4,9 +4,9 @@ import { render } from 'preact';
 import { follow } from './browser/follow.ts';
 import { listenToKeys } from './browser/keyboard.ts';
 import { land, listenToLinks } from './browser/landing.ts';
+import { place } from './browser/state.ts';
 import { keepTitle } from './browser/title.ts';
 import { placeOf } from './model/place.ts';
-import { place } from './state.ts';
 import { Page } from './views/page.tsx';
 
 const look = (): void => {

@@ -1,10 +1,10 @@
 // Turns the body of a request into the policy, role or token to store. Pure.
 // All functions throw a FieldProblem.
 
-import { parseDuration } from '../../common/config/units.ts';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import { FileProblem } from '../../common/files/file-problem.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import {
   digestOf,

@@ -14,7 +14,7 @@ import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
 import type { AclChange } from '../../registry/acl/acl-writes.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import type { Caller } from '../api/caller.ts';
-import { Refusal } from '../api/refusal.ts';
+import { Refusal } from '../refusal.ts';
 import { type Draft, policyIn, roleIn, singular, tokenIn } from './acl-bodies.ts';
 import { policyShape, roleShape, type Shape, tokenShape } from './acl-shapes.ts';
 import type { AclStore } from './acl-store.ts';

@@ -1,11 +1,11 @@
 // Consul's /v1/acl/…, and the tokens of the agent. While ACLs are off, all of them answer as a Consul without ACLs.
 
 import type { RouterContext } from '@koa/router';
-import type { Service } from '../../common/api/generated/service.ts';
 import { JsonFields } from '../../common/consul/json-fields.ts';
-import type { BodyReader } from '../../common/gateway/request-body.ts';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
+import type { Handler, Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { Handler, Routes } from '../../common/serve/routes.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readLastUses } from '../../registry/acl/acl-reads.ts';
 import { type AclList, aclLists, anonymousToken } from '../../registry/acl/acl-records.ts';
 import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
@@ -20,8 +20,8 @@ import { readJsonBody } from '../api/json-body.ts';
 import { asked, clientSignal, setIndex } from '../api/kv-answers.ts';
 import { noAcls } from '../api/not-offered.ts';
 import { first, readQuery } from '../api/read-query.ts';
-import { Refusal } from '../api/refusal.ts';
 import { answerDone } from '../api/text-answers.ts';
+import { Refusal } from '../refusal.ts';
 import { named, singular } from './acl-bodies.ts';
 import { AclChanges, type AclRequest, absent } from './acl-changes.ts';
 import { expansionOf, policyShape, roleShape, type Shape, tokenShape } from './acl-shapes.ts';

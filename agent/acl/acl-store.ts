@@ -1,10 +1,10 @@
 // The ACLs for those who manage them through this host. It reads the host's own table, once that has
 // caught up with the cluster, so a change is in force here when its client gets the answer.
 
-import { isApiError } from '../../common/api/errors.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { aclModeKey, aclVersionKey } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
@@ -12,7 +12,7 @@ import type { FollowedAcls } from '../../registry/acl/followed-acls.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
 import { ChangeQueue } from '../api/change-queue.ts';
 import { asked } from '../api/kv-answers.ts';
-import { Refusal } from '../api/refusal.ts';
+import { Refusal } from '../refusal.ts';
 
 const catchUpMs = 5000;
 /** Each attempt that fails means that another host's change has succeeded. */

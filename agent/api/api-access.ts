@@ -5,8 +5,8 @@
 
 import type { IncomingMessage } from 'node:http';
 import { isLoopback } from '../../common/config/host-port.ts';
-import type { AccessScope } from '../../common/serve/access-tokens.ts';
-import type { TokenSource } from '../../common/serve/token-source.ts';
+import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
+import type { TokenSource } from '../../common/port/serve/token-source.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { labelledKinds, Rights } from '../../registry/acl/rights.ts';
 import { Caller, unknownToken } from './caller.ts';

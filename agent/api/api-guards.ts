@@ -4,16 +4,16 @@
 
 import type { RouterContext } from '@koa/router';
 import type { Context } from 'koa';
+import type { Guard } from '../../common/port/routes/routes.ts';
+import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import { assert } from '../../common/runtime/assert.ts';
-import type { AccessScope } from '../../common/serve/access-tokens.ts';
-import type { Guard } from '../../common/serve/routes.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import type { RouteNeeds } from '../../registry/acl/route-needs.ts';
+import { Refusal } from '../refusal.ts';
 import type { ApiAccess } from './api-access.ts';
 import { callerOf } from './caller.ts';
 import { datacenterIn, type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
 import { refuseNamespaces } from './read-query.ts';
-import { Refusal } from './refusal.ts';
 
 const management: RouteNeeds = () => [toWrite('acl')];
 

@@ -7,7 +7,7 @@ import { anonymousToken } from '../../registry/acl/acl-records.ts';
 import type { Holder, HostAcls } from '../../registry/acl/host-acls.ts';
 import { type Need, needText, type Rights, toRead } from '../../registry/acl/rights.ts';
 import { idOf, seesEverything } from '../../registry/acl/sight.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../refusal.ts';
 
 /** Clients look for this text. */
 export const unknownToken = 'ACL not found';

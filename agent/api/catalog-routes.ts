@@ -2,12 +2,13 @@
 // endpoints, with blocking queries.
 
 import type { Context } from 'koa';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
-import type { Routes } from '../../common/serve/routes.ts';
 import { toRead } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
+import { Refusal } from '../refusal.ts';
 import { AnswerCache, type CachedAnswer, compressedOctetsMin } from './answer-cache.ts';
 import { callerOf } from './caller.ts';
 import { answerTo, catalogReads, serviceNamesIn, unchangedTest } from './catalog-reads.ts';
@@ -18,7 +19,6 @@ import { datacenterIn, otherDatacenter } from './other-datacenters.ts';
 import { type ReadQuery, readOption, readQuery } from './read-query.ts';
 import { type Asked, type ReadSource, type ReadState, type RegistrySource, sourceOf } from './read-sources.ts';
 import type { ReadUse, ReadUses } from './read-uses.ts';
-import { Refusal } from './refusal.ts';
 import { checkFilter } from './sample-rows.ts';
 
 export type { RegistrySource };

@@ -6,8 +6,7 @@ import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
 import type { CheckStatus, Instance, InstanceCheck } from '../../registry/model/instance.ts';
 import { type Node, shownNodeOf } from '../../registry/model/node.ts';
-import { worstStatus } from '../checks/check-status.ts';
-import { maintenanceType } from '../state/maintenance.ts';
+import { maintenanceType, worstStatus } from '../checks/check-status.ts';
 import { consulLocality, consulPorts, taggedAddresses } from './consul-shapes.ts';
 import { nodeId } from './node-id.ts';
 

@@ -1,8 +1,8 @@
 // Runs this host's changes of one table in turn. Each compares the whole table, so of several at once, all but
 // one would have to be repeated.
 
+import { Refusal } from '../refusal.ts';
 import { asked } from './kv-answers.ts';
-import { Refusal } from './refusal.ts';
 
 const waitingMax = 1000;
 

@@ -1,25 +1,25 @@
 // Consul's endpoints for the checks of this agent: registration, and reports for TTL checks.
 
 import type { Context } from 'koa';
-import type { Routes } from '../../common/serve/routes.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { toRead } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { type CheckStatus, checkStatuses } from '../../registry/model/instance.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
 import { FieldReader, formatProblem, shown } from '../definitions/field-reader.ts';
-import type { AgentRoutesOptions } from './agent-routes.ts';
+import { Refusal } from '../refusal.ts';
+import type { ControlOptions } from './agent-control.ts';
 import { callerOf } from './caller.ts';
 import { requestSource } from './consul-registration.ts';
 import { agentChecks } from './consul-shapes.ts';
 import { readJsonBody } from './json-body.ts';
 import { checkNeeds, localState } from './local-needs.ts';
 import { chosen, first } from './read-query.ts';
-import { Refusal } from './refusal.ts';
 import { answerDone } from './text-answers.ts';
 
 const reportedStatuses: Readonly<Record<string, CheckStatus>> = { pass: 'passing', warn: 'warning', fail: 'critical' };
 
-export function addCheckRoutes(router: Routes, { control, bodies }: AgentRoutesOptions): void {
+export function addCheckRoutes(router: Routes, { control, bodies }: ControlOptions): void {
   const { registrations } = control;
   const needs = (context: Context) => checkNeeds(localState(control), idIn(context));
   router.get('/v1/agent/checks', reads('per row'), (context) => {

@@ -3,7 +3,7 @@
 
 import { posix } from 'node:path';
 import type { Context } from 'koa';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../refusal.ts';
 
 const kvRoot = '/v1/kv/';
 

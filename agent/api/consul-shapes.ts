@@ -11,6 +11,7 @@ import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { type Maintenance, maintenanceReport, nodeSubject } from '../state/maintenance.ts';
+import { agentCheckId } from '../state/running-checks.ts';
 import { nodeId } from './node-id.ts';
 
 /**
@@ -76,15 +77,6 @@ export function contentHash(service: LocalService): string {
     .update(JSON.stringify(agentService(service, '')))
     .digest('hex')
     .slice(0, 16);
-}
-
-/**
- * The id of a check, unique in the agent. In Consul's formats, clients choose it; in our own, the
- * id is unique only in its service.
- */
-export function agentCheckId(service: LocalService, check: RunningCheck): string {
-  const { id } = check.definition;
-  return service.definition.hasAgentWideCheckIds ? id : `service:${service.definition.id}:${id}`;
 }
 
 /** `service` is undefined for a check of the node. */

@@ -2,7 +2,7 @@
 // what belongs to Consul's service mesh. Many clients ask for them without needing them, and would
 // take status 404 for a fault of the agent. Those of the catalog are in catalog-reads.ts.
 
-import type { Routes } from '../../common/serve/routes.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { answerJson, setIndex } from './kv-answers.ts';

@@ -2,18 +2,18 @@
 // /v1/catalog/deregister, and /v1/agent/force-leave for a node whose agent has failed.
 
 import type { Context } from 'koa';
-import type { BodyReader } from '../../common/gateway/request-body.ts';
-import type { Routes } from '../../common/serve/routes.ts';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import { writes } from '../../registry/acl/route-needs.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
+import { Refusal } from '../refusal.ts';
 import { callerOf, type Permit } from './caller.ts';
 import { clientText } from './client-text.ts';
 import { readJsonBody } from './json-body.ts';
 import { type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
 import { readQuery } from './read-query.ts';
-import { Refusal } from './refusal.ts';
 
 export interface ExternalRoutesOptions extends KnownDatacenters {
   readonly bodies: BodyReader;

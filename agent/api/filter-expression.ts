@@ -1,8 +1,8 @@
 // Consul's filter expressions: `Service.Port == 80 and "v1" in Service.Tags`. They are evaluated on
 // the rows of an answer, so every field that clients see can be used.
 
+import { Refusal } from '../refusal.ts';
 import { LinearPatterns } from './linear-pattern.ts';
-import { Refusal } from './refusal.ts';
 import { parseSwitch } from './switch-text.ts';
 
 export type Filter = (row: unknown) => boolean;

@@ -2,9 +2,9 @@
 // where.
 
 import type { IncomingMessage } from 'node:http';
-import type { BodyReader } from '../../common/gateway/request-body.ts';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../refusal.ts';
 
 /** In bytes. The largest registration that definition-limits allows fits. */
 export const requestBytesMax = 512 * 1024;

@@ -2,20 +2,20 @@
 // and what clients get when the cluster refuses something or does not answer.
 
 import type { Context } from 'koa';
-import { isApiError } from '../../common/api/errors.ts';
-import { parseDuration } from '../../common/config/units.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import { type Reading, TreeTooLargeError } from '../../registry/kv/kv-reads.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvChanges, Topic } from '../kv/kv-changes.ts';
 import { KvLimitError } from '../kv/kv-store.ts';
 import { TooManySessionsError } from '../kv/session-store.ts';
 import type { AcceptedAge, Aged, StaleReads } from '../kv/stale-reads.ts';
+import { asRefusal, Refusal } from '../refusal.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { formatExactJson } from './kv-shapes.ts';
 import { unsureWaitMs } from './long-polls.ts';
 import { first, readQuery } from './read-query.ts';
-import { asRefusal, Refusal } from './refusal.ts';
 
 export interface Indexed<T> extends Aged<T> {
   readonly index: number;

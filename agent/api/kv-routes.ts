@@ -1,8 +1,8 @@
 // Consul's key-value store: /v1/kv/KEY.
 
 import type { Context } from 'koa';
-import type { BodyReader } from '../../common/gateway/request-body.ts';
-import type { Routes } from '../../common/serve/routes.ts';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { type Need, toRead, toWrite } from '../../registry/acl/rights.ts';
 import { keyLabel, reads, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
@@ -11,6 +11,7 @@ import { dataKey } from '../../registry/model/kv-layout.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { KvEntries } from '../kv/kv-store.ts';
 import type { KvOperation, KvVerb } from '../kv/run-operations.ts';
+import { Refusal } from '../refusal.ts';
 import { callerOf } from './caller.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { cleanPathOrRedirect } from './clean-path.ts';
@@ -18,7 +19,6 @@ import { readBody } from './json-body.ts';
 import { answerJson, askedKv, clientSignal, KvWaits, setIndex } from './kv-answers.ts';
 import { consulEntry, formatExactJson, keyText } from './kv-shapes.ts';
 import { readQuery } from './read-query.ts';
-import { Refusal } from './refusal.ts';
 
 export interface KvRoutesOptions {
   readonly kv: ConsulKv;

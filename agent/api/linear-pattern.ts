@@ -3,7 +3,7 @@
 // each character and instruction; this file limits the steps of one filter.
 
 import { RE2JS, RE2JSException } from 're2js';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../refusal.ts';
 
 /** For all patterns of a filter together. `a{1000}` has a thousand instructions. */
 const charsMax = 1_024;

@@ -6,7 +6,7 @@ import type { LocalService } from '../state/local-service.ts';
 import { maintenanceSubject, nodeSubject } from '../state/maintenance.ts';
 import type { LocalCheck } from '../state/running-checks.ts';
 import type { ServiceTable } from '../state/service-table.ts';
-import type { AgentControl } from './agent-routes.ts';
+import type { AgentControl } from './agent-control.ts';
 
 export interface LocalState {
   readonly node: string;

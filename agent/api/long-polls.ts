@@ -4,7 +4,7 @@
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../refusal.ts';
 
 /** Half of the connections of the API; the rest is for other requests. */
 const pollsMax = 5000;

@@ -5,8 +5,8 @@ import type { Obstacle } from '../../registry/catalog/source.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';
+import { Refusal } from '../refusal.ts';
 import { first, type QueryFields } from './read-query.ts';
-import { Refusal } from './refusal.ts';
 
 /**
  * The agent answers the first three for itself, whatever the datacenter: clients that have one in

@@ -1,12 +1,13 @@
 // Reads the body of PUT /v1/agent/check/register: one check, for the node or for a service.
 
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import { translateCheck } from '../definitions/consul-check.ts';
 import { FieldReader, type Problem } from '../definitions/field-reader.ts';
 import { warnOfSeparateCheck } from '../definitions/idle-fields.ts';
 import { separateField } from '../definitions/read-check.ts';
 import { readNodeCheck } from '../definitions/read-node-check.ts';
 import { readService } from '../definitions/read-service.ts';
-import type { CheckDefinition, DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
+import type { DefinitionDefaults, DefinitionFields } from '../definitions/service-definition.ts';
 import { type ConsulRegistration, requestSource } from './consul-registration.ts';
 
 export interface RegisteredCheck {

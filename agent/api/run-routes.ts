@@ -1,15 +1,15 @@
 // The routes through which `rollcall run` registers a process with the rights of this agent.
 // sources/run-source.ts decides what a report does.
 
-import type { Routes } from '../../common/serve/routes.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
-import type { AgentRoutesOptions } from './agent-routes.ts';
+import type { ControlOptions } from './agent-control.ts';
 import { callerOf } from './caller.ts';
 import { readJsonBody } from './json-body.ts';
 import { type AgentFacts, type RunAnswer, runPath } from './run-messages.ts';
 import { answerDone } from './text-answers.ts';
 
-export function addRunRoutes(router: Routes, { bodies, control }: AgentRoutesOptions): void {
+export function addRunRoutes(router: Routes, { bodies, control }: ControlOptions): void {
   const facts = (): AgentFacts => {
     const { node, address, usesCredentials = false } = control.self();
     return { node, address, usesCredentials };

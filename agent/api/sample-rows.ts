@@ -1,7 +1,7 @@
 // A catalog with one of everything. A filter that names a field which does not exist is refused
 // with its help, because an empty answer would hide the mistake until there is something to find.
 
-import { KeyValue } from '../../common/api/generated/messages.ts';
+import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { instanceKey, nodeKey, rollcallLayout } from '../../registry/model/key-layout.ts';
 import { answerTo, type CatalogRead } from './catalog-reads.ts';

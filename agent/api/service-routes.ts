@@ -1,13 +1,14 @@
 // Consul's endpoints for the services of this agent: registration, maintenance, and their health.
 
 import type { Context } from 'koa';
-import type { Routes } from '../../common/serve/routes.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { type Need, toRead } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { worstStatus } from '../checks/check-status.ts';
+import { Refusal, unknownService } from '../refusal.ts';
 import type { LocalService } from '../state/local-service.ts';
 import { nodeSubject } from '../state/maintenance.ts';
-import type { AgentControl, AgentRoutesOptions } from './agent-routes.ts';
+import type { AgentControl, ControlOptions } from './agent-control.ts';
 import { callerOf } from './caller.ts';
 import { clientText } from './client-text.ts';
 import {
@@ -22,10 +23,9 @@ import { readJsonBody } from './json-body.ts';
 import { localState, subjectNeeds } from './local-needs.ts';
 import type { LongPoll } from './long-polls.ts';
 import { chosen, first, readQuery, readSwitch } from './read-query.ts';
-import { Refusal, unknownService } from './refusal.ts';
 import { answerDone } from './text-answers.ts';
 
-export function addServiceRoutes(router: Routes, { control, bodies }: AgentRoutesOptions): void {
+export function addServiceRoutes(router: Routes, { control, bodies }: ControlOptions): void {
   const { registrations } = control;
   const changes = writes((context) => subjectNeeds(localState(control), idIn(context)));
   const shows = reads(({ params }) => [control.service(params.id ?? '') ?? []].flat().map(toSee));

@@ -1,8 +1,8 @@
 // Consul's sessions: /v1/session/….
 
 import type { Context } from 'koa';
-import type { BodyReader } from '../../common/gateway/request-body.ts';
-import type { Routes } from '../../common/serve/routes.ts';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
@@ -19,12 +19,12 @@ import {
   type SessionSettings,
 } from '../kv/session.ts';
 import type { Sessions } from '../kv/session-store.ts';
+import { Refusal } from '../refusal.ts';
 import { callerOf } from './caller.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { readJsonBody } from './json-body.ts';
 import { answerJson, askedKv, KvWaits, setIndex } from './kv-answers.ts';
 import { readQuery } from './read-query.ts';
-import { Refusal } from './refusal.ts';
 
 /** The checks to which sessions can be bound. */
 export interface SessionChecks {

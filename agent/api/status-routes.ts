@@ -1,16 +1,16 @@
 // Consul's endpoints about its servers, for clients that use them as a health check. Ours are the
 // members of the cluster.
 
-import { MemberListRequest, StatusRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { rollcallHeader } from '../../common/consul/consul-api.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { Routes } from '../../common/serve/routes.ts';
 import { productVersion } from '../../common/version.ts';
+import { MemberListRequest, StatusRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
-import { Refusal } from './refusal.ts';
+import { Refusal } from '../refusal.ts';
 
 const timeoutMs = 5000;
 

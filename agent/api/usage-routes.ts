@@ -1,15 +1,15 @@
 // The callers of a service, for clients that have a token instead of a user of the cluster.
 
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { Routes } from '../../common/serve/routes.ts';
 import { toRead } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
 import { UsageIndex } from '../../registry/usage/callers.ts';
 import type { ClusterUsage } from '../../registry/usage/cluster-usage.ts';
 import type { UsageCache } from '../../registry/usage/usage-cache.ts';
+import { Refusal } from '../refusal.ts';
 import { callerOf } from './caller.ts';
 import type { RegistrySource } from './read-sources.ts';
-import { Refusal } from './refusal.ts';
 
 export interface UsageRoutesOptions {
   readonly registry: RegistrySource;

@@ -1,7 +1,7 @@
 // An alias check takes over the status of something else that is registered: another service, or a
 // node. It only reads memory, so it runs often.
 
-import type { AliasTarget } from '../definitions/service-definition.ts';
+import type { AliasTarget } from './check-definition.ts';
 import { type Probe, type ProbeResult, probeResult } from './probe.ts';
 
 /** Returns the present health of a service or node. */

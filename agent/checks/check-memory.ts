@@ -1,7 +1,7 @@
 // The state that a check keeps when its definition is edited or the agent restarts. Pure;
 // store/check-states.ts stores it. `afterAbsence` decides what remains valid after a restart.
 
-import { formatDuration } from '../../common/config/units.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { type ProbeResult, probeResult } from './probe.ts';
 

@@ -9,3 +9,5 @@ export function worstStatus(statuses: Iterable<CheckStatus>): CheckStatus {
   for (const status of statuses) worst = Math.max(worst, checkStatuses.indexOf(status));
   return checkStatuses[worst] ?? 'passing';
 }
+
+export const maintenanceType = 'maintenance';

@@ -3,8 +3,8 @@
 import type { LookupFunction } from 'node:net';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import type { CheckTarget } from '../definitions/service-definition.ts';
 import { aliasProbe, type ReadHealth } from './alias-probe.ts';
+import type { CheckTarget } from './check-definition.ts';
 import { grpcProbe } from './grpc-probe.ts';
 import { h2PingProbe } from './h2-ping-probe.ts';
 import { httpProbe } from './http-probe.ts';

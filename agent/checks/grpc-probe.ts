@@ -2,7 +2,7 @@
 // whole server if no service is named.
 
 import type { LookupFunction } from 'node:net';
-import { healthMethods, servingStatus } from '../../common/operations/grpc-health.ts';
+import { healthMethods, servingStatus } from '../../common/port/operations/grpc-health.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { createGrpcClient } from '../../common/wire/grpc/client.ts';
 import { type Probe, probeFailure, probeResult } from './probe.ts';

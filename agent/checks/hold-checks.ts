@@ -3,8 +3,8 @@
 
 import { isLoopback } from '../../common/config/host-port.ts';
 import { type HoldCheck, holdChecksMax, holdCheckTimeoutMs, isHoldCheck } from '../../registry/model/hold-terms.ts';
-import { atHome } from '../definitions/check-home.ts';
-import type { CheckDefinition } from '../definitions/service-definition.ts';
+import type { CheckDefinition } from './check-definition.ts';
+import { atHome } from './check-home.ts';
 import { isPublic } from './check-secrets.ts';
 import { requestHeaders, socketTarget } from './http-probe.ts';
 import type { SocketTarget } from './probe-socket.ts';

@@ -5,8 +5,8 @@
 // failure has the message of the body, if there is one (body-message.ts).
 
 import type { LookupFunction } from 'node:net';
-import type { HttpAnswer } from '../../common/probe/answer-reader.ts';
-import { askHttp, type HttpQuestion } from '../../common/probe/ask-http.ts';
+import type { HttpAnswer } from '../../common/http/answer-reader.ts';
+import { askHttp, type HttpQuestion } from '../../common/http/ask-http.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { bodyMessage } from './body-message.ts';
 import { basicAuthorization, secretMasker, shownUrl } from './check-secrets.ts';

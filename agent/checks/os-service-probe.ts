@@ -6,8 +6,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { randomMark } from '../../common/runtime/random.ts';
-import { type ProgramEnd, runProgram } from '../exec/run-program.ts';
 import { isShortage, type Probe, type ProbeResult, probeFailure, probeOutputBytesMax, probeResult } from './probe.ts';
+import { type ProgramEnd, runProgram } from './run-program.ts';
 import type { ScriptDependencies } from './script-probe.ts';
 
 /** sd_booted(3). */

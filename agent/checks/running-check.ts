@@ -1,6 +1,6 @@
 // One running check of a service, of any kind: its definition, its state, and how to stop it.
 
-import type { CheckDefinition } from '../definitions/service-definition.ts';
+import type { CheckDefinition } from './check-definition.ts';
 import type { CheckMemory } from './check-memory.ts';
 import { CheckRunner, type CheckState } from './check-runner.ts';
 import { createProbe, type ProbeDependencies, type ProbeTarget, startsProgram } from './create-probe.ts';

@@ -4,8 +4,8 @@
 import type { Clock } from '../../common/runtime/clock.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
 import { type Random, randomMark } from '../../common/runtime/random.ts';
-import { type ProgramEnd, runProgram } from '../exec/run-program.ts';
 import { isShortage, type Probe, type ProbeResult, probeOutput, probeOutputBytesMax, probeResult } from './probe.ts';
+import { type ProgramEnd, runProgram } from './run-program.ts';
 
 export interface ScriptDependencies {
   readonly clock: Clock;

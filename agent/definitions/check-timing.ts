@@ -1,7 +1,7 @@
 // What Consul's clients see of the interval and the timeout of a check: those that were chosen, as
 // Go writes durations. A check that was registered by itself has a text for both, `0s` if need be.
 
-import type { CheckDefinition } from './service-definition.ts';
+import type { CheckDefinition } from '../checks/check-definition.ts';
 
 export interface CheckTiming {
   readonly interval?: string;

@@ -2,8 +2,8 @@
 // checks that we do not have are refused by name, because a check that never runs would be noticed
 // too late.
 
-import { parseDuration } from '../../common/config/units.ts';
 import { yamlBoolean } from '../../common/files/yaml-documents.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
 import { ConsulFields, saysNothing, type Translation, withoutUndefined } from './consul-fields.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { warnOfCheck } from './idle-fields.ts';

@@ -3,6 +3,7 @@
 // Checks outside of a service belong to the one that `service_id` names, here or in another file,
 // or to the node.
 
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import { checkFromFile, serviceFromFile } from './consul-blocks.ts';
 import { type TranslatedCheck, translateCheck } from './consul-check.ts';
 import { ConsulFields } from './consul-fields.ts';
@@ -12,12 +13,7 @@ import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
 import { warnOfSeparateCheck } from './idle-fields.ts';
 import { readNodeCheck } from './read-node-check.ts';
 import { readService } from './read-service.ts';
-import {
-  type CheckDefinition,
-  type DefinitionDefaults,
-  definitionLimits,
-  type ServiceDefinition,
-} from './service-definition.ts';
+import { type DefinitionDefaults, definitionLimits, type ServiceDefinition } from './service-definition.ts';
 
 const known = ['service', 'services', 'check', 'checks'];
 

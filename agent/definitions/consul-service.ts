@@ -2,7 +2,7 @@
 // definition files. read-service.ts validates the result. Features that we do not have are refused
 // by name if they are used, because a missing proxy would be noticed too late.
 
-import { parseDuration } from '../../common/config/units.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
 import { type TranslatedCheck, translateCheck } from './consul-check.ts';
 import { ConsulFields, type Translation, withoutUndefined } from './consul-fields.ts';
 import { translatePorts } from './consul-ports.ts';

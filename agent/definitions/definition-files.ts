@@ -10,15 +10,11 @@
 // - A new service waits while another file has a check for it that cannot be used.
 
 import { isDeepStrictEqual } from 'node:util';
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { AddedCheck } from './consul-file.ts';
 import { noEffect, type Problem } from './field-reader.ts';
 import { type FileDefinitions, firstOf, type ParsedDefinitions, parseDefinitions } from './parse-definitions.ts';
-import {
-  type CheckDefinition,
-  type DefinitionDefaults,
-  definitionLimits,
-  type ServiceDefinition,
-} from './service-definition.ts';
+import { type DefinitionDefaults, definitionLimits, type ServiceDefinition } from './service-definition.ts';
 
 /** The result of reading one file. */
 export type FileContent =

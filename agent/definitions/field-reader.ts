@@ -2,9 +2,9 @@
 // once, each with its position. It knows types of values; read-service.ts knows which fields exist.
 
 import { nearestName } from '../../common/config/nearest.ts';
-import { formatDuration, parseDuration } from '../../common/config/units.ts';
 import { yamlBoolean } from '../../common/files/yaml-documents.ts';
 import { maskUrls } from '../../common/runtime/mask-urls.ts';
+import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 
 /** Keys and list indexes, starting at the top of the document. */
 export type FieldPath = readonly (string | number)[];

@@ -1,7 +1,7 @@
 // Warns of Consul's fields that are accepted and have no effect, in files and in requests alike.
 // Every other field has its effect, or is refused by consul-service.ts and consul-check.ts.
 
-import { parseDuration } from '../../common/config/units.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
 import { ConsulFields, isUnused, type Translation } from './consul-fields.ts';
 import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
 

@@ -9,16 +9,12 @@ import { invisibleNotes, nearestNote, withNote } from '../../common/files/invisi
 import { readJson } from '../../common/files/json-document.ts';
 import { withPlainLines } from '../../common/files/user-text.ts';
 import { readYaml } from '../../common/files/yaml-documents.ts';
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import { type AddedCheck, isConsulFile, mentionedServices, readConsulFile } from './consul-file.ts';
 import { FieldReader, isMapping, noEffect, type Problem } from './field-reader.ts';
 import { readHcl, type ValuedDocument, withValue } from './hcl-document.ts';
 import { readService } from './read-service.ts';
-import {
-  type CheckDefinition,
-  type DefinitionDefaults,
-  definitionLimits,
-  type ServiceDefinition,
-} from './service-definition.ts';
+import { type DefinitionDefaults, definitionLimits, type ServiceDefinition } from './service-definition.ts';
 
 /** Size limit for one file; enough for 5000 simple services. */
 export const definitionFileBytesMax = 1024 * 1024;

@@ -2,8 +2,9 @@
 // cannot read costs only itself: a check keeps its last status, any other field gets its default.
 
 import { checkStatuses } from '../../registry/model/instance.ts';
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import { type FieldPath, type FieldReader, isMapping } from './field-reader.ts';
-import { type CheckDefinition, checkDefaults, type ServiceDefinition } from './service-definition.ts';
+import { checkDefaults, type ServiceDefinition } from './service-definition.ts';
 
 /** Without these, it is another service. */
 const essentialFields = ['service', 'id', 'address', 'port'];

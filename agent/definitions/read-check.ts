@@ -2,10 +2,11 @@
 // determines the other fields that are allowed. read-target.ts reads the target.
 
 import { type CheckStatus, checkStatuses, nameCharsMax, notesCharsMax } from '../../registry/model/instance.ts';
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import { checkKeys, checkTargetKeys, httpKeys, probeKeys, tlsKeys } from './definition-keys.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { optional, readTarget } from './read-target.ts';
-import { type CheckDefinition, checkDefaults, checkRules, deregisterAfterMinMs } from './service-definition.ts';
+import { checkDefaults, checkRules, deregisterAfterMinMs } from './service-definition.ts';
 
 type Kind = keyof typeof checkTargetKeys;
 const kinds = Object.keys(checkTargetKeys) as readonly Kind[];

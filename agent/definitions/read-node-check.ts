@@ -1,9 +1,10 @@
 // Reads a check of the node itself. Only Consul's formats have such checks, so its defaults apply.
 
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { FieldReader } from './field-reader.ts';
 import { idleCheck } from './read-accepted.ts';
 import { readCheck } from './read-check.ts';
-import type { CheckDefinition, DefinitionFields } from './service-definition.ts';
+import type { DefinitionFields } from './service-definition.ts';
 
 export function readNodeCheck(
   fields: DefinitionFields,

@@ -15,18 +15,14 @@ import {
 } from '../../registry/model/instance.ts';
 import { parseAddress } from '../../registry/model/instance-value.ts';
 import { type Locality, locality, zoneProblem } from '../../registry/model/locality.ts';
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import { ConsulFields } from './consul-fields.ts';
 import { serviceKeys } from './definition-keys.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
 import { readAccepted } from './read-accepted.ts';
 import { type CheckContext, readCheck } from './read-check.ts';
 import { readPorts } from './read-ports.ts';
-import {
-  type CheckDefinition,
-  type DefinitionDefaults,
-  definitionLimits,
-  type ServiceDefinition,
-} from './service-definition.ts';
+import { type DefinitionDefaults, definitionLimits, type ServiceDefinition } from './service-definition.ts';
 
 const serviceFields = Object.keys(serviceKeys);
 /** The fields of registrations over the API. */

@@ -4,9 +4,10 @@
 import { METHODS } from 'node:http';
 import { parseHostPort } from '../../common/config/host-port.ts';
 import { nameCharsMax } from '../../registry/model/instance.ts';
+import type { CheckTarget } from '../checks/check-definition.ts';
 import type { SocketTarget } from '../checks/probe-socket.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from './field-reader.ts';
-import { type CheckTarget, checkRules, definitionLimits } from './service-definition.ts';
+import { checkRules, definitionLimits } from './service-definition.ts';
 
 const headerName = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 const headerValue = /^[\t\x20-\x7e\x80-\xff]*$/;

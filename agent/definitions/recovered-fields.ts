@@ -5,10 +5,9 @@
 // stay in the answers. Reports to TTL checks are still accepted. Clients that register again bring
 // everything back.
 
-import { formatDuration } from '../../common/config/units.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance, InstanceCheck } from '../../registry/model/instance.ts';
-import { worstStatus } from '../checks/check-status.ts';
-import { maintenanceType } from '../state/maintenance.ts';
+import { maintenanceType, worstStatus } from '../checks/check-status.ts';
 import { isMapping } from './field-reader.ts';
 import { portsAsFields } from './read-ports.ts';
 import type { DefinitionFields } from './service-definition.ts';

@@ -1,8 +1,8 @@
 // The settings for containers, and the start of what they turn on.
 
+import type { HostAddress } from '../../common/client/host-address.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { parseUnixUrl } from '../../common/config/unix-url.ts';
-import type { HostAddress } from '../../common/host/host-address.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';

@@ -2,17 +2,17 @@
 // report, so an agent that starts later or has lost its memory needs no steps of its own. One
 // request runs at a time.
 
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
-import { formatDuration } from '../../common/config/units.ts';
 import { withDeadline } from '../../common/runtime/at-most.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import type { AgentFacts, RunReport } from '../api/run-messages.ts';
 import type { DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
+import { notYetRegistered, type Standing } from '../publish/standing.ts';
 import type { LocalService } from '../state/local-service.ts';
-import { notYetRegistered, type Standing } from '../sync/standing.ts';
 import { AgentRefusal, type LocalAgent } from './local-agent.ts';
 import type { Publication, PublicationParts } from './publication.ts';
 

@@ -1,11 +1,11 @@
 // Publishes the instance of `rollcall run` directly in the cluster, under a lease of its own.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { Registrar } from '../../registry/publish/registrar.ts';
-import { drainingRecords } from '../sync/desired-records.ts';
-import { notYetRegistered, type Standing } from '../sync/standing.ts';
+import { notYetRegistered, type Standing } from '../publish/standing.ts';
+import { drainingRecords } from '../state/desired-records.ts';
 import type { Publication, PublicationParts } from './publication.ts';
 
 const userAdvice = 'give "rollcall run" a --user, or register through the agent of this host with --agent';

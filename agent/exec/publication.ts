@@ -2,8 +2,8 @@
 // (lease-publication.ts), or through the agent of its host (agent-publication.ts). wrapped-service.ts
 // decides what is published, and when.
 
+import type { Standing } from '../publish/standing.ts';
 import type { ServiceTable } from '../state/service-table.ts';
-import type { Standing } from '../sync/standing.ts';
 
 export interface PublicationParts {
   /** It has at most one service. */

@@ -1,8 +1,8 @@
 // Converts the flags of `rollcall run` to a service definition. Pure. The rules are the same as for
 // definition files, but the messages name flags.
 
-import { formatDuration } from '../../common/config/units.ts';
 import { UsageError } from '../../common/runtime/role.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
 import { type FieldPath, FieldReader, shown } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';

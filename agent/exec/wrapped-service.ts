@@ -1,8 +1,8 @@
 // The registration of the process that `rollcall run` has started: from the moment at which its
 // port is known, through changes of port and address, to the drain before its end.
 
+import type { HostAddress } from '../../common/client/host-address.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
-import type { HostAddress } from '../../common/host/host-address.ts';
 import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';

@@ -2,13 +2,13 @@
 // may change the same node at the same time, so a transaction compares every key that it changes
 // with the version on which the change is based.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import { isApiError } from '../../common/api/errors.ts';
-import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { type RequestOp, TxnRequest, type TxnResponse } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
@@ -17,8 +17,8 @@ import { type ChangeNote, noteOperation } from '../../registry/model/change-note
 import type { Permit } from '../api/caller.ts';
 import { requestSource } from '../api/consul-registration.ts';
 import type { IgnoredFields } from '../api/ignored-fields.ts';
-import { Refusal } from '../api/refusal.ts';
 import { FieldReader, formatProblem, noEffect, type Problem } from '../definitions/field-reader.ts';
+import { Refusal } from '../refusal.ts';
 import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
 import { type ExternalNode, withoutRemoved, withRegistration } from './external-node.ts';
 import { readExternalRegistration, readExternalRemoval } from './read-external.ts';

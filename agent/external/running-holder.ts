@@ -2,10 +2,10 @@
 // `service register` whose lease is still renewed. A dead host keeps its lease for a while and must
 // be removable, so this waits until the next renewal has come or is overdue.
 
-import { LeaseTimeToLiveRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { LeaseTimeToLiveRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
 import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';

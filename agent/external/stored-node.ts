@@ -2,8 +2,8 @@
 // catalog only says which keys there are: it has no leases, and shows drains and holds in place of
 // the stored records.
 
-import { PutRequest, RequestOp } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
+import { PutRequest, RequestOp } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
 import { isUnchanged, remove, type TxnParts } from '../../registry/kv/txn-parts.ts';
@@ -12,7 +12,7 @@ import { type Instance, instanceBytesMax } from '../../registry/model/instance.t
 import { instanceKey, nodeKey, parseInstance } from '../../registry/model/key-layout.ts';
 import { parseNodeValue } from '../../registry/model/node.ts';
 import { readKeys, type StoredKey } from '../../registry/publish/record-calls.ts';
-import { Refusal } from '../api/refusal.ts';
+import { Refusal } from '../refusal.ts';
 import { type ExternalNode, externalRecords, hasAgent } from './external-node.ts';
 
 export interface StoredNode extends ExternalNode {

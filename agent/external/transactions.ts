@@ -2,17 +2,17 @@
 // checks are read first, and are written in one transaction with the keys, which fails if either
 // has changed since.
 
-import { isApiError } from '../../common/api/errors.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import { noteOperation } from '../../registry/model/change-note.ts';
 import type { Caller } from '../api/caller.ts';
 import type { IgnoredFields } from '../api/ignored-fields.ts';
-import { Refusal } from '../api/refusal.ts';
 import type { KvStore } from '../kv/kv-store.ts';
 import type { KvOperation, KvOutcome, KvResult } from '../kv/run-operations.ts';
+import { Refusal } from '../refusal.ts';
 import { CatalogDraft, type CatalogOperation, nodeNameIn, removalIn } from './catalog-draft.ts';
 import { noteBy } from './external-nodes.ts';
 import { removalProblem } from './running-holder.ts';

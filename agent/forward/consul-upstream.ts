@@ -10,7 +10,7 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { Refusal } from '../api/refusal.ts';
+import { Refusal } from '../refusal.ts';
 import { loopStatus } from './forwarded-message.ts';
 
 const connectTimeoutMs = 5_000;

@@ -4,10 +4,10 @@
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { Context } from 'koa';
-import { parseDuration } from '../../common/config/units.ts';
-import type { BodyReader } from '../../common/gateway/request-body.ts';
 import type { Logger } from '../../common/log.ts';
-import type { Routes } from '../../common/serve/routes.ts';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { tokenIn } from '../api/api-access.ts';
@@ -15,7 +15,7 @@ import { cleanPathOrRedirect } from '../api/clean-path.ts';
 import { readBody } from '../api/json-body.ts';
 import { type LongPolls, pollWait } from '../api/long-polls.ts';
 import { first } from '../api/read-query.ts';
-import { Refusal } from '../api/refusal.ts';
+import { Refusal } from '../refusal.ts';
 import type { ConsulUpstream, UpstreamRequest } from './consul-upstream.ts';
 import {
   formatTarget,

@@ -3,11 +3,11 @@
 // own: the one that sees the session end, or the next that reads the key. Only then does its
 // ModifyIndex grow and its lock delay begin, and only after that can another session lock it.
 
-import { isApiError } from '../../common/api/errors.ts';
-import { TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { entryOf, readKeys, repeatableCall } from '../../registry/kv/kv-reads.ts';
 import { isUnchanged, put, remove } from '../../registry/kv/txn-parts.ts';
 import { type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';

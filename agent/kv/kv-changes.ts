@@ -3,14 +3,14 @@
 // copy of the data, and starts when the first client reads something. No revision is trusted across
 // a loss of the watch: a restored cluster that has passed it looks like the old one.
 
-import type { Event, ResponseHeader } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import type { Logger } from '../../common/log.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Event, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { dataKey, dataPrefix, kvPrefix, locksPrefix } from '../../registry/model/kv-layout.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';

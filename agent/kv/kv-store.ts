@@ -3,12 +3,12 @@
 // has changed since; then it starts again. So every change is atomic, through any agent, and a lock
 // never has two holders.
 
-import { isApiError } from '../../common/api/errors.ts';
-import { type Compare, type RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { type Compare, type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { callTimeoutMs, entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import {
   hasNothingNewer,

@@ -1,17 +1,17 @@
 // Calls about single leases: of sessions, and of the delay after their end.
 
-import { isApiError } from '../../common/api/errors.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { mayRetry } from '../../common/client/retry-policy.ts';
+import { consumeStream } from '../../common/client/service-stream.ts';
+import { requireLeader } from '../../common/client/watcher.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
   type LeaseKeepAliveResponse,
   LeaseRevokeRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { mayRetry } from '../../common/client/retry-policy.ts';
-import { consumeStream } from '../../common/client/service-stream.ts';
-import { requireLeader } from '../../common/client/watcher.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { callTimeoutMs, repeatableCall } from '../../registry/kv/kv-reads.ts';
 
 /** How many members a renewal tries. */

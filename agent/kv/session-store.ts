@@ -2,12 +2,12 @@
 // note of each lock that it holds. When the lease ends, all of them vanish at one revision, and
 // agents free the locked keys (ended-locks.ts).
 
-import { TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { countTree, type Reading, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
 import { put } from '../../registry/kv/txn-parts.ts';
 import { nodeSessionsPrefix, sessionKey, sessionLocksPrefix, sessionsPrefix } from '../../registry/model/kv-layout.ts';

@@ -1,6 +1,6 @@
 // A session of Consul: what a client asks for, how it is stored, and how long its lease lives.
 
-import { formatDuration, parseDuration } from '../../common/config/units.ts';
+import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 import type { StoredRow } from '../../registry/kv/kv-reads.ts';
 import type { LockHolder, SessionBehavior } from '../../registry/model/kv-entry.ts';
 

@@ -2,9 +2,9 @@
 // so that an answer never lags while the cluster works. Otherwise one member answers from what it
 // has, which needs no majority.
 
-import { isApiError } from '../../common/api/errors.ts';
-import { ApiError } from '../../common/api/status.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { ApiError } from '../../common/wire/api/status.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { KvChanges } from './kv-changes.ts';
 

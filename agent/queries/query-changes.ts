@@ -18,8 +18,8 @@ import {
 import { filledIn } from '../../registry/queries/template.ts';
 import type { Caller } from '../api/caller.ts';
 import { askedKv } from '../api/kv-answers.ts';
-import { Refusal } from '../api/refusal.ts';
 import type { SessionStore } from '../kv/session-store.ts';
+import { Refusal } from '../refusal.ts';
 import type { QueryStore } from './query-store.ts';
 
 export interface QueryChangesOptions {

@@ -18,7 +18,7 @@ import { datacenterIn, refusalFor } from '../api/other-datacenters.ts';
 import { first, readOption, readQuery } from '../api/read-query.ts';
 import { readNodes } from '../api/read-sources.ts';
 import type { ReadUses } from '../api/read-uses.ts';
-import { Refusal } from '../api/refusal.ts';
+import { Refusal } from '../refusal.ts';
 import type { RegistryReader } from '../registry-reader.ts';
 import { queryNotFound } from './query-changes.ts';
 import type { Watched } from './query-waits.ts';

@@ -1,10 +1,10 @@
 // Consul's /v1/query/…
 
 import type { RouterContext } from '@koa/router';
-import type { BodyReader } from '../../common/gateway/request-body.ts';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
-import type { Routes } from '../../common/serve/routes.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
@@ -16,8 +16,8 @@ import { readJsonBody } from '../api/json-body.ts';
 import { answerJson, setContact } from '../api/kv-answers.ts';
 import { readQuery } from '../api/read-query.ts';
 import type { ReadUses } from '../api/read-uses.ts';
-import { Refusal } from '../api/refusal.ts';
 import { answerDone } from '../api/text-answers.ts';
+import { Refusal } from '../refusal.ts';
 import { QueryChanges, type QueryChangesOptions, queryNotFound } from './query-changes.ts';
 import { AskedQuery } from './query-results.ts';
 import { QueryStore, type QueryStoreOptions } from './query-store.ts';

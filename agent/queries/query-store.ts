@@ -1,17 +1,17 @@
 // Prepared queries for those who manage them through this host. It reads the host's own table, once that has
 // caught up with the cluster. A change is written only if no query was written since, so names stay unique.
 
-import { isApiError } from '../../common/api/errors.ts';
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { QueryTable } from '../../registry/catalog/query-table.ts';
 import { callTimeoutMs } from '../../registry/kv/kv-reads.ts';
 import { hasNothingNewer, isUnchanged, put, remove } from '../../registry/kv/txn-parts.ts';
 import { ChangeQueue } from '../api/change-queue.ts';
 import { asked } from '../api/kv-answers.ts';
-import { Refusal } from '../api/refusal.ts';
+import { Refusal } from '../refusal.ts';
 import type { RegistryReader } from '../registry-reader.ts';
 
 const catchUp = { attemptsMax: 50, waitMs: 100 } as const;

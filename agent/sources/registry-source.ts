@@ -1,21 +1,21 @@
 // What an agent learns from the registry before it publishes anything, because that ends the lease
 // of the last agent. The data directory may be out of date: the disk was full or read-only, and the
-// registry says which changes it refused (sync/agent-memory.ts). Or it may lack
+// registry says which changes it refused (publish/agent-memory.ts). Or it may lack
 // registrations: it is damaged or new, or belongs to another user. The registry still has those,
 // under the lease of the last agent.
 
-import { isApiError } from '../../common/api/errors.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import type { HostAddress } from '../../common/host/host-address.ts';
+import type { HostAddress } from '../../common/client/host-address.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import type { AgentMemory } from '../publish/agent-memory.ts';
+import { HeldInstances, inheritedInstances, type LastAgent, previousInstances } from '../publish/previous-records.ts';
 import { recoveredEntries, restore } from '../state/restore.ts';
 import type { ServiceTable } from '../state/service-table.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';
-import type { AgentMemory } from '../sync/agent-memory.ts';
-import { HeldInstances, inheritedInstances, type LastAgent, previousInstances } from '../sync/previous-records.ts';
 import type { FileSource } from './file-source.ts';
 
 const retryMs = 500;

@@ -2,21 +2,21 @@
 // that the wrapper lives, and removes the service once it has been silent for long. The other
 // repeats the wrapper's own check, which may fail for any time without removing it.
 
-import { formatDuration } from '../../common/config/units.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { checkStatuses } from '../../registry/model/instance.ts';
 import type { Permit } from '../api/caller.ts';
 import { requestSource } from '../api/consul-registration.ts';
 import { registrationNeeds, stateOf, subjectNeeds } from '../api/local-needs.ts';
-import { Refusal } from '../api/refusal.ts';
 import type { RunReport } from '../api/run-messages.ts';
 import { FieldReader, formatProblem, isMapping } from '../definitions/field-reader.ts';
 import { readService } from '../definitions/read-service.ts';
 import { deregisterAfterMinMs, type ServiceDefinition } from '../definitions/service-definition.ts';
+import type { Publisher } from '../publish/publisher.ts';
+import type { Standing } from '../publish/standing.ts';
+import { Refusal } from '../refusal.ts';
 import type { Registered } from '../state/row.ts';
 import type { ServiceTable } from '../state/service-table.ts';
-import type { Publisher } from '../sync/publisher.ts';
-import type { Standing } from '../sync/standing.ts';
 import type { ApiSource } from './api-source.ts';
 
 const drainReason = 'rollcall run is stopping the process';

@@ -8,7 +8,7 @@ import type { RunningCheck } from '../checks/running-check.ts';
 import { checkTiming } from '../definitions/check-timing.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ServiceDefinition } from '../definitions/service-definition.ts';
-import { type CheckReport, instanceRecord, type KeyedRecord } from '../sync/desired-records.ts';
+import { type CheckReport, instanceRecord, type KeyedRecord } from './desired-records.ts';
 import { type Maintenance, maintenanceReport } from './maintenance.ts';
 
 export interface LocalService {

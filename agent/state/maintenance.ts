@@ -2,7 +2,8 @@
 // fixed id that exists until the mode is ended. So everything that looks at checks notices it.
 
 import type { Instance } from '../../registry/model/instance.ts';
-import type { CheckReport } from '../sync/desired-records.ts';
+import { maintenanceType } from '../checks/check-status.ts';
+import type { CheckReport } from './desired-records.ts';
 
 export interface Maintenance {
   readonly reason: string;
@@ -13,7 +14,6 @@ export interface Maintenance {
 /** The node has the empty id. */
 export const nodeSubject = '';
 
-export const maintenanceType = 'maintenance';
 const nodeCheckId = '_node_maintenance';
 const serviceCheckPrefix = '_service_maintenance:';
 const defaultReason = 'no reason was given';

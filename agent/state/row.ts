@@ -4,9 +4,10 @@
 // Worked example: `web.yaml` defines web-1, and a container has the same id. The row has both, and
 // the file's runs. When the file is deleted, the container's runs in its place.
 
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { SourcedCheck, SourcedService } from '../definitions/definition-files.ts';
 import { isGuess } from '../definitions/recovered-fields.ts';
-import type { CheckDefinition, DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
+import type { DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
 import type { ContainerService } from '../docker/containers.ts';
 import type { CatalogTags } from './catalog-tags.ts';
 import type { Maintenance } from './maintenance.ts';

@@ -1,12 +1,11 @@
 // Starts and stops the checks of one row, and finds checks by the ids that Consul's clients use.
 
 import type { Logger } from '../../common/log.ts';
-import { agentCheckId } from '../api/consul-shapes.ts';
+import type { CheckDefinition } from '../checks/check-definition.ts';
+import { atHome, type CheckHome } from '../checks/check-home.ts';
 import type { CheckMemory } from '../checks/check-memory.ts';
 import type { CheckState } from '../checks/check-runner.ts';
 import { type CheckDependencies, type RunningCheck, startCheck } from '../checks/running-check.ts';
-import { atHome, type CheckHome } from '../definitions/check-home.ts';
-import type { CheckDefinition } from '../definitions/service-definition.ts';
 import type { LocalService } from './local-service.ts';
 import { nodeSubject } from './maintenance.ts';
 
@@ -96,4 +95,13 @@ function idOf({ check, service }: LocalCheck): string {
 /** A process that registers again with other settings starts a new TTL. */
 function withNewTtl({ silence: _, ...rest }: CheckMemory): CheckMemory {
   return rest;
+}
+
+/**
+ * The id of a check, unique in the agent. In Consul's formats, clients choose it; in our own, the
+ * id is unique only in its service.
+ */
+export function agentCheckId(service: LocalService, check: RunningCheck): string {
+  const { id } = check.definition;
+  return service.definition.hasAgentWideCheckIds ? id : `service:${service.definition.id}:${id}`;
 }

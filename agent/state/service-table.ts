@@ -12,8 +12,8 @@ import type { RememberedService, RememberedStates } from '../checks/check-memory
 import type { RunningCheck } from '../checks/running-check.ts';
 import { definitionLimits } from '../definitions/service-definition.ts';
 import type { RegistrationStore } from '../store/registration-store.ts';
-import type { CheckReport } from '../sync/desired-records.ts';
 import { catalogTagsIn, withCatalogTags } from './catalog-tags.ts';
+import type { CheckReport } from './desired-records.ts';
 import { type LocalService, reportOf, Service, type Surroundings } from './local-service.ts';
 import { maintenanceReport, nodeSubject } from './maintenance.ts';
 import { chosenChecks, chosenService, isEmpty, type Row } from './row.ts';

@@ -11,6 +11,7 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { type DataHome, msSince, type SavedTime, timeToSave } from '../../common/runtime/data-home.ts';
 import { checkStatuses } from '../../registry/model/instance.ts';
+import type { CheckDefinition } from '../checks/check-definition.ts';
 import {
   type Absence,
   afterAbsence,
@@ -20,7 +21,6 @@ import {
   type RememberedService,
   type RememberedStates,
 } from '../checks/check-memory.ts';
-import type { CheckDefinition } from '../definitions/service-definition.ts';
 import type { DataFiles } from './data-files.ts';
 import { entryKey } from './registration-store.ts';
 

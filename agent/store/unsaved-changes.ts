@@ -1,5 +1,5 @@
 // What the data directory could not save, for the next agent. It is kept in the registry
-// (sync/agent-memory.ts), because a disk that refuses a registration also refuses a note
+// (publish/agent-memory.ts), because a disk that refuses a registration also refuses a note
 // about it. Definitions stay out of it: everybody can read the registry, and checks may have
 // passwords.
 //

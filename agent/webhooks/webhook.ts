@@ -2,8 +2,8 @@
 // changes of one instance are merged, so the queue is never longer than the registry.
 
 import { createHmac } from 'node:crypto';
-import { createBackoff } from '../../common/client/backoff.ts';
 import type { Logger } from '../../common/log.ts';
+import { createBackoff } from '../../common/runtime/backoff.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';

@@ -1,11 +1,11 @@
 // The webhooks of an agent: it follows the journal of the cluster and delivers the events to each
 // URL. Any agent can do this for the whole cluster, also for hosts that are gone.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { readSecretLine } from '../../common/files/user-file.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { entryWords, unknownWord } from '../../registry/journal/entry-words.ts';
 import { JournalFeed } from '../../registry/journal/journal-feed.ts';
 import type { DeliveryStore } from './delivery-store.ts';

@@ -5,7 +5,7 @@ import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { unsupported } from '../printers/printer.ts';
-import { usageError } from '../service/arguments.ts';
+import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 
 const attemptsMax = 5;

@@ -8,7 +8,7 @@ import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
 import { type Decision, needText } from '../../registry/acl/rights.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
 import { exitCodes } from '../exit-error.ts';
-import { usageError } from '../service/arguments.ts';
+import { usageError } from '../service-arguments.ts';
 import { ownDatacenter } from '../sites/routing-read.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { checkUsage, printOutcome, readTable } from './cluster-acls.ts';

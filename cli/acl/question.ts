@@ -2,7 +2,7 @@
 // a host declare their own needs, and client commands cannot import them; a test compares both. Pure.
 
 import { labelledKinds, type Need, singleKinds, toRead, toWrite } from '../../registry/acl/rights.ts';
-import { usageError } from '../service/arguments.ts';
+import { usageError } from '../service-arguments.ts';
 
 export interface Question {
   readonly need: Need;

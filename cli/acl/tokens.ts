@@ -4,7 +4,7 @@ import { readLastUses } from '../../registry/acl/acl-reads.ts';
 import { isExpired } from '../../registry/acl/acl-table.ts';
 import { orExit } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
-import { printService } from '../service/output.ts';
+import { printService } from '../service-output.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { checkUsage, readTable } from './cluster-acls.ts';
 import { linkNames } from './token-links.ts';

@@ -1,15 +1,15 @@
 // The keys of `check perf` and `check datascale`. They are created under a prefix that must be
 // empty, and deleted afterwards. Compacting their history and defragmenting are optional.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Random } from '../../common/runtime/random.ts';
 import {
   CompactionRequest,
   DefragmentRequest,
   DeleteRangeRequest,
   PutRequest,
   RangeRequest,
-} from '../../common/api/generated/messages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { Random } from '../../common/runtime/random.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { Session } from '../session.ts';

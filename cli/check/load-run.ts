@@ -3,8 +3,8 @@
 // reached. Requests wait while all clients are busy, at most one per client; beyond that, the rate
 // is not reached, which the throughput shows.
 
-import type { PutRequest } from '../../common/api/generated/messages.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { LoadRecord, type LoadSummary } from './load-summary.ts';
 
 /**

@@ -4,6 +4,7 @@
 // keys created before its own are gone. All programs with this layout work together: a lock held by
 // etcdctl blocks ours, and the reverse.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import {
   Compare,
   DeleteRangeRequest,
@@ -21,8 +22,7 @@ import {
   TxnRequest,
   type TxnResponse,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { printableBytes } from '../format/byte-text.ts';
 import { hexId } from '../format/go-number.ts';
 import type { Session } from '../session.ts';

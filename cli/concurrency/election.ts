@@ -1,14 +1,14 @@
 // etcd's client-side election (client/v3/concurrency/election.go): a lock whose keys have the
 // candidates' proposals as values.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import {
   EventEventType,
   PutRequest,
   RangeResponse,
   RequestOp,
   TxnRequest,
-} from '../../common/api/generated/messages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import type { Session } from '../session.ts';
 import {
   contenderKey,

@@ -2,7 +2,7 @@
 // its end (etcdctl lets it expire). Reports what ends the wait and the leadership: a signal, or the
 // loss of the lease.
 
-import { LeaseGrantRequest, LeaseRevokeRequest } from '../../common/api/generated/messages.ts';
+import { LeaseGrantRequest, LeaseRevokeRequest } from '../../common/wire/api/generated/messages.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { renewLease } from '../lease-renewal.ts';
 import type { Session } from '../session.ts';

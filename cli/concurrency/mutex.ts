@@ -1,6 +1,6 @@
 // etcd's client-side lock (client/v3/concurrency/mutex.go).
 
-import { DeleteRangeRequest, RangeRequest, RequestOp } from '../../common/api/generated/messages.ts';
+import { DeleteRangeRequest, RangeRequest, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Session } from '../session.ts';
 import { contenderKey, contenderPrefix, enter, firstCreated, untilFirst } from './contender.ts';
 

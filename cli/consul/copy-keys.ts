@@ -4,7 +4,7 @@
 import { treeOctetsMax } from '../../registry/kv/kv-reads.ts';
 import { dataKey } from '../../registry/model/kv-layout.ts';
 import { orExit } from '../exit-error.ts';
-import { usageError } from '../service/arguments.ts';
+import { usageError } from '../service-arguments.ts';
 import { flag } from '../verb.ts';
 import { type ConsulKeys, readConsulKeys, sessionNodes } from './consul-keys.ts';
 import { copyQueries } from './copy-queries.ts';

@@ -1,6 +1,6 @@
 // The part of `sync consul --copy-keys` that makes Consul's prepared queries our own, so that they outlast the bridge.
 
-import { TxnRequest } from '../../common/api/generated/messages.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { hasNothingNewer, put } from '../../registry/kv/txn-parts.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { copiedQueries } from '../../registry/queries/consul-queries.ts';

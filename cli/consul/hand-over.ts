@@ -1,13 +1,13 @@
 // `sync consul --hand-over NODE`: makes the bridge copy a host that has both agents, so that either can
 // stop without a moment in which one registry lacks its services.
 
-import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from '../../common/api/generated/messages.ts';
-import { formatDuration } from '../../common/config/units.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
+import { LeaseGrantRequest, LeaseRevokeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
 import { orExit } from '../exit-error.ts';
-import { readAclState } from '../service/acl-read.ts';
-import { usageError } from '../service/arguments.ts';
+import { readAclState } from '../reads/acl-read.ts';
+import { usageError } from '../service-arguments.ts';
 import { textFlag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';
 import { missedRules, missedRulesAdvice } from './exported-rights.ts';

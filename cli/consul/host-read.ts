@@ -3,8 +3,8 @@
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import { exportedNodeName } from '../../registry/model/consul-bridge.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import { recordedNodes } from '../service/node-read.ts';
-import { readRegistry } from '../service/registry-read.ts';
+import { recordedNodes } from '../reads/node-read.ts';
+import { readRegistry } from '../reads/registry-read.ts';
 import type { HostService, HostSides } from './host-services.ts';
 import { type Bridge, fromConsul } from './mode.ts';
 import { refusal } from './refusal.ts';

@@ -8,7 +8,7 @@ import { consulAccess, consulOptions } from '../../common/consul/consul-options.
 import { defaultBridgeName } from '../../registry/model/consul-bridge.ts';
 import { syncNameProblem, syncNode } from '../../registry/model/sync-records.ts';
 import { exitCodes, orExit } from '../exit-error.ts';
-import { usageError } from '../service/arguments.ts';
+import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag, type Verb } from '../verb.ts';
 import type { ConsulMode } from './mode-flags.ts';

@@ -1,19 +1,19 @@
 // `sync consul --remove`: takes all that a stopped bridge has written out of both registries. The keys
 // of `--copy-keys` belong to their users, and stay.
 
-import { TxnRequest } from '../../common/api/generated/messages.ts';
 import { type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { endLeases } from '../../registry/access/change-access.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { endLeases } from '../../registry/etcd-roles/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { isAbsent, removeTree } from '../../registry/kv/txn-parts.ts';
 import { exportMeta, isBridgeSource, isExportOf } from '../../registry/model/consul-bridge.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts';
 import { orExit } from '../exit-error.ts';
-import { usageError } from '../service/arguments.ts';
+import { readRegistry } from '../reads/registry-read.ts';
 import { warnOfHolds } from '../service/node-forget.ts';
-import { readRegistry } from '../service/registry-read.ts';
+import { usageError } from '../service-arguments.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { flag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';

@@ -1,9 +1,9 @@
 // Reads and writes Rollcall's side of a copy of Consul's keys. Each write fails if a client has written
 // any key since the read or the write before it.
 
-import { isApiError } from '../../common/api/errors.ts';
-import { type RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { entryOf, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
 import { hasNothingNewer, put, remove } from '../../registry/kv/txn-parts.ts';
 import { formatKeysRecord, keysCopiedKey, keysWrittenKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';

@@ -4,13 +4,14 @@
 import { aclKey, aclLists, anonymousToken } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import type { StoredQuery } from '../../registry/catalog/query-table.ts';
-import type { ReaderRecord } from '../../registry/catalog/reader-presence.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
+import type { ReaderRecord } from '../../registry/presence/reader-presence.ts';
 import { missedRules, missedRulesAdvice } from '../consul/exported-rights.ts';
+import { listed } from '../format/columns.ts';
+import type { AclState } from '../reads/acl-read.ts';
 import { hostReleases, oldHostRelease } from '../releases.ts';
-import type { AclState } from '../service/acl-read.ts';
-import { type Finding, listed, ok, problem, shortened, warning } from './finding.ts';
+import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 const subject = 'acls';
 

@@ -1,13 +1,13 @@
 // What is wrong with the cluster, from the answers of its endpoints and members. Pure.
 
-import { isApiError } from '../../common/api/errors.ts';
-import type { StatusResponse } from '../../common/api/generated/messages.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { ServerFacts } from '../../common/client/server-facts.ts';
-import { formatDuration } from '../../common/config/units.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
 import { endsSoon, type Validity } from '../../common/tls/validity.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import type { StatusResponse } from '../../common/wire/api/generated/messages.ts';
 import { type AskedMember, clusterFacts, hiddenLeader } from '../../dashboard/cluster-facts.ts';
 import type { ClusterFacts, MemberFacts } from '../../dashboard/messages.ts';
 import { timeText } from '../format/wall-time.ts';

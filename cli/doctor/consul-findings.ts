@@ -1,14 +1,15 @@
 // How far a move from Consul is, what still depends on Consul, and whether a lock can have two
 // holders. `sync-findings.ts` says whether the bridge works. Pure.
 
-import { formatDuration } from '../../common/config/units.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import type { KeysRecord } from '../../registry/model/copied-kv.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
-import type { ListedBridge } from '../service/bridge-read.ts';
-import { type Finding, listed, ok, problem, warning } from './finding.ts';
+import { listed } from '../format/columns.ts';
+import type { ListedBridge } from '../reads/bridge-read.ts';
+import { type Finding, ok, problem, warning } from './finding.ts';
 
 const subject = 'consul';
 /** Consul lists its servers as this service. */

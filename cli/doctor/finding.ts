@@ -21,7 +21,7 @@ export function problem(subject: string, text: string, advice: string): Finding 
   return { state: 'problem', subject, text, advice };
 }
 
-/** More findings of one kind, or names in one finding, are only counted. */
+/** More findings of one kind are only counted. */
 const listedMax = 10;
 
 export function shortened(findings: readonly Finding[]): Finding[] {
@@ -29,9 +29,4 @@ export function shortened(findings: readonly Finding[]): Finding[] {
   const more = findings.length - shown.length;
   const [first] = shown;
   return more === 0 || first === undefined ? shown : [...shown, { ...first, text: `${more} more like this` }];
-}
-
-export function listed(names: readonly string[]): string {
-  const more = names.length > listedMax ? ` and ${names.length - listedMax} more` : '';
-  return names.toSorted().slice(0, listedMax).join(', ') + more;
 }

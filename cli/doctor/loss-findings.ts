@@ -2,7 +2,7 @@
 
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
-import type { ListedNode } from '../service/node-rows.ts';
+import type { ListedNode } from '../reads/node-rows.ts';
 import type { JudgedService } from '../service/service-rows.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 

@@ -1,9 +1,9 @@
 // Why a member that runs does not answer `doctor`, and what to do about it. Only a member without
 // such a reason counts as down. Pure.
 
-import { isApiError } from '../../common/api/errors.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import type { MachineAdvice } from '../settings-hint.ts';
 
 export const promoteAdvice = (id = 'ID'): string =>

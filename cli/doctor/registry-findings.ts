@@ -3,9 +3,9 @@
 
 import type { Instance } from '../../registry/model/instance.ts';
 import { deniedServices, type Node } from '../../registry/model/node.ts';
+import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { placeOf } from '../service/place.ts';
 import { type PortProbes, refusalAdvice } from '../service/port-probes.ts';
-import type { UnreadableInstance } from '../service/registry-read.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 const futureToleranceMs = 5_000;

@@ -1,9 +1,9 @@
 // What is wrong with the syncs: no copy runs, the source cannot be read, or something in it is not
 // synced as its owner has asked. Pure.
 
-import { formatDuration } from '../../common/config/units.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import type { ListedSync } from '../service/sync-read.ts';
+import type { ListedSync } from '../reads/sync-read.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 
 export function syncFindings(syncs: readonly ListedSync[], instances: readonly Instance[]): Finding[] {

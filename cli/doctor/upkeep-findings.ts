@@ -2,7 +2,7 @@
 // that was never finished. Pure.
 
 import type { ServerFacts } from '../../common/client/server-facts.ts';
-import { certificateEndMetric, certificateStartMetric } from '../../common/tls/certificate-metrics.ts';
+import { certificateEndMetric, certificateStartMetric } from '../../common/metrics/certificate-metrics.ts';
 import type { Validity } from '../../common/tls/validity.ts';
 import { timeText } from '../format/wall-time.ts';
 import { oldHostRelease, type RunningRelease } from '../releases.ts';

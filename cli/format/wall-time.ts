@@ -1,6 +1,6 @@
 // Times for people: moments in the local time zone with its offset, and how long ago they were.
 
-import { formatDuration, parseDuration } from '../../common/config/units.ts';
+import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 
 const dayMs = 86_400_000;
 

@@ -1,11 +1,11 @@
 // `cert rotate`: asks the leader to replace the CA (server/join/rotation.ts), and shows how far it is.
 // The cluster goes on if this command is interrupted.
 
-import { MemberListRequest, PutRequest } from '../../common/api/generated/messages.ts';
 import { digestOf } from '../../common/join/authority.ts';
+import { MemberListRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import * as records from '../../registry/model/join-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
-import { recordedLeases } from '../service/node-read.ts';
+import { recordedLeases } from '../reads/node-read.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { readAuthority, readRecords } from './cluster-records.ts';

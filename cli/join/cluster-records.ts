@@ -1,10 +1,10 @@
 // Reads the records of joining for the commands that manage it.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
 import type { Authority } from '../../common/join/authority.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { authorityKey, type JoinRecord, parseJoinRecord } from '../../registry/model/join-records.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
-import { readRows } from '../service/registry-read.ts';
+import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 
 export async function readRecord<T extends JoinRecord>(session: Session, key: string): Promise<T | undefined> {

@@ -1,16 +1,16 @@
 // `join-token`: creates, lists and revokes the tokens with which machines join. The cluster gets
 // only the digest of a secret; the token itself is printed once.
 
-import * as m from '../../common/api/generated/messages.ts';
 import { digestOf } from '../../common/join/authority.ts';
 import { formatToken, parseToken, secretDigest, tokenIdOf } from '../../common/join/join-token.ts';
 import { newSecret } from '../../common/runtime/random.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import * as records from '../../registry/model/join-records.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
 import { syncNameProblem, syncNode } from '../../registry/model/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
-import { printService } from '../service/output.ts';
+import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, noOptions, textFlag } from '../verb.ts';
 import { readAuthority, readRecord, readRecords } from './cluster-records.ts';

@@ -1,8 +1,8 @@
 // `-w fields`: one `"Name" : value` per line, with strings quoted as in Go; for scripts without a
 // JSON parser.
 
-import type { KeyValue, ResponseHeader } from '../../common/api/generated/messages.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import type { KeyValue, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import { hex16, hexId } from '../format/go-number.ts';
 import { goQuote } from '../format/go-quote.ts';
 import { alarmName, eventName, permissionName } from './names.ts';

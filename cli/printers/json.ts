@@ -2,7 +2,7 @@
 // messages themselves. The client library's own structs (watches, leases) have other field names,
 // which are written out here.
 
-import * as m from '../../common/api/generated/messages.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import type { MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { jsonArray, jsonBytes, jsonObject, jsonString, messageFields, messageJson } from '../format/go-json.ts';
 import { hexId } from '../format/go-number.ts';

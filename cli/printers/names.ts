@@ -1,6 +1,6 @@
 // Text for enum values and membership changes, shared by several formats.
 
-import * as m from '../../common/api/generated/messages.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import type { MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { hexId } from '../format/go-number.ts';
 import type { MemberChange, MemberChangeResponse } from './printer.ts';

@@ -1,9 +1,9 @@
 // The permissions of a role in the simple format: keys and ranges, first those to read, then those
 // to write.
 
-import { type AuthRoleGetResponse, type Permission, PermissionType } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { type AuthRoleGetResponse, type Permission, PermissionType } from '../../common/wire/api/generated/messages.ts';
 import { printableBytes } from '../format/byte-text.ts';
 
 /** etcd's role with all permissions, although none are listed. */

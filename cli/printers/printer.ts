@@ -1,7 +1,7 @@
 // What every output format of `-w` implements: a method for each kind of response, which prints it
 // or rejects it as unsupported. test/cli compares the output with etcdctl's byte for byte.
 
-import type * as m from '../../common/api/generated/messages.ts';
+import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import type { Output } from '../output.ts';

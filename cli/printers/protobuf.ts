@@ -1,7 +1,7 @@
 // `-w protobuf`: the message as received, without any framing. For structs of etcdctl's client
 // library that embed a header (leases), etcdctl prints only that header, and so does this.
 
-import * as m from '../../common/api/generated/messages.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
 import { memberChangeTypes } from './names.ts';
 import { type Printer, type PrinterOptions, unsupported } from './printer.ts';

@@ -1,7 +1,7 @@
 // Members and endpoints as rows of text, which the simple format joins with commas and the table
 // format draws. The columns are those of etcdctl 3.6.
 
-import type { HashKVResponse, MemberListResponse, StatusResponse } from '../../common/api/generated/messages.ts';
+import type { HashKVResponse, MemberListResponse, StatusResponse } from '../../common/wire/api/generated/messages.ts';
 import { hexId, sizeText } from '../format/go-number.ts';
 import type { EndpointAnswer, EndpointHealth, Releases } from './printer.ts';
 

@@ -1,7 +1,7 @@
 // `-w simple`, the default: easy to read for people and easy to split in a pipe.
 
-import type { KeyValue, TxnResponse } from '../../common/api/generated/messages.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import type { KeyValue, TxnResponse } from '../../common/wire/api/generated/messages.ts';
 import { printableBytes } from '../format/byte-text.ts';
 import { hex16 } from '../format/go-number.ts';
 import { alarmName, eventName, memberSentence } from './names.ts';

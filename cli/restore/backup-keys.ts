@@ -2,13 +2,13 @@
 // keeps a digest of each value. The second pass reads the values that are needed, so memory grows
 // with the number of keys, and not with their values.
 
-import { KeyValue } from '../../common/api/generated/messages.ts';
-import { BoltReader, type BoltRow } from '../../common/bbolt/bolt-reader.ts';
-import type { RandomAccess } from '../../common/bbolt/random-access.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { BoltReader, type BoltRow } from '../../common/snapshot/bbolt/bolt-reader.ts';
+import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
 import { buckets, decodeRevision, metaKeys } from '../../common/snapshot/etcd-schema.ts';
 import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity-hash.ts';
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
+import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
 import { aclPrefix } from '../../registry/acl/acl-records.ts';
 import { hostsPrefix } from '../../registry/model/join-records.ts';

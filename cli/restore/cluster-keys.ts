@@ -2,12 +2,12 @@
 // on an old revision, so a compaction cannot end a long restore. Calls are repeated while the
 // cluster is busy or elects a leader. That is safe for writes too, because each compares revisions.
 
-import { isApiError } from '../../common/api/errors.ts';
-import { type KeyValue, RangeRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
-import { backoffMs } from '../../common/client/backoff.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { backoffMs } from '../../common/runtime/backoff.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { type KeyValue, RangeRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { Session } from '../session.ts';
 
 /** etcd 3.4 visits the whole rest of the range for each page, so pages are large. */

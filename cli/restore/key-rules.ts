@@ -2,10 +2,9 @@
 // cluster. Keys are texts in latin1, which keeps every byte and their order. Pure.
 
 import { createHash } from 'node:crypto';
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { aclModeKey, aclPrefix, aclVersionKey } from '../../registry/acl/acl-records.ts';
 import { aclUsePrefix } from '../../registry/acl/acl-use.ts';
-import { readersPrefix } from '../../registry/catalog/reader-presence.ts';
 import { journalPrefix } from '../../registry/journal/journal-batch.ts';
 import { hostsPrefix, joinPrefix } from '../../registry/model/join-records.ts';
 import { registryPrefix } from '../../registry/model/keeper-keys.ts';
@@ -13,6 +12,7 @@ import { type KeyLayout, nodesPrefix, servicesPrefix } from '../../registry/mode
 import { readStoredValue, storedValue } from '../../registry/model/kv-entry.ts';
 import { dataPrefix, kvPrefix } from '../../registry/model/kv-layout.ts';
 import { usagePrefix } from '../../registry/model/usage-keys.ts';
+import { readersPrefix } from '../../registry/presence/reader-presence.ts';
 
 /** Old records of join tokens would undo revocations, and an old mode could turn ACLs off. */
 const coordinationPrefixes: readonly string[] = [

@@ -2,9 +2,9 @@
 // asks at a terminal, and writes. It keeps no state of its own: a second run finds the differences
 // that are left.
 
-import { openFileAccess } from '../../common/bbolt/file-access.ts';
-import type { RandomAccess } from '../../common/bbolt/random-access.ts';
 import { silentLogger } from '../../common/log.ts';
+import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
+import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
 import { hostsPrefix } from '../../registry/model/join-records.ts';

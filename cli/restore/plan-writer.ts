@@ -11,7 +11,7 @@ import {
   PutRequest,
   RequestOp,
   TxnRequest,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import type { BackupKeys } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import { type ClusterKeys, halves, isTooLarge } from './cluster-keys.ts';

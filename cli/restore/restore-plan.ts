@@ -1,7 +1,7 @@
 // Compares the keys of a backup with those of the cluster, and lists the writes that remove the
 // differences. It writes nothing; key-rules.ts decides about each key.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { BackupKey } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import type { ClusterKeys } from './cluster-keys.ts';

@@ -3,8 +3,8 @@
 
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
+import { type RegistryContent, readRegistry, readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
-import { type RegistryContent, readRegistry, readRows } from './registry-read.ts';
 
 /** Reads all services, or one. Instances of other layouts come last. */
 export async function readAllLayouts(session: Session, service?: string): Promise<RegistryContent> {

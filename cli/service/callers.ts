@@ -1,20 +1,20 @@
 // `service callers`: who uses a service, which names are asked for in vain, and which services nobody
 // asks for. Each answer says what it cannot know.
 
-import { formatDuration } from '../../common/config/units.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import { inUseMs } from '../../registry/model/usage-record.ts';
 import { type Coverage, type Recency, UsageIndex } from '../../registry/usage/callers.ts';
-import { listed } from '../doctor/finding.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { listed } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
+import { serviceNameOf, usageError } from '../service-arguments.ts';
+import { printService, type ServiceOutput } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
 import { readAllLayouts } from './all-layouts.ts';
-import { serviceNameOf, usageError } from './arguments.ts';
 import { similarServices } from './known-names.ts';
-import { printService, type ServiceOutput } from './output.ts';
 import { pastMoment } from './past-moment.ts';
 import { type RemoteUsage, readRemoteUsage, readUsage } from './usage-read.ts';
 

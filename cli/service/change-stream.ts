@@ -1,9 +1,9 @@
 // Follows the registry and delivers each change as an entry of the journal, without waiting for the
 // keeper to write it.
 
-import { RangeRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { RangeRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
 import { journalPrefix, parseBatch } from '../../registry/journal/journal-batch.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';

@@ -1,17 +1,17 @@
 // `service deregister`: removes one instance from the registry. Several hosts may use the same id;
 // then the last part of the key (`host-a~web-1~3s06d1go`) identifies the instance.
 
-import { DeleteRangeRequest, RangeRequest, RequestOp } from '../../common/api/generated/messages.ts';
+import { DeleteRangeRequest, RangeRequest, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { syncHolder } from '../../registry/model/sync-records.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
+import type { ListedInstance } from '../reads/registry-read.ts';
+import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { usageError } from './arguments.ts';
 import { findInstance } from './find-instance.ts';
-import type { ListedInstance } from './registry-read.ts';
 
 export const serviceDeregister = defineVerb({
   name: 'service deregister',

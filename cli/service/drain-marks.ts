@@ -6,14 +6,14 @@ import {
   PutRequest,
   RangeRequest,
   RequestOp,
-} from '../../common/api/generated/messages.ts';
-import { confirmationSpreadMs } from '../../registry/catalog/drain-progress.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import {
   drainedKey,
   drainedNodesPrefix,
   drainedTtlSeconds,
   formatDrainedMark,
 } from '../../registry/model/drained-instances.ts';
+import { confirmationSpreadMs } from '../../registry/presence/drain-progress.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';

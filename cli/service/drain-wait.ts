@@ -8,7 +8,7 @@ import {
   type Drain,
   type DrainProgress,
   drainProgress,
-} from '../../registry/catalog/drain-progress.ts';
+} from '../../registry/presence/drain-progress.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';

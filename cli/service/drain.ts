@@ -7,15 +7,15 @@ import { drainedNodesPrefix, drainedPrefix } from '../../registry/model/drained-
 import type { Instance } from '../../registry/model/instance.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { readNodes } from '../reads/node-read.ts';
+import { readRegistry, readRows } from '../reads/registry-read.ts';
+import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
-import { usageError } from './arguments.ts';
 import { type MarkChange, type Marked, markDrained, markNode } from './drain-marks.ts';
 import { awaitDrain, openText } from './drain-wait.ts';
 import { findInstance } from './find-instance.ts';
 import { readJournalIfPossible } from './journal-read.ts';
-import { readNodes } from './node-read.ts';
-import { readRegistry, readRows } from './registry-read.ts';
 
 const options = {
   undo: flag('return the instance again'),

@@ -4,10 +4,10 @@
 import { nearestNames } from '../../common/config/nearest.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { type RegistryContent, readRegistry } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { readAllLayouts } from './all-layouts.ts';
 import { serviceHint, suggestion } from './known-names.ts';
-import { type RegistryContent, readRegistry } from './registry-read.ts';
 
 /** How many instances the error lists. */
 const choicesMax = 5;

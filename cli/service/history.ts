@@ -4,12 +4,12 @@
 import { selectEntries } from '../../registry/journal/journal-queries.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
+import { usageError } from '../service-arguments.ts';
+import { printService } from '../service-output.ts';
 import { defineVerb, textFlag } from '../verb.ts';
-import { usageError } from './arguments.ts';
 import { entryHeader, entryRow } from './entry-text.ts';
 import { journalStart, readJournal } from './journal-read.ts';
 import { similarServices } from './known-names.ts';
-import { printService } from './output.ts';
 import { pastMoment } from './past-moment.ts';
 
 export const serviceHistory = defineVerb({

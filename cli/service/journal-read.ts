@@ -1,16 +1,16 @@
 // Reads the journal of the cluster, page by page. The registry is more important: without the
 // permission to read the journal, commands that also show other things go on without it.
 
-import { RangeRequest, RangeRequestSortOrder } from '../../common/api/generated/messages.ts';
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { RangeRequest, RangeRequestSortOrder } from '../../common/wire/api/generated/messages.ts';
 import { batchesSince, batchTime, journalPrefix, parseBatch } from '../../registry/journal/journal-batch.ts';
 import { forgottenNodesPrefix } from '../../registry/model/failed-records.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { orExit } from '../exit-error.ts';
+import { pagesOf, readRowsIfAllowed } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
-import { pagesOf, readRowsIfAllowed } from './registry-read.ts';
 
 const pageKeys = 200;
 

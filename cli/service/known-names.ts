@@ -2,8 +2,8 @@
 // Most often, a word was mistyped, or the service was registered under another name.
 
 import { nearestNames } from '../../common/config/nearest.ts';
+import { readServiceNames } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
-import { readServiceNames } from './registry-read.ts';
 
 const suggestionsMax = 3;
 

@@ -5,13 +5,13 @@ import { rowsAt } from '../../dashboard/past.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
+import type { ListedInstance } from '../reads/registry-read.ts';
+import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { readAllLayouts } from './all-layouts.ts';
 import { journalStart, readJournal, readJournalIfPossible } from './journal-read.ts';
-import { printService } from './output.ts';
 import { pastMoment } from './past-moment.ts';
-import type { ListedInstance } from './registry-read.ts';
 import { type JudgedService, judgedRow, judgedServices, type ServiceSummary } from './service-rows.ts';
 import { readTroubles, withTroubles } from './usage-read.ts';
 

@@ -3,7 +3,7 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
-import { endLeases, removeJoinedHost } from '../../registry/access/change-access.ts';
+import { endLeases, removeJoinedHost } from '../../registry/etcd-roles/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import {
@@ -16,14 +16,14 @@ import {
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { readRecord } from '../join/cluster-records.ts';
+import { readNodes, recordedLeases } from '../reads/node-read.ts';
+import { readRegistry } from '../reads/registry-read.ts';
+import { readSyncs } from '../reads/sync-read.ts';
+import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { usageError } from './arguments.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
-import { readNodes, recordedLeases } from './node-read.ts';
-import { readRegistry } from './registry-read.ts';
-import { readSyncs } from './sync-read.ts';
 
 export const nodeForget = defineVerb({
   name: 'node forget',

@@ -2,12 +2,12 @@
 
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { timeText } from '../format/wall-time.ts';
+import { readNodes } from '../reads/node-read.ts';
+import { readRegistry } from '../reads/registry-read.ts';
+import { usageError } from '../service-arguments.ts';
+import { printService } from '../service-output.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { usageError } from './arguments.ts';
 import { readJournalIfPossible } from './journal-read.ts';
-import { readNodes } from './node-read.ts';
-import { printService } from './output.ts';
-import { readRegistry } from './registry-read.ts';
 
 export const nodeList = defineVerb({
   name: 'node list',

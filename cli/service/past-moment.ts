@@ -1,7 +1,7 @@
 // Moments in the past that users give: `--since 2h`, `--at 14:05`.
 
 import { parseMoment } from '../format/wall-time.ts';
-import { usageError } from './arguments.ts';
+import { usageError } from '../service-arguments.ts';
 
 export function pastMoment(flag: string, text: string, nowMs: number): number {
   const moment = parseMoment(text, nowMs);

@@ -2,15 +2,20 @@
 // signal. With --lease, it registers the instance with a lease that another program keeps alive,
 // and exits.
 
-import { DeleteRangeRequest, PutRequest } from '../../common/api/generated/messages.ts';
-import { createBackoff } from '../../common/client/backoff.ts';
+import {
+  addressDecided,
+  chosenAddress,
+  followHostAddress,
+  type HostAddress,
+} from '../../common/client/host-address.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
 import type { OptionValues } from '../../common/config/option.ts';
-import { addressDecided, chosenAddress, followHostAddress, type HostAddress } from '../../common/host/host-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { silentLogger } from '../../common/log.ts';
+import { createBackoff } from '../../common/runtime/backoff.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
+import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { dnsLabel, labelProblem } from '../../registry/model/dns-label.ts';
 import { formatInstance, type Instance } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
@@ -22,9 +27,9 @@ import { ownNodeName } from '../../registry/model/own-node-name.ts';
 import { checkedZone } from '../../registry/sites/site-options.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { hex16, parseInt64 } from '../format/go-number.ts';
+import { serviceNameOf, usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
-import { serviceNameOf, usageError } from './arguments.ts';
 import { placeOf } from './place.ts';
 
 const section = 'Flags';

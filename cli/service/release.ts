@@ -1,13 +1,13 @@
 // `service release`: ends the hold of instances whose agents went silent, so that they are dropped
 // although they may still answer.
 
-import { DeleteRangeRequest, RequestOp } from '../../common/api/generated/messages.ts';
+import { DeleteRangeRequest, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { changeWithNote } from '../change-author.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { readRegistry } from '../reads/registry-read.ts';
+import { usageError } from '../service-arguments.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { usageError } from './arguments.ts';
 import { serviceHint } from './known-names.ts';
-import { readRegistry } from './registry-read.ts';
 
 export const serviceRelease = defineVerb({
   name: 'service release',

@@ -3,8 +3,8 @@
 // waited for: otherwise no drain could end while a site is down.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { type Drain, type DrainProgress, drainProgress } from '../../registry/catalog/drain-progress.ts';
 import type { DatacenterRecord } from '../../registry/model/datacenter-record.ts';
+import { type Drain, type DrainProgress, drainProgress } from '../../registry/presence/drain-progress.ts';
 import type { Session } from '../session.ts';
 import { type OpenSession, openRemote } from '../sites/remote-session.ts';
 

@@ -6,10 +6,10 @@ import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { type Known, obstacleText, type Query, type Unavailable } from '../../registry/resolve/resolution.ts';
 import { atPortNamed, byTag } from '../../registry/resolve/selector.ts';
 import { ExitError, exitCodes, RemoteError } from '../exit-error.ts';
+import { serviceNameOf } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { withResolver } from '../sites/command-resolver.ts';
 import { defineVerb, textFlag } from '../verb.ts';
-import { serviceNameOf } from './arguments.ts';
 import { serviceHint } from './known-names.ts';
 import { placeOf } from './place.ts';
 

@@ -9,7 +9,7 @@ import { goneInstances } from '../../registry/journal/journal-queries.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { timeText } from '../format/wall-time.ts';
-import type { ListedInstance } from './registry-read.ts';
+import type { ListedInstance } from '../reads/registry-read.ts';
 
 export interface ServiceSummary {
   readonly service: string;

@@ -2,7 +2,7 @@
 // some are missing. Pure.
 
 import type { Instance } from '../../registry/model/instance.ts';
-import type { ListedSync } from './sync-read.ts';
+import type { ListedSync } from '../reads/sync-read.ts';
 
 export interface ExplainedService {
   readonly service: string;

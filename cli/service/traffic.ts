@@ -1,7 +1,7 @@
 // `service traffic`: the requests, errors and latency of each instance, summed over all proxies. They
 // report only while this runs.
 
-import { formatDuration } from '../../common/config/units.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { reportedKey } from '../../registry/model/proxy-reports.ts';
@@ -10,12 +10,12 @@ import { TrafficLook } from '../../registry/usage/traffic-look.ts';
 import type { Traffic, TrafficRow } from '../../registry/usage/traffic-sum.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
+import { serviceNameOf } from '../service-arguments.ts';
+import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb } from '../verb.ts';
 import { readAllLayouts } from './all-layouts.ts';
-import { serviceNameOf } from './arguments.ts';
 import { similarServices } from './known-names.ts';
-import { printService } from './output.ts';
 import { readUsage } from './usage-read.ts';
 
 /** For the look to reach the proxies, and their reports to come back. */

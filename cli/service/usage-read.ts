@@ -2,16 +2,16 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { readersPrefix } from '../../registry/catalog/reader-presence.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { reportedKey } from '../../registry/model/proxy-reports.ts';
+import { readersPrefix } from '../../registry/presence/reader-presence.ts';
 import { type ClusterUsage, proxyingHosts, readClusterUsage } from '../../registry/usage/cluster-usage.ts';
 import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from '../../registry/usage/troubles.ts';
+import { pagesOf, readRowsIfAllowed } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { inRemote } from '../sites/remote-session.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
-import { pagesOf, readRowsIfAllowed } from './registry-read.ts';
 import type { JudgedService } from './service-rows.ts';
 import { troubledName, troubleText } from './trouble-text.ts';
 

@@ -1,15 +1,15 @@
 // `service wait`: returns when a service has enough instances in the answers, for deploy scripts.
 
 import { isLasting } from '../../common/client/stream-errors.ts';
-import { formatDuration } from '../../common/config/units.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { problemOf, verdictOf } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
+import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { readAllLayouts } from './all-layouts.ts';
-import { usageError } from './arguments.ts';
 import { serviceHint } from './known-names.ts';
 import { placeOf } from './place.ts';
 

@@ -1,13 +1,13 @@
 // `datacenter add`, `list` and `remove`: the other datacenters that the hosts of this cluster know.
 
+import { messageOf } from '../../common/runtime/error-text.ts';
 import {
   DeleteRangeRequest,
   LeaseGrantRequest,
   LeaseRevokeRequest,
   LeaseTimeToLiveRequest,
   PutRequest,
-} from '../../common/api/generated/messages.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import {
   type DatacenterRecord,
   datacenterLimits,
@@ -17,8 +17,8 @@ import {
 } from '../../registry/model/datacenter-record.ts';
 import { datacentersPrefix } from '../../registry/model/routing-keys.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
-import { usageError } from '../service/arguments.ts';
-import { printService } from '../service/output.ts';
+import { usageError } from '../service-arguments.ts';
+import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, noOptions } from '../verb.ts';
 import { inRemote, linkProblem, readClusterId } from './remote-session.ts';

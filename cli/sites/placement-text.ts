@@ -1,7 +1,7 @@
 // What `explain` says about the policy of a service: where it is answered from, and why. Pure.
 
-import { formatDuration } from '../../common/config/units.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import type { Explanation } from '../../registry/journal/explanation.ts';
 import { isLost } from '../../registry/model/journal-entry.ts';
 import { tierName } from '../../registry/model/nearest-tier.ts';

@@ -1,8 +1,8 @@
 // `service policy set`, `show` and `remove`: where the clients of a service are sent.
 
-import { DeleteRangeRequest, PutRequest } from '../../common/api/generated/messages.ts';
 import type { OptionValues } from '../../common/config/option.ts';
-import { formatDuration } from '../../common/config/units.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
+import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { everyService, policiesPrefix, policyName } from '../../registry/model/routing-keys.ts';
 import {
   formatPolicy,
@@ -13,8 +13,8 @@ import {
   warningRules,
 } from '../../registry/model/service-policy.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
-import { serviceNameOf, usageError } from '../service/arguments.ts';
-import { printService } from '../service/output.ts';
+import { serviceNameOf, usageError } from '../service-arguments.ts';
+import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { ownDatacenter, readRouting } from './routing-read.ts';

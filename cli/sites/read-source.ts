@@ -9,7 +9,7 @@ import { keeperKey } from '../../registry/model/keeper-keys.ts';
 import { type KeyLayout, rollcallLayout } from '../../registry/model/key-layout.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { namesPrefix } from '../../registry/model/service-names.ts';
-import { readRows, readRowsIfAllowed, readServiceNames, readServiceRows } from '../service/registry-read.ts';
+import { readRows, readRowsIfAllowed, readServiceNames, readServiceRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 
 /** The pause before a service is read again, while the keeper decides about it. */

@@ -1,8 +1,8 @@
 // A command's way into another datacenter, with the same files as the hosts use.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
 import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { DatacenterRecord } from '../../registry/model/datacenter-record.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
 import { keeperKey } from '../../registry/model/keeper-keys.ts';

@@ -1,15 +1,15 @@
 // Reads what a cluster knows about sites: the other datacenters, the policies, and its own name.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
 import { defaultPrefix, nodesPrefix } from '../../registry/model/key-layout.ts';
 import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { orExit } from '../exit-error.ts';
-import { readRows, type UnreadableInstance } from '../service/registry-read.ts';
+import { readRows, type UnreadableInstance } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 
 /** Enough to find an agent among nodes without one. */

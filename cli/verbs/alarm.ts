@@ -1,6 +1,10 @@
 // `alarm list|disarm`.
 
-import { AlarmRequestAlarmAction as Action, AlarmRequest, AlarmResponse } from '../../common/api/generated/messages.ts';
+import {
+  AlarmRequestAlarmAction as Action,
+  AlarmRequest,
+  AlarmResponse,
+} from '../../common/wire/api/generated/messages.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 

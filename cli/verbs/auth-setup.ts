@@ -1,8 +1,17 @@
 // `auth setup`: users and roles for hosts, agents, DNS responders, proxies and readers, each
-// limited to its part of the registry (registry/access/wanted-access.ts).
+// limited to its part of the registry (registry/etcd-roles/wanted-access.ts).
 
+import { join } from 'node:path';
+import { eachKey } from '../../common/client/pages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { type AccessStep, planAccess } from '../../registry/access/access-plan.ts';
+import { newSecret } from '../../common/runtime/random.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
+import type { ExistingAccess } from '../../registry/etcd-roles/access-plan.ts';
+import { type AccessStep, planAccess } from '../../registry/etcd-roles/access-plan.ts';
+import { takeStep } from '../../registry/etcd-roles/change-access.ts';
+import type { WantedAccess } from '../../registry/etcd-roles/wanted-access.ts';
 import {
   type AgentServices,
   agentAccess,
@@ -12,14 +21,15 @@ import {
   keeperRole,
   rootName,
   sharedAccess,
-} from '../../registry/access/wanted-access.ts';
-import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
+} from '../../registry/etcd-roles/wanted-access.ts';
+import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import type { SharedRights } from '../../registry/model/join-records.ts';
+import { defaultPrefix, parseKey } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
-import { carryOut, existingAccess, passwordFile } from '../access/cluster-access.ts';
-import { registeredAgents } from '../access/registered-agents.ts';
-import { badArgs } from '../exit-error.ts';
+import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { pagesOf } from '../reads/registry-read.ts';
+import { textOfFile, writeSecretFile } from '../secret-files.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
 
@@ -147,5 +157,69 @@ function describe(step: AccessStep, directory: string): string {
       return `user ${step.user}: password in ${passwordFile(directory, step.user)}`;
     case 'grant role':
       return `user ${step.user}: has role ${step.role}`;
+  }
+}
+
+async function existingAccess(session: Session, wanted: WantedAccess): Promise<ExistingAccess> {
+  const { client } = session;
+  const known = await orExit(client.roleList(m.AuthRoleListRequest.create(), session.call()));
+  const roles = new Map<string, readonly m.Permission[]>();
+  for (const role of known.roles.filter((name) => wanted.roles.has(name))) {
+    roles.set(role, (await orExit(client.roleGet(m.AuthRoleGetRequest.create({ role }), session.call()))).perm);
+  }
+  const { users: names } = await orExit(client.userList(m.AuthUserListRequest.create(), session.call()));
+  const users = new Map<string, readonly string[]>();
+  for (const { name } of wanted.users.filter((user) => names.includes(user.name))) {
+    users.set(name, (await orExit(client.userGet(m.AuthUserGetRequest.create({ name }), session.call()))).roles);
+  }
+  return { roles, users };
+}
+
+/** The file with the password of a user, for --password-file. */
+function passwordFile(directory: string, user: string): string {
+  return join(directory, user);
+}
+
+/** A password is on disk before its user exists, so an interrupted command can be repeated. */
+async function carryOut(session: Session, step: AccessStep, directory: string): Promise<void> {
+  const password = step.kind === 'add user' ? await passwordIn(passwordFile(directory, step.user), session) : undefined;
+  await orExit(takeStep(session.client, step, session.call(), password));
+}
+
+/** The first line of the file, which is created if necessary. */
+async function passwordIn(path: string, session: Session): Promise<string> {
+  const [kept = ''] = ((await textOfFile(path)) ?? '').split(/\r?\n/, 1);
+  if (kept !== '') return kept;
+  const password = newSecret(session.random);
+  await writeSecretFile(path, `${password}\n`);
+  return password;
+}
+
+const pageKeys = 10_000;
+/** As many as an agent accepts. More are the work of something else. */
+const servicesMax = 5_000;
+
+/** The hosts with an agent, and the services of each, in the registry of a running cluster. */
+async function registeredAgents(session: Session): Promise<AgentServices> {
+  const agents = new Map<string, Set<string>>();
+  const range = { ...prefixRange(defaultPrefix), limit: pageKeys, keysOnly: true };
+  await eachKey(pagesOf(session), range, ({ key }) => note(key.toString(), agents));
+  return agents;
+}
+
+/** Ignores keys that no agent can have written: anybody may have put them. */
+function note(key: string, agents: Map<string, Set<string>>): void {
+  const parsed = parseKey(key);
+  const node = parsed.kind === 'node' ? parsed.name : parsed.kind === 'instance' ? nodeOfSlot(parsed.id) : undefined;
+  if (node === undefined || nodeNameProblem('name', node) !== undefined) return;
+  const services = agents.get(node) ?? new Set();
+  agents.set(node, services);
+  if (parsed.kind !== 'instance') return;
+  services.add(parsed.service);
+  if (services.size > servicesMax) {
+    throw new ExitError(
+      exitCodes.error,
+      `the registry has more than ${servicesMax} services of ${node}: remove the false ones first`,
+    );
   }
 }

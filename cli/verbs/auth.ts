@@ -1,6 +1,6 @@
 // `auth enable|disable|status`.
 
-import { isApiError } from '../../common/api/errors.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   AuthDisableRequest,
   AuthEnableRequest,
@@ -8,7 +8,7 @@ import {
   AuthStatusRequest,
   AuthStatusResponse,
   AuthUserGrantRoleRequest,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';

@@ -1,10 +1,10 @@
 // `cluster-health`: the verb of etcdctl v2, which guides still use, with its output. Sends a
 // linearizable read to each member, trying its client URLs in turn.
 
-import { isApiError } from '../../common/api/errors.ts';
-import { type Member, MemberListRequest, RangeRequest } from '../../common/api/generated/messages.ts';
 import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { type Member, MemberListRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { orExit } from '../exit-error.ts';
 import { hexId } from '../format/go-number.ts';
 import type { Session } from '../session.ts';

@@ -1,6 +1,6 @@
 // `compaction`: deletes history before a revision.
 
-import { CompactionRequest } from '../../common/api/generated/messages.ts';
+import { CompactionRequest } from '../../common/wire/api/generated/messages.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { parseInt64 } from '../format/go-number.ts';
 import { defineVerb, flag } from '../verb.ts';

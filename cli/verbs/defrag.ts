@@ -1,7 +1,7 @@
 // `defrag`: each endpoint frees unused space, one after the other.
 
-import { DefragmentRequest } from '../../common/api/generated/messages.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { DefragmentRequest } from '../../common/wire/api/generated/messages.ts';
 import { clusterFlag, endpointsOf } from '../cluster-endpoints.ts';
 import { exitCodes } from '../exit-error.ts';
 import { durationText } from '../format/go-number.ts';

@@ -1,7 +1,7 @@
 // `del`: deletes one key, or a range of keys.
 
-import { DeleteRangeRequest } from '../../common/api/generated/messages.ts';
 import type { OptionValues } from '../../common/config/option.ts';
+import { DeleteRangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { keyRange } from '../key-range.ts';
 import { defineVerb, flag } from '../verb.ts';

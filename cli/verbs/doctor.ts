@@ -1,15 +1,6 @@
 // `doctor`: looks for what usually goes wrong in a cluster and on this host, and says what to do.
 // It works as far as it can while the cluster is away.
 
-import { isApiError } from '../../common/api/errors.ts';
-import {
-  type Member,
-  MemberListRequest,
-  RangeRequest,
-  StatusRequest,
-  type StatusResponse,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts, serverMetrics } from '../../common/client/server-facts.ts';
 import { lookUpHost } from '../../common/host/look-up-host.ts';
@@ -17,6 +8,15 @@ import { printableLine } from '../../common/printable-text.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { apiVersion } from '../../common/version.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import {
+  type Member,
+  MemberListRequest,
+  RangeRequest,
+  StatusRequest,
+  type StatusResponse,
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type AskedMember, isRefusal } from '../../dashboard/cluster-facts.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
@@ -56,15 +56,15 @@ import {
   releaseFindings,
 } from '../doctor/upkeep-findings.ts';
 import { exitCodes } from '../exit-error.ts';
+import { readAclState } from '../reads/acl-read.ts';
+import { countLocks, readBridges } from '../reads/bridge-read.ts';
+import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';
+import { type ListedInstance, readRegistry } from '../reads/registry-read.ts';
+import { readSyncs } from '../reads/sync-read.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
-import { readAclState } from '../service/acl-read.ts';
-import { countLocks, readBridges } from '../service/bridge-read.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
-import { readNodes, recordedLeases, recordedNodes } from '../service/node-read.ts';
 import { probePorts } from '../service/port-probes.ts';
-import { type ListedInstance, readRegistry } from '../service/registry-read.ts';
 import { judgedServices } from '../service/service-rows.ts';
-import { readSyncs } from '../service/sync-read.ts';
 import { readTroubles, readUsageIfAllowed } from '../service/usage-read.ts';
 import type { Session } from '../session.ts';
 import type { MachineAdvice } from '../settings-hint.ts';

@@ -4,7 +4,7 @@ import {
   DowngradeRequestDowngradeAction as Action,
   DowngradeRequest,
   DowngradeResponse,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';

@@ -1,7 +1,7 @@
 // `elect NAME PROPOSAL`: takes part in an election and leads until it receives a signal; `elect -l
 // NAME` shows the leaders.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { showHolder } from '../concurrency/contender.ts';
 import { campaign, observeLeaders } from '../concurrency/election.ts';
 import { openLeaseSession, sessionTtlSeconds } from '../concurrency/lease-session.ts';

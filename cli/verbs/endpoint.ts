@@ -1,6 +1,8 @@
 // `endpoint health|status|hashkv`: queries each endpoint separately, without failover.
 
-import { isApiError } from '../../common/api/errors.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { apiVersion } from '../../common/version.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   AlarmRequest,
   AlarmRequestAlarmAction,
@@ -8,10 +10,8 @@ import {
   HashKVRequest,
   RangeRequest,
   StatusRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import { apiVersion } from '../../common/version.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { clusterFlag, endpointsOf } from '../cluster-endpoints.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { durationText } from '../format/go-number.ts';

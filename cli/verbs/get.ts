@@ -1,11 +1,11 @@
 // `get`: reads one key, or a range of keys.
 
+import type { OptionValues } from '../../common/config/option.ts';
 import {
   RangeRequest,
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
-} from '../../common/api/generated/messages.ts';
-import type { OptionValues } from '../../common/config/option.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { keyRange } from '../key-range.ts';
 import { rangeByStream } from '../range-stream.ts';

@@ -1,9 +1,9 @@
 // `lease keep-alive`: renews a lease until it is gone and prints each response; `--once` renews it
 // once.
 
-import { apiError } from '../../common/api/errors.ts';
-import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/api/generated/messages.ts';
 import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/wire/api/generated/messages.ts';
 import { badArgs, exitCodes, orExit } from '../exit-error.ts';
 import { hex16 } from '../format/go-number.ts';
 import { renewLease } from '../lease-renewal.ts';

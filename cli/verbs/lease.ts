@@ -5,7 +5,7 @@ import {
   LeaseLeasesRequest,
   LeaseRevokeRequest,
   LeaseTimeToLiveRequest,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { badArgs, exitCodes, orExit } from '../exit-error.ts';
 import { parseInt64 } from '../format/go-number.ts';
 import { defineVerb, flag, noOptions } from '../verb.ts';

@@ -1,8 +1,8 @@
 // `lock NAME [COMMAND …]`: holds a lock until it receives a signal, or while a command runs, whose
 // exit code it returns.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
 import { signalMarked } from '../../common/host/marked-processes.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { type RunningCommand, startCommand } from '../child-command.ts';
 import { showHolder } from '../concurrency/contender.ts';
 import { type LeaseSession, openLeaseSession } from '../concurrency/lease-session.ts';

@@ -2,6 +2,11 @@
 // stopped. Each revision of the source becomes one transaction at the destination, or several if it
 // changed more keys than a transaction may have.
 
+import type { ClusterClient } from '../../common/client/cluster-client.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { readCredentials } from '../../common/client/read-credentials.ts';
+import type { OptionValues } from '../../common/config/option.ts';
+import { readClientTls } from '../../common/tls/client-tls.ts';
 import {
   DeleteRangeRequest,
   EventEventType,
@@ -10,12 +15,7 @@ import {
   RequestOp,
   TxnRequest,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import type { ClusterClient } from '../../common/client/cluster-client.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
-import { readCredentials } from '../../common/client/read-credentials.ts';
-import type { OptionValues } from '../../common/config/option.ts';
-import { readClientTls } from '../../common/tls/client-tls.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { OtherCluster, Session } from '../session.ts';

@@ -1,13 +1,13 @@
 // `member list|add|remove|update|promote`.
 
+import { parseHostPort } from '../../common/config/host-port.ts';
 import {
   MemberAddRequest,
   MemberListRequest,
   MemberPromoteRequest,
   MemberRemoveRequest,
   MemberUpdateRequest,
-} from '../../common/api/generated/messages.ts';
-import { parseHostPort } from '../../common/config/host-port.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { parseUint64 } from '../format/go-number.ts';
 import { goQuote } from '../format/go-quote.ts';

@@ -1,6 +1,6 @@
 // `move-leader ID`: asks the leader, which must be one of the endpoints, to transfer leadership.
 
-import { MoveLeaderRequest, MoveLeaderResponse, StatusRequest } from '../../common/api/generated/messages.ts';
+import { MoveLeaderRequest, MoveLeaderResponse, StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { hexId, parseUint64 } from '../format/go-number.ts';
 import type { Session } from '../session.ts';

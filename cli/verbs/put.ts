@@ -1,7 +1,7 @@
 // `put`: writes one key; the value may come from standard input.
 
-import { PutRequest } from '../../common/api/generated/messages.ts';
 import type { OptionValues } from '../../common/config/option.ts';
+import { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { parseInt64 } from '../format/go-number.ts';

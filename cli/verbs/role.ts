@@ -1,8 +1,8 @@
 // `role add|delete|get|list|grant-permission|revoke-permission`.
 
-import * as m from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { OptionValues } from '../../common/config/option.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { KeyRange } from '../key-range.ts';

@@ -2,11 +2,11 @@
 // verified during the download, so that a file with the final name is always complete.
 
 import { createHash, type Hash } from 'node:crypto';
-import { SnapshotRequest, type SnapshotResponse } from '../../common/api/generated/messages.ts';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { hasHash, hashBytes } from '../../common/snapshot/integrity-hash.ts';
+import { SnapshotRequest, type SnapshotResponse } from '../../common/wire/api/generated/messages.ts';
 import { newBackupPath, pruneBackups } from '../backup-directory.ts';
 import { beginDownload, type Download, isDirectory } from '../download.ts';
 import { badArgs, exitCodes, orExit } from '../exit-error.ts';

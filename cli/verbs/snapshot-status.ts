@@ -1,7 +1,7 @@
 // `snapshot status`: summarizes a snapshot file in the formats of etcdutl. Needs only the file.
 
-import { openFileAccess } from '../../common/bbolt/file-access.ts';
 import { unreachable } from '../../common/runtime/assert.ts';
+import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import { withoutHash } from '../../common/snapshot/integrity-hash.ts';
 import { type SnapshotStatus, snapshotStatus as statusOf } from '../../common/snapshot/snapshot-status.ts';
 import { badArgs, orExit } from '../exit-error.ts';

@@ -1,8 +1,8 @@
 // `token create`: a new token for the agent's HTTP API. Its file gets only the digest, so that
 // anybody may read the file; the token itself is printed once.
 
+import { readTokenLines, tokenLine } from '../../common/port/serve/access-tokens.ts';
 import { newSecret } from '../../common/runtime/random.ts';
-import { readTokenLines, tokenLine } from '../../common/serve/access-tokens.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { appendToFile, textOfFile } from '../secret-files.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';

@@ -1,11 +1,11 @@
 // `txn`: reads compares, then requests for success, then requests for failure; an empty line ends
 // each block.
 
-import { RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
 import type { LoadedOptions } from '../../common/config/load-options.ts';
 import { loadOptions } from '../../common/config/load-options.ts';
 import type { OptionTable } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
+import { RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { argify } from '../argify.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { createLineReader, type LineReader } from '../line-reader.ts';

@@ -1,7 +1,7 @@
 // `user add|delete|get|list|passwd|grant-role|revoke-role`.
 
-import * as m from '../../common/api/generated/messages.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { badArgs, orExit } from '../exit-error.ts';
 import { askNewPassword, readPassword } from '../secret-prompt.ts';
 import type { Session } from '../session.ts';

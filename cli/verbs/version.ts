@@ -1,12 +1,12 @@
 // `version`: implemented as a verb, so that it accepts etcdctl's global flags.
 
-import { MemberListRequest } from '../../common/api/generated/messages.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { versionText } from '../../common/version-text.ts';
+import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import { badArgs, orExit } from '../exit-error.ts';
+import { recordedLeases } from '../reads/node-read.ts';
 import { hostReleases, memberReleases } from '../releases.ts';
-import { recordedLeases } from '../service/node-read.ts';
-import { printService } from '../service/output.ts';
+import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 

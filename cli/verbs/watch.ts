@@ -2,10 +2,10 @@
 // and `progress` lines from standard input. It ends only when the server ends the watch, or on a
 // signal.
 
-import type { WatchResponse } from '../../common/api/generated/messages.ts';
 import { loadOptions } from '../../common/config/load-options.ts';
 import type { OptionValues } from '../../common/config/option.ts';
 import { UsageError } from '../../common/runtime/role.ts';
+import type { WatchResponse } from '../../common/wire/api/generated/messages.ts';
 import { argify } from '../argify.ts';
 import { runForEvents } from '../event-command.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';

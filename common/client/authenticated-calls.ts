@@ -2,15 +2,15 @@
 // sent again with a new one: the server has not carried it out. Calls that a proxy forwards have
 // the credentials of the proxy's clients, never its own.
 
-import type { Call, Inbound, MaybePromise, Outbound } from '../api/call.ts';
-import type { AuthUserAddRequest } from '../api/generated/messages.ts';
-import { methods, type Service } from '../api/generated/service.ts';
-import type { Method } from '../api/method.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
+import type { Call, Inbound, MaybePromise, Outbound } from '../wire/api/call.ts';
+import type { AuthUserAddRequest } from '../wire/api/generated/messages.ts';
+import { methods, type Service } from '../wire/api/generated/service.ts';
+import type { Method } from '../wire/api/method.ts';
+import { proxyPathName } from '../wire/api/proxy-path.ts';
 import { AuthenticatedStream } from './authenticated-stream.ts';
 import { outgoingCall } from './outgoing-call.ts';
-import { proxyPathName } from './proxy-path.ts';
 import { type Credentials, isTokenRefusal, TokenKeeper } from './token-keeper.ts';
 import { TokenRenewals, type TokenRenewalsOptions } from './token-renewals.ts';
 import { withToken } from './with-token.ts';

@@ -3,10 +3,10 @@
 // one, and the requests without a response are repeated. A watch that has begun cannot be repeated
 // here: it ends with `TokenEnded`, and its owner resumes it.
 
-import type { Call, Inbound, Outbound } from '../api/call.ts';
-import { apiError } from '../api/errors.ts';
-import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse, WatchResponse } from '../api/generated/messages.ts';
-import { ApiError, Status } from '../api/status.ts';
+import type { Call, Inbound, Outbound } from '../wire/api/call.ts';
+import { apiError } from '../wire/api/errors.ts';
+import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse, WatchResponse } from '../wire/api/generated/messages.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
 import { cancelReasonError } from './stream-errors.ts';
 import { isTokenRefusal } from './token-keeper.ts';
 import { TokenRenewals, type TokenRenewalsOptions } from './token-renewals.ts';

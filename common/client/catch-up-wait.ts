@@ -2,11 +2,11 @@
 // should read its keys again instead. An event or the server's progress proves that it has. If the
 // server's progress is of no use, a read shows whether the keys are still as the mirror has them.
 
-import { RangeRequest } from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
+import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
-import { type Backoff, createBackoff } from './backoff.ts';
+import { RangeRequest } from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
 import { type OutgoingCall, outgoingCall } from './outgoing-call.ts';
 import type { KeyRange } from './prefix-range.ts';
 

@@ -2,15 +2,16 @@
 // endpoints. This file puts the client together: unary-attempts.ts and upstream-stream.ts carry
 // the calls, and endpoint-pool.ts decides where they go.
 
-import type { Call, Outbound } from '../api/call.ts';
-import type { Member } from '../api/generated/messages.ts';
-import { type MethodName, methods, type Service } from '../api/generated/service.ts';
-import type { Method } from '../api/method.ts';
 import type { Logger } from '../log.ts';
 import { atMost } from '../runtime/at-most.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
 import { type ClientTls, defaultClientTls } from '../tls/client-tls.ts';
+import type { Call, Outbound } from '../wire/api/call.ts';
+import type { Member } from '../wire/api/generated/messages.ts';
+import { type MethodName, methods, type Service } from '../wire/api/generated/service.ts';
+import type { Method } from '../wire/api/method.ts';
+import { proxyPathName } from '../wire/api/proxy-path.ts';
 import { authenticatedCalls } from './authenticated-calls.ts';
 import { ClusterGuard } from './cluster-guard.ts';
 import { type ClusterMemory, ClusterTracker, type EndpointDiscovery } from './cluster-tracker.ts';
@@ -22,7 +23,6 @@ import { LeaderRoute } from './leader-route.ts';
 import type { MemberNews } from './member-news.ts';
 import type { OpenSockets } from './open-sockets.ts';
 import { outgoingCall } from './outgoing-call.ts';
-import { proxyPathName } from './proxy-path.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isRepeatable } from './retry-policy.ts';
 import type { Credentials } from './token-keeper.ts';

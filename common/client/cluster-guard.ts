@@ -4,14 +4,14 @@
 // restored at the same address does the client accept the new one. twin-check.ts distinguishes
 // clusters with equal ids.
 
-import { StatusRequest, type StatusResponse } from '../api/generated/messages.ts';
-import { methods } from '../api/generated/service.ts';
-import { ApiError, Status } from '../api/status.ts';
 import type { LogFields, Logger } from '../log.ts';
 import type { Clock } from '../runtime/clock.ts';
+import { StatusRequest, type StatusResponse } from '../wire/api/generated/messages.ts';
+import { methods } from '../wire/api/generated/service.ts';
+import { isProxyLoop } from '../wire/api/proxy-path.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
 import type { GrpcClient } from '../wire/grpc/client.ts';
 import { type Endpoint, EndpointRefusal } from './endpoint.ts';
-import { isProxyLoop } from './proxy-path.ts';
 import { TwinCheck } from './twin-check.ts';
 
 /**

@@ -2,13 +2,13 @@
 // addition those from the cluster's member list or from the last run. So the client still finds the
 // cluster after every member named in its settings was replaced.
 
-import type { Member, MemberListResponse } from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
 import type { Logger } from '../log.ts';
+import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import type { Random } from '../runtime/random.ts';
-import { type Backoff, createBackoff } from './backoff.ts';
+import type { Member, MemberListResponse } from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
 import type { ClusterGuard, KnownCluster } from './cluster-guard.ts';
 import type { Endpoint } from './endpoint.ts';
 import { type EndpointAddress, parseEndpoints, type Scheme } from './endpoint-address.ts';

@@ -3,13 +3,13 @@
 // connection carries all calls until there are many. endpoint-pool.ts decides which endpoint a call
 // uses, cluster-guard.ts to which cluster it may lead.
 
-import { StatusRequest, type StatusResponse } from '../api/generated/messages.ts';
-import { methods } from '../api/generated/service.ts';
 import type { Logger } from '../log.ts';
+import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
+import { StatusRequest, type StatusResponse } from '../wire/api/generated/messages.ts';
+import { methods } from '../wire/api/generated/service.ts';
 import type { GrpcClient } from '../wire/grpc/client.ts';
-import { type Backoff, createBackoff } from './backoff.ts';
 import type { Dial } from './dial.ts';
 import type { EndpointAddress } from './endpoint-address.ts';
 import { SilenceCheck } from './silence-check.ts';

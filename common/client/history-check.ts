@@ -2,8 +2,8 @@
 // report a revision lower than one already seen. Only in the second case is that history gone, and
 // waiting for the cluster to "catch up" would silently lose every event until then.
 
-import { RangeRequest, type ResponseHeader } from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
+import { RangeRequest, type ResponseHeader } from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
 import { outgoingCall } from './outgoing-call.ts';
 
 /** The latest point of a cluster's history that the client has seen. */

@@ -2,10 +2,10 @@
 // only uses an endpoint that is connected and known to be the leader: a write never waits for it.
 // All other calls, and writes in every other case, go where endpoint-pool.ts decides.
 
-import type { ResponseHeader, StatusResponse } from '../api/generated/messages.ts';
-import { StatusRequest } from '../api/generated/messages.ts';
-import type { MethodName, Service } from '../api/generated/service.ts';
 import type { Clock } from '../runtime/clock.ts';
+import type { ResponseHeader, StatusResponse } from '../wire/api/generated/messages.ts';
+import { StatusRequest } from '../wire/api/generated/messages.ts';
+import type { MethodName, Service } from '../wire/api/generated/service.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { Connection, EndpointPool } from './endpoint-pool.ts';
 import { outgoingCall } from './outgoing-call.ts';

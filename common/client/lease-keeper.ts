@@ -3,19 +3,19 @@
 // learns of a loss before the server can expire the lease. The owner manages the keys of the lease:
 // it writes them again in `onGranted`.
 
-import { isApiError } from '../api/errors.ts';
+import type { Logger } from '../log.ts';
+import { type Backoff, createBackoff } from '../runtime/backoff.ts';
+import type { Clock, Timer } from '../runtime/clock.ts';
+import type { Random } from '../runtime/random.ts';
+import { isApiError } from '../wire/api/errors.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
   type LeaseKeepAliveResponse,
   LeaseRevokeRequest,
-} from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
-import { ApiError, Status } from '../api/status.ts';
-import type { Logger } from '../log.ts';
-import type { Clock, Timer } from '../runtime/clock.ts';
-import type { Random } from '../runtime/random.ts';
-import { type Backoff, createBackoff } from './backoff.ts';
+} from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
 import { outgoingCall } from './outgoing-call.ts';
 import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
 import { isLasting } from './stream-errors.ts';

@@ -1,9 +1,9 @@
 // Asks the cluster whether the caller may write a key, without writing it.
 
-import type { Call } from '../api/call.ts';
-import { isApiError } from '../api/errors.ts';
-import { PutRequest, RequestOp, TxnRequest } from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
+import type { Call } from '../wire/api/call.ts';
+import { isApiError } from '../wire/api/errors.ts';
+import { PutRequest, RequestOp, TxnRequest } from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
 
 /** Rejects if the cluster does not answer, or does not know the caller. */
 export async function mayWrite(cluster: Pick<Service, 'txn'>, key: string, call: Call): Promise<boolean> {

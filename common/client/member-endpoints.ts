@@ -2,7 +2,7 @@
 // that their operators configured, and often these do not lead to them from another host. URLs
 // omitted here are never dialed.
 
-import type { Member } from '../api/generated/messages.ts';
+import type { Member } from '../wire/api/generated/messages.ts';
 import { type EndpointAddress, parseEndpoint } from './endpoint-address.ts';
 
 /** More than any cluster has members. */

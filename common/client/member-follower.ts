@@ -1,10 +1,10 @@
 // Reads the cluster's member list again and again, because etcd's API has no watch for it. The
 // owner decides how long each pause is.
 
-import type { MaybePromise } from '../api/call.ts';
-import { MemberListRequest, type MemberListResponse } from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
+import type { MaybePromise } from '../wire/api/call.ts';
+import { MemberListRequest, type MemberListResponse } from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
 import { outgoingCall } from './outgoing-call.ts';
 
 const timeoutMs = 5_000;

@@ -1,7 +1,7 @@
 // What somebody else says the member list is. While a client has the same list, it need not read
 // the list again and again. The news is only a hint: endpoints always come from the cluster itself.
 
-import type { Member } from '../api/generated/messages.ts';
+import type { Member } from '../wire/api/generated/messages.ts';
 
 /** Equal for lists that mean the same to a client. */
 export function memberListText(members: readonly Member[]): string {

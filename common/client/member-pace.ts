@@ -1,10 +1,10 @@
 // How often a client reads the member list. It must see a new member before the last old one is
 // gone, and a large fleet must not cause more load than its lease keepalives.
 
-import type { MemberListResponse } from '../api/generated/messages.ts';
+import { createBackoff } from '../runtime/backoff.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
-import { createBackoff } from './backoff.ts';
+import type { MemberListResponse } from '../wire/api/generated/messages.ts';
 import { memberListText } from './member-news.ts';
 
 /** Pauses are between half and all of this, so that the clients of a fleet spread out. */

@@ -2,6 +2,10 @@
 // new snapshot whenever the two cannot be joined (history compacted, cluster wiped or replaced). It
 // keeps no copy of the data; the receiver builds what it needs (a DNS catalog, a set of instances).
 
+import type { Logger } from '../log.ts';
+import { type Backoff, createBackoff } from '../runtime/backoff.ts';
+import type { Clock, Timer } from '../runtime/clock.ts';
+import type { Random } from '../runtime/random.ts';
 import {
   type Event,
   EventEventType,
@@ -9,12 +13,8 @@ import {
   RangeRequest,
   type RangeResponse,
   type ResponseHeader,
-} from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
-import type { Logger } from '../log.ts';
-import type { Clock, Timer } from '../runtime/clock.ts';
-import type { Random } from '../runtime/random.ts';
-import { type Backoff, createBackoff } from './backoff.ts';
+} from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
 import { CatchUpWait } from './catch-up-wait.ts';
 import { copyOfEvent, copyOfKeyValue } from './event-copy.ts';
 import { advanceMark, type HistoryMark, historyIsBroken, judgeHeader } from './history-check.ts';

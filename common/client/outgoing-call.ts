@@ -1,7 +1,7 @@
 // The `Call` that code inside this process makes to a `Service`: the client, a fake, or the core
 // node itself. Carries metadata and a deadline, which the transport of the service enforces.
 
-import type { Call } from '../api/call.ts';
+import type { Call } from '../wire/api/call.ts';
 
 export interface OutgoingCallOptions {
   /** Lower-case names, for instance `authorization` or `hasleader`. */

@@ -3,11 +3,11 @@
 // host pauses for a random time and measures again. The cluster's queues then stay short, so the
 // calls that do not ask here (keepalives, changes of health, watches) go first, on etcd too.
 
-import { RangeRequest } from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
+import { backoffMs } from '../runtime/backoff.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
-import { backoffMs } from './backoff.ts';
+import { RangeRequest } from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
 import { isDenied } from './is-denied.ts';
 import { outgoingCall } from './outgoing-call.ts';
 import { requireLeader } from './watch-stream.ts';

@@ -1,8 +1,8 @@
 // Reads a range in pages, all at one revision. The caller makes each call, so it chooses the
 // timeout and whether a page is retried.
 
-import type { MaybePromise } from '../api/call.ts';
-import { type KeyValue, RangeRequest, type RangeResponse } from '../api/generated/messages.ts';
+import type { MaybePromise } from '../wire/api/call.ts';
+import { type KeyValue, RangeRequest, type RangeResponse } from '../wire/api/generated/messages.ts';
 import type { KeyRange } from './prefix-range.ts';
 
 const defaultPageKeys = 1_000;

@@ -2,9 +2,9 @@
 // decides when to try again. Its users (watcher, lease keeper, the proxy's relays) decide what to
 // send on the new stream and what the loss means.
 
+import { createBackoff } from '../runtime/backoff.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
-import { createBackoff } from './backoff.ts';
 import { consumeStream, type OpenStream, type StreamHandle } from './service-stream.ts';
 
 /**

@@ -4,11 +4,11 @@
 // (Jepsen's report on jetcd 0.8.2). The classes are those of etcd's clientv3 (client/v3/retry.go),
 // but stricter for leaseGrant and leaseRevoke, which clientv3 repeats.
 
-import { isApiError } from '../api/errors.ts';
-import type { AlarmRequest, RequestOp, TxnRequest } from '../api/generated/messages.ts';
-import { AlarmRequestAlarmAction } from '../api/generated/messages.ts';
-import type { MethodName } from '../api/generated/service.ts';
-import { ApiError, Status } from '../api/status.ts';
+import { isApiError } from '../wire/api/errors.ts';
+import type { AlarmRequest, RequestOp, TxnRequest } from '../wire/api/generated/messages.ts';
+import { AlarmRequestAlarmAction } from '../wire/api/generated/messages.ts';
+import type { MethodName } from '../wire/api/generated/service.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
 import { TransportError } from '../wire/grpc/transport-error.ts';
 
 const reads: ReadonlySet<MethodName> = new Set<MethodName>([

@@ -2,7 +2,7 @@
 // implementers; this reverses it: messages and the end arrive at callbacks, and requests go out
 // through a handle. It works over the network, with a fake, and in process.
 
-import type { Call, Inbound, Outbound } from '../api/call.ts';
+import type { Call, Inbound, Outbound } from '../wire/api/call.ts';
 import { type OutgoingCallOptions, outgoingCall } from './outgoing-call.ts';
 
 export type OpenStream<Request, Response> = (call: Call, out: Outbound<Response>) => Inbound<Request>;

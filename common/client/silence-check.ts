@@ -3,8 +3,8 @@
 // member is asked for its status, which needs neither its disk nor the leader. endpoint-pool.ts
 // decides where the waiting calls go.
 
-import type { StatusResponse } from '../api/generated/messages.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
+import type { StatusResponse } from '../wire/api/generated/messages.ts';
 
 /** How long a call waits before its member is asked. Doubles while the member turns out to work. */
 const overdueMinMs = 1_000;

@@ -2,8 +2,8 @@
 // restarting or without a leader will recover; a refusal (wrong permission, malformed request)
 // would only be repeated.
 
-import { errorTable } from '../api/errors.ts';
-import { ApiError, Status } from '../api/status.ts';
+import { errorTable } from '../wire/api/errors.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
 
 const lasting: ReadonlySet<Status> = new Set([
   Status.INVALID_ARGUMENT,

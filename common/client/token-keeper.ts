@@ -1,10 +1,10 @@
 // The token of a client's user: authenticates before the first call, and again when a server
 // refuses the token. Callers share one attempt.
 
-import type { MaybePromise } from '../api/call.ts';
-import { isApiError } from '../api/errors.ts';
-import { AuthenticateRequest, type AuthenticateResponse } from '../api/generated/messages.ts';
 import type { Clock } from '../runtime/clock.ts';
+import type { MaybePromise } from '../wire/api/call.ts';
+import { isApiError } from '../wire/api/errors.ts';
+import { AuthenticateRequest, type AuthenticateResponse } from '../wire/api/generated/messages.ts';
 
 export interface Credentials {
   readonly user: string;

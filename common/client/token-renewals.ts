@@ -2,9 +2,9 @@
 // While authentication is being enabled or disabled, members do not agree yet: one says that no
 // token is needed, and another refuses the call for lack of one.
 
+import { backoffMs } from '../runtime/backoff.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
-import { backoffMs } from './backoff.ts';
 import type { TokenKeeper } from './token-keeper.ts';
 
 /** With the pauses, members have at least two seconds to agree. */

@@ -8,9 +8,9 @@
 //
 // The left ones are twins; the right ones may be one member.
 
-import { StatusRequest } from '../api/generated/messages.ts';
-import { methods } from '../api/generated/service.ts';
 import type { Clock } from '../runtime/clock.ts';
+import { StatusRequest } from '../wire/api/generated/messages.ts';
+import { methods } from '../wire/api/generated/service.ts';
 import type { GrpcClient } from '../wire/grpc/client.ts';
 import { type Endpoint, EndpointRefusal } from './endpoint.ts';
 

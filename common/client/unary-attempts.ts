@@ -1,23 +1,23 @@
 // One unary call of a client: how long it waits for a connection, how often it is tried, and when it
 // leaves a member that keeps it waiting. retry-policy.ts decides whether it may be sent again.
 
-import type { Call } from '../api/call.ts';
-import { apiError, deadlineExceeded, isApiError } from '../api/errors.ts';
-import type { StatusResponse } from '../api/generated/messages.ts';
-import type { MethodName } from '../api/generated/service.ts';
-import type { Method } from '../api/method.ts';
-import { ApiError, Status } from '../api/status.ts';
+import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
+import type { Call } from '../wire/api/call.ts';
+import { apiError, deadlineExceeded, isApiError } from '../wire/api/errors.ts';
+import type { StatusResponse } from '../wire/api/generated/messages.ts';
+import type { MethodName } from '../wire/api/generated/service.ts';
+import type { Method } from '../wire/api/method.ts';
+import { isProxyLoop, proxyPathName } from '../wire/api/proxy-path.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
 import type { CallOptions } from '../wire/grpc/client.ts';
 import { TransportError } from '../wire/grpc/transport-error.ts';
-import { type Backoff, createBackoff } from './backoff.ts';
 import { CancelSignal } from './cancel-signal.ts';
 import type { ClusterGuard } from './cluster-guard.ts';
 import { type Endpoint, EndpointRefusal } from './endpoint.ts';
 import type { Connection, EndpointPool } from './endpoint-pool.ts';
 import type { LeaderRoute } from './leader-route.ts';
-import { isProxyLoop, proxyPathName } from './proxy-path.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import { isRead, isRepeatable, mayRetry, movedAway } from './retry-policy.ts';
 

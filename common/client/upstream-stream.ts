@@ -2,10 +2,10 @@
 // directions of the caller's stream to the gRPC stream. It never moves to another connection by
 // itself, because only its user knows what the loss of a stream means.
 
-import type { Call, Inbound, Outbound } from '../api/call.ts';
-import { apiError } from '../api/errors.ts';
-import type { Method } from '../api/method.ts';
-import { ApiError, Status } from '../api/status.ts';
+import type { Call, Inbound, Outbound } from '../wire/api/call.ts';
+import { apiError } from '../wire/api/errors.ts';
+import type { Method } from '../wire/api/method.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
 import type { ClientStream } from '../wire/grpc/client.ts';
 import type { Acquirer, Connection } from './endpoint-pool.ts';
 import { movedAway } from './retry-policy.ts';

@@ -3,10 +3,10 @@
 // alone. If its confirmation has the id that was asked for, everything passes unchanged from then
 // on. Otherwise watches are created one at a time, and each takes its id from its confirmation.
 
-import type { Call, Inbound, Outbound } from '../api/call.ts';
-import { ResponseHeader, WatchRequest, type WatchResponse } from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
-import { ApiError, Status } from '../api/status.ts';
+import type { Call, Inbound, Outbound } from '../wire/api/call.ts';
+import { ResponseHeader, WatchRequest, type WatchResponse } from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
 
 /** How many requests may wait for a confirmation; beyond that, the stream fails. */
 const heldRequestsMax = 262_144;

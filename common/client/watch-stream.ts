@@ -3,15 +3,15 @@
 // resumes and what its responses mean is decided in watcher.ts. Watches of one stream are not
 // ordered with each other.
 
+import type { Clock, Timer } from '../runtime/clock.ts';
+import type { Random } from '../runtime/random.ts';
 import {
   WatchCreateRequest,
   WatchCreateRequestFilterType,
   WatchRequest,
   type WatchResponse,
-} from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
-import type { Clock, Timer } from '../runtime/clock.ts';
-import type { Random } from '../runtime/random.ts';
+} from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
 import { advanceMark, type HistoryMark, judgeHeader } from './history-check.ts';
 import { createReopeningStream, type ReopeningStream } from './reopening-stream.ts';
 import { StreamProgress } from './stream-progress.ts';

@@ -3,16 +3,16 @@
 // the next revision to deliver and resumes from there. It cannot resume over compacted history, so
 // it reports that, and the caller reloads (mirror.ts).
 
+import { assert } from '../runtime/assert.ts';
 import {
   type Event,
   ResponseHeader,
   WatchCreateRequest,
   type WatchCreateRequestFilterType,
   type WatchResponse,
-} from '../api/generated/messages.ts';
-import type { Service } from '../api/generated/service.ts';
-import { Status } from '../api/status.ts';
-import { assert } from '../runtime/assert.ts';
+} from '../wire/api/generated/messages.ts';
+import type { Service } from '../wire/api/generated/service.ts';
+import { Status } from '../wire/api/status.ts';
 import { TokenEnded } from './authenticated-stream.ts';
 import { cancelReasonError, isLasting } from './stream-errors.ts';
 import { type CarriedWatch, WatchStream, type WatchStreamOptions } from './watch-stream.ts';

@@ -1,6 +1,6 @@
 // The same call with a token in its metadata.
 
-import type { Call } from '../api/call.ts';
+import type { Call } from '../wire/api/call.ts';
 
 /** `passedMs` of its time have been spent on authenticating. */
 export function withToken(call: Call, token: string | undefined, passedMs = 0): Call {

@@ -1,5 +1,5 @@
 // Options that decide which web pages may use a port of the core node, the proxy or the agent
-// (common/serve/browser-policy.ts).
+// (common/port/routes/browser-policy.ts).
 
 import { defineOptions } from './option.ts';
 

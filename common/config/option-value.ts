@@ -2,9 +2,9 @@
 // where the text came from (flag, environment, file).
 
 import { maskUrls } from '../runtime/mask-urls.ts';
+import { formatDuration, formatSize, parseDuration, parseSize } from '../runtime/units.ts';
 import { formatHostPort, type HostPort, parseHostPort, parseListenAddress } from './host-port.ts';
 import type { Option, OptionValue } from './option.ts';
-import { formatDuration, formatSize, parseDuration, parseSize } from './units.ts';
 import { parseUnixUrl } from './unix-url.ts';
 
 /**

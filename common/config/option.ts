@@ -7,8 +7,8 @@
 //   });
 //   type Values = OptionValues<typeof options>;   // { readonly leaseTtl: number }   (milliseconds)
 
+import type { DurationUnit } from '../runtime/units.ts';
 import type { HostPort } from './host-port.ts';
-import type { DurationUnit } from './units.ts';
 
 interface OptionBase {
   /**

@@ -3,9 +3,9 @@
 
 import { type IncomingMessage, Agent as PlainAgent, request as plainRequest } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
-import { parseExactJson } from '../api/json-scanner.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { productVersion } from '../version.ts';
+import { parseExactJson } from '../wire/api/json-scanner.ts';
 import { type ConsulAnswer, type ConsulApi, ConsulError, type ConsulRequest, rollcallHeader } from './consul-api.ts';
 import type { ConsulAccess } from './consul-options.ts';
 

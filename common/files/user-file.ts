@@ -2,7 +2,7 @@
 // pipe or a device, whose size is not known. Errors are the system's, or a FileProblem.
 
 import { closeSync, createReadStream, openSync, readSync } from 'node:fs';
-import { formatSize } from '../config/units.ts';
+import { formatSize } from '../runtime/units.ts';
 import { FileProblem } from './file-problem.ts';
 import { decodeText } from './user-text.ts';
 

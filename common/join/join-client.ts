@@ -2,10 +2,10 @@
 // counts as a final refusal. A secret goes only to a server that has proved the token's CA.
 
 import type { KeyObject } from 'node:crypto';
-import { createBackoff } from '../client/backoff.ts';
-import { formatDuration } from '../config/units.ts';
+import { createBackoff } from '../runtime/backoff.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../runtime/role.ts';
+import { formatDuration } from '../runtime/units.ts';
 import { digestOf } from './authority.ts';
 import { exchange, type Reply, TooSlow } from './join-exchange.ts';
 import {

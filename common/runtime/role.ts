@@ -3,9 +3,9 @@
 // prints the ready line, forwards signals and maps errors to exit codes.
 
 import type { Logger } from '../log.ts';
-import type { Declaration } from '../serve/routes.ts';
 import type { Clock } from './clock.ts';
 import type { Random } from './random.ts';
+import type { Declaration } from './route-declaration.ts';
 
 /** A DNS responder that runs in the same process. */
 export interface DnsNeighbor {

@@ -3,7 +3,7 @@
 // are multiples of 512 bytes.
 
 import { createHash } from 'node:crypto';
-import type { RandomAccess } from '../bbolt/random-access.ts';
+import type { RandomAccess } from './bbolt/random-access.ts';
 
 export const hashBytes = 32;
 const sectorBytes = 512;

@@ -3,7 +3,6 @@
 
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket, TlsOptions } from 'node:tls';
-import type { MaybePromise } from '../api/call.ts';
 import { UsageError } from '../runtime/role.ts';
 import { type AllowedNames, anyName } from './certificate-rules.ts';
 import { Credentials } from './credentials.ts';
@@ -37,7 +36,7 @@ export type CertificateObjection = (
   certificate: X509Certificate,
   address: string,
   socket: TLSSocket,
-) => MaybePromise<string | undefined>;
+) => string | undefined | Promise<string | undefined>;
 
 /** The TLS part of a listener's options. */
 export interface ServerTls {

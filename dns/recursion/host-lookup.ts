@@ -3,7 +3,7 @@
 
 import { isIP } from 'node:net';
 import { Packet } from 'dns2';
-import type { HostLookup } from '../../registry/catalog/host-addresses.ts';
+import type { HostLookup } from '../../registry/resolve/host-addresses.ts';
 import { nameFromText } from '../name.ts';
 import { classIn, RecordType } from '../protocol.ts';
 import type { ForeignQuestion, Reply } from './upstream-query.ts';

@@ -3,15 +3,15 @@
 // revoked, the watch may be silent because its connection is dead, and a client may have seen a
 // newer revision elsewhere.
 
+import { copyOfKeyValue } from '../../common/client/event-copy.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import {
   type KeyValue,
   RangeRequest,
   type RangeResponse,
   type ResponseHeader,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import { copyOfKeyValue } from '../../common/client/event-copy.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { CachedRows } from './cached-rows.ts';
 import type { EventBatch } from './recent-events.ts';
 import type { Follower, SharedWatch } from './shared-watch.ts';

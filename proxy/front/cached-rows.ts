@@ -9,7 +9,7 @@ import {
   RangeRequestSortOrder,
   RangeRequestSortTarget,
   type RangeResponse,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import type { EventBatch } from './recent-events.ts';
 

@@ -1,7 +1,7 @@
 // Tells which calls may share a watch, a keepalive stream or a cached range: those with the same
 // credentials. The cluster has then decided about all of them when it decided about one.
 
-import { proxyPathName } from '../../common/client/proxy-path.ts';
+import { proxyPathName } from '../../common/wire/api/proxy-path.ts';
 
 /** `hasleader` is for streams only: it decides what happens when the cluster loses its leader. */
 const names = ['token', 'authorization', proxyPathName, 'hasleader'] as const;

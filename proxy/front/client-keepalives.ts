@@ -1,9 +1,9 @@
 // The keepalive stream of one client: passes its requests to the shared stream, and holds answers
 // back while the client does not read.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { SeenRevisions } from './seen-revisions.ts';
 import type { LeaseOwner, SharedKeepalives } from './shared-keepalives.ts';
 import type { RelayContext } from './watch-relay.ts';

@@ -6,7 +6,7 @@ import {
   type ResponseHeader,
   type WatchCreateRequest,
   WatchResponse,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { type EventBatch, revisionOf, sizeOf } from './recent-events.ts';
 import type { SharedWatch } from './shared-watch.ts';
 

@@ -2,13 +2,13 @@
 // have upstream watches of their own while they catch up. This file decides which, translates ids,
 // and sends nothing more to a client that does not read.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import {
   type ResponseHeader,
   type WatchCreateRequest,
   type WatchRequest,
   WatchResponse,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { ClientWatch } from './client-watch.ts';
 import { OwnWatches } from './own-watches.ts';
 import type { EventBatch } from './recent-events.ts';

@@ -13,7 +13,7 @@ import type {
   ResponseOp,
   TxnRequest,
   TxnResponse,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 
 interface Interval {

@@ -2,9 +2,9 @@
 // prefix itself, as with etcd's grpc-proxy. Unlike there, this includes locks and elections. Calls
 // about the whole cluster (members, maintenance, users and roles, leases) pass unchanged.
 
-import { type Inbound, type Outbound, when } from '../../common/api/call.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import type { OpenStream } from '../../common/client/service-stream.ts';
+import { type Inbound, type Outbound, when } from '../../common/wire/api/call.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { NamespaceKeys } from './namespace-keys.ts';
 
 export function namespaceService(service: Service, prefix: string): Service {

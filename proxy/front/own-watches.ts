@@ -2,13 +2,13 @@
 // the past, and those that fell far behind because the client reads slowly. Flow control holds the
 // upstream back when the client does not read, so the proxy buffers nothing for it.
 
+import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
 import {
   type ResponseHeader,
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import type { ClientWatch } from './client-watch.ts';
 import type { SeenRevisions } from './seen-revisions.ts';
 import { type RelayContext, WatchRelay } from './watch-relay.ts';

@@ -1,13 +1,13 @@
-// Lets the clients of a proxy take turns (common/serve/admission.ts). They share its connections and
+// Lets the clients of a proxy take turns (common/port/serve/admission.ts). They share its connections and
 // its limits in the cluster, so one that sends too much must wait here. That also works on etcd.
 // Writes, linearizable reads and the rest have a window each, because a cluster without a majority
 // holds up only some of them.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import { callerPath } from '../../common/api/caller-path.ts';
-import type { MethodName } from '../../common/api/generated/service.ts';
-import { Admission, admissionDefaults } from '../../common/serve/admission.ts';
-import { baseCost, type Sizes, writeCostOf } from '../../common/serve/call-cost.ts';
+import { Admission, admissionDefaults } from '../../common/port/serve/admission.ts';
+import { baseCost, type Sizes, writeCostOf } from '../../common/port/serve/call-cost.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { callerPath } from '../../common/wire/api/caller-path.ts';
+import type { MethodName } from '../../common/wire/api/generated/service.ts';
 
 /** A proxy cannot know them, so these are the sizes of a service and of a host. */
 const usualSizes: Sizes = { keysIn: () => 20, keysOfLease: () => 20 };

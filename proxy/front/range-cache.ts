@@ -2,11 +2,11 @@
 // cluster. It guarantees that no connection goes back in time, whichever member answers. Readers
 // share a range only with equal credentials.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import { isApiError } from '../../common/api/errors.ts';
-import type { RangeRequest, RangeResponse } from '../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import type { RangeRequest, RangeResponse } from '../../common/wire/api/generated/messages.ts';
 import type { ProxyMetrics } from '../proxy-metrics.ts';
 import { CachedRange } from './cached-range.ts';
 import { isCacheable, isComplete } from './cached-rows.ts';

@@ -2,7 +2,7 @@
 // stream: a client that has just listed the range, or one that reads slowly for a moment. Older
 // history has to come from the cluster.
 
-import type { Event, KeyValue, ResponseHeader } from '../../common/api/generated/messages.ts';
+import type { Event, KeyValue, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import type { ByteBudget } from '../../common/wire/byte-budget.ts';
 
 /** Limit for the events kept for one range. */

@@ -12,7 +12,7 @@ import {
   type ResponseHeader,
   WatchCreateRequest,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 
 export class RelayedWatch {
   /** The id of the watch for the client. */

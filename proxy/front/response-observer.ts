@@ -1,8 +1,8 @@
 // Learns from the responses to unary calls: which revision the client has seen, whether the cluster
 // still has the same history, and whether permissions may have changed.
 
-import type { RangeRequest, ResponseHeader } from '../../common/api/generated/messages.ts';
-import type { MethodName } from '../../common/api/generated/service.ts';
+import type { RangeRequest, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
+import type { MethodName } from '../../common/wire/api/generated/service.ts';
 import type { SeenRevisions } from './seen-revisions.ts';
 
 /** Calls after which a client may have fewer rights than before. */

@@ -3,7 +3,7 @@
 // restored starts again at a lower revision: that is recognized by a linearizable response, which
 // can never be older than anything acknowledged.
 
-import { ResponseHeader, type WatchResponse } from '../../common/api/generated/messages.ts';
+import { ResponseHeader, type WatchResponse } from '../../common/wire/api/generated/messages.ts';
 
 /** More than the number of connections that one process can have open. */
 const peersMax = 100_000;

@@ -3,10 +3,10 @@
 // request, because the lease must live for its whole TTL after each question. Every answer comes
 // from the cluster, and no lease is renewed for a client that has left.
 
-import { apiError } from '../../common/api/errors.ts';
-import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/api/generated/messages.ts';
 import { createReopeningStream, type ReopeningStream } from '../../common/client/reopening-stream.ts';
 import { isLasting } from '../../common/client/stream-errors.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/wire/api/generated/messages.ts';
 import { forwardedMetadata } from '../forwarded-call.ts';
 import { createLeaderGrace, type LeaderGrace } from './leader-grace.ts';
 import type { RelayContext } from './watch-relay.ts';

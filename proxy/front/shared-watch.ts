@@ -2,9 +2,14 @@
 // Followers get whole revisions. The watch never waits for one of them: a follower that cannot take
 // a batch asks for it later, while it is among the recent events.
 
-import type { Event, ResponseHeader, WatchCreateRequest, WatchResponse } from '../../common/api/generated/messages.ts';
 import { copyOfEvent } from '../../common/client/event-copy.ts';
 import { assert } from '../../common/runtime/assert.ts';
+import type {
+  Event,
+  ResponseHeader,
+  WatchCreateRequest,
+  WatchResponse,
+} from '../../common/wire/api/generated/messages.ts';
 import type { ByteBudget } from '../../common/wire/byte-budget.ts';
 import { createBatch, type EventBatch, RecentEvents, revisionOf } from './recent-events.ts';
 import type { SeenRevisions } from './seen-revisions.ts';

@@ -2,16 +2,16 @@
 // member that answers may lag, but no connection may go back in time, so the proxy then asks for a
 // linearizable answer.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import { isApiError } from '../../common/api/errors.ts';
+import type { OpenStream } from '../../common/client/service-stream.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   RangeRequest,
   type RangeStreamResponse,
   RequestOp,
   type TxnRequest,
   type TxnResponse,
-} from '../../common/api/generated/messages.ts';
-import type { OpenStream } from '../../common/client/service-stream.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import type { SeenRevisions } from './seen-revisions.ts';
 
 type Txn = (request: TxnRequest, call: Call) => Promise<TxnResponse>;

@@ -2,15 +2,15 @@
 // which watches may share. Before another client may join a watch, it asks the cluster whether the
 // range is still permitted. watch-relay.ts keeps the stream alive when an upstream is lost.
 
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
 import {
   RangeRequest,
   type ResponseHeader,
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { ByteBudget } from '../../common/wire/byte-budget.ts';
 import { forwardedMetadata } from '../forwarded-call.ts';
 import { rangeName } from './caller-key.ts';

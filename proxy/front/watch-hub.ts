@@ -1,7 +1,7 @@
 // The watches of all clients, grouped by credentials.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import type { WatchRequest, WatchResponse } from '../../common/api/generated/messages.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import type { WatchRequest, WatchResponse } from '../../common/wire/api/generated/messages.ts';
 import { forwardedMetadata } from '../forwarded-call.ts';
 import { CallerGroups } from './caller-groups.ts';
 import { ClientWatches } from './client-watches.ts';

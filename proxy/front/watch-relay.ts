@@ -2,15 +2,6 @@
 // watches can be created again on a new stream, whichever ids the client uses. relayed-watch.ts
 // tracks what each watch has already delivered.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
-import {
-  ResponseHeader,
-  type WatchCreateRequest,
-  WatchRequest,
-  WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { callToken } from '../../common/client/call-token.ts';
 import { historyIsBroken, judgeHeader } from '../../common/client/history-check.ts';
 import { createReopeningStream, type ReopeningStream } from '../../common/client/reopening-stream.ts';
@@ -20,6 +11,15 @@ import { watchWithIds } from '../../common/client/watch-ids.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import {
+  ResponseHeader,
+  type WatchCreateRequest,
+  WatchRequest,
+  WatchResponse,
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { forwardedMetadata } from '../forwarded-call.ts';
 import type { ProxyMetrics } from '../proxy-metrics.ts';
 import { createLeaderGrace, type LeaderGrace } from './leader-grace.ts';
@@ -34,7 +34,7 @@ const invalidWatchId = -1;
 const duplicateId = 'mvcc: duplicate watch ID provided on the WatchStream';
 
 export interface RelayContext {
-  /** The name of this proxy in the path of a call (common/client/proxy-path.ts). */
+  /** The name of this proxy in the path of a call (common/wire/api/proxy-path.ts). */
   readonly name: string;
   readonly upstream: Service;
   readonly clock: Clock;

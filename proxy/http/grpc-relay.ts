@@ -3,7 +3,7 @@
 // so only one that an instance has certainly not processed goes to the next. There is no time limit
 // for an instance that runs, because clients have deadlines and streams may be silent.
 
-import { Status } from '../../common/api/status.ts';
+import { Status } from '../../common/wire/api/status.ts';
 import { errorResponse, errorTrailers } from '../../common/wire/grpc/status-fields.ts';
 import type { ErrorCode } from '../../common/wire/http2/error-code.ts';
 import { FieldKind, type HeaderField, makeField } from '../../common/wire/http2/header-field.ts';

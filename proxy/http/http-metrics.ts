@@ -1,6 +1,6 @@
 // Counts the requests of the HTTP port by service and class of status.
 
-import type { Counter, MetricsRegistry } from '../../common/operations/metrics.ts';
+import type { Counter, MetricsRegistry } from '../../common/metrics/metrics.ts';
 
 export interface HttpMetrics {
   /** `service` is empty if the request was for none. */

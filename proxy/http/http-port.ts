@@ -1,9 +1,9 @@
 // Opens the HTTP port of the proxy: one address for HTTP/1.1, WebSocket, CONNECT and HTTP/2 without
 // TLS, which gRPC uses.
 
-import type { MetricsRegistry } from '../../common/operations/metrics.ts';
+import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
+import { type ListenAddress, listen, urlOf } from '../../common/port/serve/client-port.ts';
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
-import { type ListenAddress, listen, urlOf } from '../../common/serve/client-port.ts';
 import { readServerTls, wantsTls } from '../../common/tls/server-tls.ts';
 import type { ProxyValues } from '../options.ts';
 import { localHeader, proxyHeaderFor } from '../routes/proxy-protocol.ts';

@@ -1,7 +1,7 @@
 // Takes the requests of the HTTP port, finds out where each may go, and starts what answers it: an
 // exchange, a tunnel, a gRPC call, or a refusal.
 
-import { Status } from '../../common/api/status.ts';
+import { Status } from '../../common/wire/api/status.ts';
 import { errorResponse } from '../../common/wire/grpc/status-fields.ts';
 import { type StreamReceiver, silentReceiver } from '../../common/wire/http2/stream.ts';
 import type { AccessRecord } from '../access-log.ts';

@@ -1,8 +1,8 @@
 // One HTTP/1 connection of a client: serves its requests, one at a time, and decides when it ends.
 
 import type { Socket } from 'node:net';
-import type { Activity, Occupant } from '../../common/listener/connection-table.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Activity, Occupant } from '../../common/wire/occupant.ts';
 import { resetSocket } from '../routes/joined-sockets.ts';
 import type { Peer } from './client-request.ts';
 import { MessageError } from './header-fields.ts';

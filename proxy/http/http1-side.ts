@@ -1,9 +1,9 @@
 // The HTTP/1 half of the HTTP port: its connections, and how they end when the proxy stops.
 
 import type { Socket } from 'node:net';
-import type { Occupant } from '../../common/listener/connection-table.ts';
+import type { HttpAcceptor } from '../../common/port/serve/client-port.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import type { HttpAcceptor } from '../../common/serve/client-port.ts';
+import type { Occupant } from '../../common/wire/occupant.ts';
 import { type ConnectionContext, Http1Connection, sweepMs } from './http1-connection.ts';
 
 export class Http1Side implements HttpAcceptor {

@@ -2,9 +2,9 @@
 // the same way as those of HTTP/1.1.
 
 import type { Socket } from 'node:net';
+import type { Http2Acceptor } from '../../common/port/serve/client-port.ts';
+import { RequestQueue, startsPerTurnMin } from '../../common/port/serve/request-queue.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
-import type { Http2Acceptor } from '../../common/serve/client-port.ts';
-import { RequestQueue, startsPerTurnMin } from '../../common/serve/request-queue.ts';
 import { createGrpcServer } from '../../common/wire/grpc/server.ts';
 import { isGrpc } from '../../common/wire/grpc/server-connection.ts';
 import type { HttpContext } from './http-context.ts';

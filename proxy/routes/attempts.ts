@@ -6,8 +6,8 @@
 // Otherwise the work is delivered twice at most, and only within the retry budget of its service.
 
 import { formatHostPort } from '../../common/config/host-port.ts';
-import { formatDuration } from '../../common/config/units.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
 import type { Absence, Balancer, Destination } from './balancer.ts';

@@ -2,12 +2,12 @@
 // balancer, so both see the same failures. Pure: the resolver finds the instances, rotation.ts
 // decides whose turn it is, and the callers report to each `Attempt` what happened.
 
-import type { OpenTraffic } from '../../registry/catalog/reader-presence.ts';
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import { dnsLabel, instanceLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance, InstanceStatus } from '../../registry/model/instance.ts';
 import { isAtPort } from '../../registry/model/port-views.ts';
 import { wrongTag } from '../../registry/model/usage-record.ts';
+import type { OpenTraffic } from '../../registry/presence/reader-presence.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import { type Known, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../registry/resolve/resolver.ts';

@@ -3,7 +3,7 @@
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { TokenBucket } from '../../common/wire/http2/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { type Complaint, complaintsMax, reportedKey } from '../../registry/model/proxy-reports.ts';
 import type { Outcome } from '../../registry/usage/traffic-reporter.ts';

@@ -2,7 +2,7 @@
 // make the balancer avoid an instance: a pause after failures, and a probe without a reaction.
 // attempt.ts decides what counts as a failure. Pure.
 
-import { backoffMs } from '../../common/client/backoff.ts';
+import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 

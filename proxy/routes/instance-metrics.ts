@@ -1,12 +1,7 @@
 // The metrics with which Prometheus can compare the instances of a service, and how fast each service
 // responds.
 
-import {
-  exponentialBuckets,
-  type Histogram,
-  type MetricsRegistry,
-  seriesMax,
-} from '../../common/operations/metrics.ts';
+import { exponentialBuckets, type Histogram, type MetricsRegistry, seriesMax } from '../../common/metrics/metrics.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import type { ServiceLoad } from './service-load.ts';
 

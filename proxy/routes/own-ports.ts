@@ -1,11 +1,11 @@
 // Adapter: decides whether a connection of the proxy has ended at a port of Rollcall on this
-// machine (common/listener/port-marks.ts). It judges by the addresses of the open socket, so no
+// machine (common/port/listener/port-marks.ts). It judges by the addresses of the open socket, so no
 // host name and no spelling of an address leads around it.
 
 import { createSocket } from 'node:dgram';
 import { isIPv4, type Socket } from 'node:net';
 import { isLoopback } from '../../common/config/host-port.ts';
-import { isMarked, isMarkedHere, plainAddress } from '../../common/listener/port-marks.ts';
+import { isMarked, isMarkedHere, plainAddress } from '../../common/port/listener/port-marks.ts';
 
 /** How long a place where something listens, and for which there is no mark, stays unmarked. */
 const knownMs = 1_000;

@@ -2,7 +2,7 @@
 // keeps its socket, and a removed one stops listening, but its connections go on.
 
 import { formatHostPort } from '../../common/config/host-port.ts';
-import { withinDescriptors } from '../../common/listener/descriptor-limit.ts';
+import { withinDescriptors } from '../../common/port/listener/descriptor-limit.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { Route } from './route.ts';
 import { type RouteContext, TcpRoute } from './tcp-route.ts';

@@ -8,7 +8,7 @@
 
 import { formatHostPort, type HostPort, parseListenAddress } from '../../common/config/host-port.ts';
 import { nearestName } from '../../common/config/nearest.ts';
-import { parseDuration } from '../../common/config/units.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
 import { labelProblem, quoted } from '../../registry/model/dns-label.ts';
 import type { Destination } from './balancer.ts';
 

@@ -2,13 +2,13 @@
 // catalog of this process. If the cluster is away, the last known state is used.
 
 import { lookUpHost } from '../../common/host/look-up-host.ts';
-import type { MetricsRegistry } from '../../common/operations/metrics.ts';
+import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { HostAddresses } from '../../registry/catalog/host-addresses.ts';
 import type { HostRegistry } from '../../registry/host-registry.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { HostAddresses } from '../../registry/resolve/host-addresses.ts';
 import { Balancer } from './balancer.ts';
 import { Complaints } from './complaints.ts';
 import { FrozenProbes } from './frozen-probes.ts';

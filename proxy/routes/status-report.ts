@@ -2,7 +2,7 @@
 // distributed, and recent failures with their causes. The metrics have the same totals. Pure.
 
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
-import { type MetricsRegistry, seriesMax } from '../../common/operations/metrics.ts';
+import { type MetricsRegistry, seriesMax } from '../../common/metrics/metrics.ts';
 import type { Balancer, Destination } from './balancer.ts';
 import type { InstanceLoad } from './instance-load.ts';
 import type { ServiceLoad } from './service-load.ts';

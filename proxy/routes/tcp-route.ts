@@ -3,8 +3,8 @@
 
 import { createServer, type Server, type Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../../common/config/host-port.ts';
-import { bind, unbind } from '../../common/listener/bind.ts';
 import type { LogFields, Logger } from '../../common/log.ts';
+import { bind, unbind } from '../../common/port/listener/bind.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { AttemptsContext, Failure } from './attempts.ts';
 import { causeOf } from './destination.ts';

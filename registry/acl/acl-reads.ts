@@ -1,6 +1,6 @@
 // Reads the ACLs from the cluster once, for commands. Hosts follow them instead (followed-acls.ts).
 
-import type { Service } from '../../common/api/generated/service.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readTree } from '../kv/kv-reads.ts';
 import { aclPrefix } from './acl-records.ts';
 import { AclTable } from './acl-table.ts';

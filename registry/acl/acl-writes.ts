@@ -1,9 +1,9 @@
 // Changes the ACLs in the cluster. A change is decided on a table, and is written only if nobody has
 // changed any ACL since. So names stay unique without an index.
 
-import { type RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isUnchanged, put, remove } from '../kv/txn-parts.ts';
 import { type AclList, type AclMode, type AclRecords, aclKey, aclModeKey, aclVersionKey } from './acl-records.ts';
 import { lastUseKey } from './acl-use.ts';

@@ -2,14 +2,14 @@
 // away, and not when it has lost them. A process that has never known them reads nothing else from the
 // cluster before it does.
 
-import { isApiError } from '../../common/api/errors.ts';
-import { EventEventType } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror } from '../../common/client/mirror.ts';
 import { withCalls } from '../../common/client/with-calls.ts';
 import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { EventEventType } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type AclMode, aclModeKey, aclPrefix, modeTexts } from './acl-records.ts';
 import { AclTable, aclRowOf } from './acl-table.ts';
 import type { SavedAcls } from './saved-acls.ts';

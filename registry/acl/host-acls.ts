@@ -1,10 +1,10 @@
 // The ACLs for the roles of one process: whose token a secret is, which token counts where a client has
 // none, and what becomes of a denial in each mode. rights.ts decides; followed-acls.ts has the rules.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { readTokenFile } from '../../common/consul/consul-options.ts';
 import { realDisk } from '../../common/runtime/real-disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { AclValues } from './acl-options.ts';
 import { anonymousToken, digestOf, isQueryMark, type Token } from './acl-records.ts';
 import { isExpired, type Stored } from './acl-table.ts';

@@ -2,7 +2,7 @@
 // of the port enforces it. A route that declares only its right needs `acl = "write"`.
 
 import type { RouterContext } from '@koa/router';
-import type { Access } from '../../common/serve/routes.ts';
+import type { Access } from '../../common/runtime/route-declaration.ts';
 import { type Need, toReadAll } from './rights.ts';
 
 /**

@@ -1,12 +1,12 @@
 // Counts in memory which tokens are used and what is denied, and writes that rarely: each token once a
 // day, a new kind of denial within seconds, and its count once a minute.
 
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put } from '../kv/txn-parts.ts';
 import { type Denial, denialsPrefix, lastUseKey } from './acl-use.ts';
 

@@ -3,7 +3,7 @@
 // and nodes with their indexes. It has no sockets or clocks, and does not know whether it is current
 // or complete: follow/datacenter.ts knows that, and the resolver decides what clients get.
 
-import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { readCopiedNode } from '../model/copied-nodes.ts';
 import { dnsLabel, serviceOctetsMax } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';

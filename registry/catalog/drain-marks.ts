@@ -1,7 +1,7 @@
 // The marks of drained instances and nodes that a catalog has read (model/drained-instances.ts).
 // Pure.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { drained, drainedNodesPrefix, drainedPrefix, keyOfDrained, spreadOfMark } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import { hasPrefix, parseKey } from '../model/key-layout.ts';

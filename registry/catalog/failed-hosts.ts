@@ -2,7 +2,7 @@
 // kept apart from the services, so only a listing that asks for them can show them. A record is
 // hidden while its node is registered, and that of an instance also while the instance is held.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { failedNodesPrefix, failedPrefix, keyOfFailed } from '../model/failed-records.ts';
 import { hasPrefix, type KeyLayout, nodeKey, type Reading, rollcallLayout } from '../model/key-layout.ts';

@@ -1,6 +1,6 @@
 // The other datacenters, the policies of services and the prepared queries, as the catalog has read them. Pure.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { type DatacenterRecord, parseDatacenter } from '../model/datacenter-record.ts';
 import { quoted } from '../model/dns-label.ts';
 import { hasPrefix, type Reading } from '../model/key-layout.ts';

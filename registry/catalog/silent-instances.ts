@@ -8,7 +8,7 @@
 // writes `registry/held/web/…` -> web-1 is held. Without it, `registry/progress` = 9 deletes web-1.
 // If a snapshot lacks web-1, it stays in the same way, unless that shows a decision or a goodbye.
 
-import { Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import { Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { failedNodesPrefix } from '../model/failed-records.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';

@@ -2,13 +2,13 @@
 // it reads the keeper's hints (model/address-hints.ts), and then their records. Nothing is followed
 // afterwards, so a program that looks up many addresses costs only reads, and those have a budget.
 
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { copyOfKeyValue } from '../../common/client/event-copy.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { TokenBucket } from '../../common/wire/http2/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import { hintsPrefix } from '../model/address-hints.ts';
 import { rollcallLayout } from '../model/key-layout.ts';

@@ -2,15 +2,15 @@
 // old it is, and its saved copy. All of that outlasts the feed, which ends with its connection. This
 // file alone says whether the catalog can be trusted for a question.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import type { MirrorState } from '../../common/client/mirror.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { Catalog, type CatalogOptions } from '../catalog/catalog.ts';
-import type { ReadPosition } from '../catalog/reader-presence.ts';
 import type { Freshness, Need, Obstacle, ServiceNeed, Source, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
+import type { ReadPosition } from '../presence/reader-presence.ts';
 import { CopyUse } from './copy-use.ts';
 import { Coverage, wholeKey } from './coverage.ts';
 import { Feed, type FeedOptions } from './feed.ts';

@@ -1,10 +1,10 @@
 // One connection's reading of a cluster into a catalog: a mirror for each key layout, or a partial
 // feed for our own. What must outlast the connection belongs to datacenter.ts.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
 import { Pace } from '../../common/client/pace.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { formatKey, formatRefusal } from '../model/key-format.ts';
 import type { KeyLayout } from '../model/key-layout.ts';

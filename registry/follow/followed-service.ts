@@ -7,13 +7,13 @@
 // Worked example: revision 9 deletes web-1 -> web-1 stays. The label says `decided` = 9 -> web-1 is
 // deleted. Or a held record arrives -> the slot is read, and web-1 is held.
 
-import { isApiError } from '../../common/api/errors.ts';
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { backoffMs } from '../../common/client/backoff.ts';
 import type { Mirror, MirrorOptions } from '../../common/client/mirror.ts';
+import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type KeeperState, spentAfter, type Wait } from '../catalog/keeper-patience.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';

@@ -3,12 +3,12 @@
 // keeps those, the keys of all services are searched. Random names must not become a read each, so
 // beyond a budget only those are looked up that the keeper's lists may have (service-directory.ts).
 
-import { RangeRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { TokenBucket } from '../../common/wire/http2/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import { RangeRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { failedPrefix } from '../model/failed-records.ts';
 import { heldPrefix } from '../model/held-record.ts';

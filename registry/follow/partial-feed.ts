@@ -2,11 +2,11 @@
 // one mirror of `--follow all`, and changes between a partial mirror and one of the whole as they
 // demand. DESIGN.md has the reasons.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { createMirror, type Mirror, type MirrorOptions } from '../../common/client/mirror.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { type AddressNeed, type Need, type NodeNeed, singleNodesMax, type Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';

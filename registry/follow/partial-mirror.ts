@@ -2,13 +2,13 @@
 // snapshot, then changes. It always follows the keeper's key, the format, drained nodes, and
 // datacenters and policies; services and nodes are added on demand.
 
-import { type Event, KeyValue } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
 import { silentLogger } from '../../common/log.ts';
-import { TokenBucket } from '../../common/wire/http2/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import { type Event, KeyValue } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { KeeperState } from '../catalog/keeper-patience.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import type { NodeTopic, ServiceTopic, Topic } from '../catalog/source.ts';

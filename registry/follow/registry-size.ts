@@ -1,11 +1,11 @@
 // Decides for `--follow auto` whether the registry is small enough to follow all of it. The limits
 // for changing differ from the first one, so that a registry at the border does not flap.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Pace } from '../../common/client/pace.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { servicesPrefix } from '../model/key-layout.ts';
 
 const instancesMax = { atStart: 20_000, whileSmall: 22_000, whileLarge: 18_000 } as const;

@@ -1,9 +1,9 @@
 // The way into another datacenter: it connects a `Datacenter` with the cluster that a record names,
 // using the files of this host, and connects again when either changes. That cluster is only read.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { DatacenterRecord } from '../model/datacenter-record.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
 import { remoteReading } from '../model/remote-reading.ts';

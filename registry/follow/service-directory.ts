@@ -3,10 +3,10 @@
 // only while unknown names are too many to look up, or if it serves as a fallback. It follows the list
 // of all names only if nobody writes labels: under a keeper of version 0.2, or before the first keeper.
 
-import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { decisionMaxMs } from '../catalog/keeper-patience.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { indexedKey, isCatchingUp, keeperKey, keepsIndexes } from '../model/keeper-keys.ts';

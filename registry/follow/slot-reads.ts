@@ -1,11 +1,11 @@
 // Reads everything about some slots of a service at one revision: the instance, its held record, its
 // mark, and whether its lease has expired. followed-service.ts decides when, and what follows from it.
 
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { copyOfKeyValue } from '../../common/client/event-copy.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { progressKey } from '../model/keeper-keys.ts';
 import { progressOf } from '../model/progress.ts';
 

@@ -2,17 +2,17 @@
 // the cluster has a new CA, and when it is refused. In between, it saves changed addresses of the
 // core nodes.
 
-import type { Member } from '../../common/api/generated/messages.ts';
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { createMirror, type Mirror } from '../../common/client/mirror.ts';
 import { type Authority, digestOf } from '../../common/join/authority.ts';
 import { JoinRefused } from '../../common/join/join-routes.ts';
 import { silentLogger } from '../../common/log.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
+import type { Member } from '../../common/wire/api/generated/messages.ts';
 import { authorityKey, joinedEndpoints, parseJoinRecord } from '../model/join-records.ts';
 import type { HostIdentity, JoinedHostOptions } from './host-identity.ts';
 

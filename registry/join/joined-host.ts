@@ -1,7 +1,6 @@
 // Puts together what a host does because it has joined: its identity, the upkeep of that, and its
 // rights to services. server/join/DESIGN.md has the protocol.
 
-import type { MaybePromise } from '../../common/api/call.ts';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
@@ -9,6 +8,7 @@ import type { RoleClientValues } from '../../common/client/role-client.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { instancePrefix } from '../model/instance-slot.ts';
 import { allowsService } from '../model/join-records.ts';
 import type { JoinedAccess } from '../start-roles.ts';

@@ -2,14 +2,14 @@
 // advance. When the cluster denies a write to this host's own instances, the host asks for the right
 // to those services, and writes once more.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import { isApiError } from '../../common/api/errors.ts';
-import type { TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { withCalls } from '../../common/client/with-calls.ts';
 import type { RightsAnswer } from '../../common/join/join-routes.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import type { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { keyOfDrained } from '../model/drained-instances.ts';
 import { parseKey } from '../model/key-layout.ts';
 

@@ -2,8 +2,8 @@
 // which lease, because that says who wrote a record. A change that leaves every answer as it was
 // (a new lease after a restart, the text of a check) is no entry.
 
-import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { addressesPrefix } from '../model/address-hints.ts';
 import { type ChangeNote, notesPrefix, parseNote } from '../model/change-note.ts';
 import { keyOfDrained } from '../model/drained-instances.ts';

@@ -2,12 +2,12 @@
 // new entries. It has the size of the stored journal (journal-retention.ts), a few megabytes at
 // most, so open it only while somebody needs it.
 
-import { EventEventType } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror } from '../../common/client/mirror.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { EventEventType } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
 import { defaultPrefix } from '../model/key-layout.ts';
 import { batchTime, journalPrefix, parseBatch } from './journal-batch.ts';

@@ -1,10 +1,10 @@
 // Reads and writes the stored batches of the journal for the keeper. Every write belongs to its
 // term: once another process is the keeper, nothing is written any more.
 
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { eachKey, type PagedRange } from '../../common/client/pages.ts';
 import type { KeyRange } from '../../common/client/prefix-range.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Term } from '../keeper/election.ts';
 import { keeperCall } from '../keeper/keeper-calls.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';

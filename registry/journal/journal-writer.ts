@@ -3,14 +3,14 @@
 // delays no other task. It waits between two batches, longer after a large one: if a thousand
 // instances flap, the cluster gets a few more writes a minute.
 
-import type { Service } from '../../common/api/generated/service.ts';
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import type { Logger } from '../../common/log.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Term } from '../keeper/election.ts';
 import { type JournalEntry, subjectOf } from '../model/journal-entry.ts';
 import { registryPrefix } from '../model/keeper-keys.ts';

@@ -2,7 +2,7 @@
 // compares the registry of now with the last entry about each instance. Pure. Only the result of
 // the changes is known, and rarely when they happened.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { drained, keyOfDrained } from '../model/drained-instances.ts';
 import { keyOfHeld } from '../model/held-record.ts';
 import type { Instance } from '../model/instance.ts';

@@ -3,12 +3,12 @@
 // one beyond that; its successor reads the changes after it from the store's history. Tasks that
 // readers do not wait for get each batch afterwards (follow-up.ts).
 
-import * as m from '../../common/api/generated/messages.ts';
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { copyOfEvent } from '../../common/client/event-copy.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { registryRange } from '../model/key-layout.ts';
 import { changesOf, expiries, type RegistryChange } from '../model/registry-change.ts';
 import { FollowUp } from './follow-up.ts';

@@ -1,8 +1,8 @@
 // Finds the instances that must not be held, because somebody else registered their address while
 // their leases were running out. succession.ts notices what is registered after that.
 
-import * as m from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { parseInstance, servicesPrefix } from '../model/key-layout.ts';
 import { Evidence } from './evidence.ts';
 import { longestTtl } from './hold-decision.ts';

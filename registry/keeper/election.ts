@@ -4,17 +4,17 @@
 // The slower the cluster answers, the longer the waits, so that only a few campaign at once.
 // The copies of a sync elect one in the same way, for an office of their own.
 
-import { isApiError } from '../../common/api/errors.ts';
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
 import { type Logger, silentLogger } from '../../common/log.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { keeperKey } from '../model/keeper-keys.ts';
 import { defaultPrefix } from '../model/key-layout.ts';
 import { put } from './term-writes.ts';

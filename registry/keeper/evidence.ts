@@ -2,9 +2,9 @@
 // and none after the deadline, because readers are waiting. The caller decides what a missing
 // answer means.
 
-import type { MaybePromise } from '../../common/api/call.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { pauseAfter, type TermContext } from './keeper-calls.ts';
 
 /** Far below the requests that a cluster accepts from one client. */

@@ -2,9 +2,9 @@
 // (failed-records.ts). All records of a host belong to one lease, so revoking that removes them,
 // and no write that comes late can bring them back.
 
-import { isApiError } from '../../common/api/errors.ts';
-import * as m from '../../common/api/generated/messages.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { failedNodesPrefix, failedPrefix, failedTtlSeconds } from '../model/failed-records.ts';
 import { nodeKey } from '../model/key-layout.ts';
 import { agentHolder } from '../model/lease-record.ts';

@@ -2,8 +2,8 @@
 // that starts again at the same place must be returned. A mark that was set after the
 // deregistration is for that process, and stays.
 
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { drainedKey, drainedPrefix } from '../model/drained-instances.ts';
 import type { Term } from './election.ts';
 import { eachBelow } from './keeper-calls.ts';

@@ -2,8 +2,8 @@
 // changes an address or a port writes the new key before it deletes the old one, so the changes alone
 // show that too late for succession.ts.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Instance } from '../model/instance.ts';
 import { identityOfKey } from '../model/instance-slot.ts';
 import { parseInstance } from '../model/key-layout.ts';

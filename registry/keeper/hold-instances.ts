@@ -3,7 +3,7 @@
 // return the instance for as long as it passes and nobody takes its place (succession.ts), for one
 // more lease time if it cannot be probed, and for ten minutes at most.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { dropsExpired } from '../model/hold-terms.ts';
 import type { Instance } from '../model/instance.ts';
 import { parseInstance } from '../model/key-layout.ts';

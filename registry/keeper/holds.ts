@@ -2,8 +2,8 @@
 // is done or the term is over. hold-instances.ts decides when a hold begins and ends. The lease of
 // a record tells one hold of an instance from the next.
 
-import { isApiError } from '../../common/api/errors.ts';
-import * as m from '../../common/api/generated/messages.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { noteOperation } from '../model/change-note.ts';
 import {
   formatHeldRecord,

@@ -1,17 +1,17 @@
 // How the keeper's tasks call the cluster. The client repeats no write, and no read that a busy
 // cluster has refused, so the keeper repeats each step until it is done or the term is over.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { backoffMs } from '../../common/client/backoff.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { eachKey, type PagedRange } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
 import type { Logger } from '../../common/log.ts';
+import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Term } from './election.ts';
 
 const timeoutMs = 5_000;

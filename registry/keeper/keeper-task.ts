@@ -1,7 +1,7 @@
 // The work that only the keeper does, and the changes that it gets (change-stream.ts). A task may
 // see changes again that an earlier keeper has dealt with, and must change nothing that is newer.
 
-import type { Event } from '../../common/api/generated/messages.ts';
+import type { Event } from '../../common/wire/api/generated/messages.ts';
 import type { RegistryChange } from '../model/registry-change.ts';
 import type { Term } from './election.ts';
 import type { NewestEvents } from './newest-events.ts';

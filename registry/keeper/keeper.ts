@@ -2,10 +2,10 @@
 // must be done once for the whole cluster. Its tasks get every change of the registry, with its
 // cause. This file only connects the election with the stream of changes.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { defaultPrefix } from '../model/key-layout.ts';
 import { ChangeStream } from './change-stream.ts';
 import { Election } from './election.ts';

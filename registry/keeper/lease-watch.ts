@@ -1,9 +1,9 @@
 // Finds out how many instances of a service are about to vanish, from what is left of their leases.
 // For a service with many instances, a sample is enough.
 
-import { LeaseTimeToLiveRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { LeaseTimeToLiveRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Evidence } from './evidence.ts';
 import { isFading } from './hold-rule.ts';
 

@@ -2,8 +2,8 @@
 // and compares the hints with the whole registry only if some changes were missed: by the first keeper,
 // after a gap, and after a keeper of a version that writes no hints.
 
-import type { KeyValue, RequestOp } from '../../common/api/generated/messages.ts';
 import { addressOctets } from '../../common/host/address-octets.ts';
+import type { KeyValue, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { addressesPrefix, hintsPrefix } from '../model/address-hints.ts';
 import { indexedKey, keeperKey, keepsIndexes } from '../model/keeper-keys.ts';
 import { type KeyLayout, nodesPrefix, rollcallLayout, servicesPrefix } from '../model/key-layout.ts';

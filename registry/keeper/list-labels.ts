@@ -2,7 +2,7 @@
 // label, which it takes from the directory of names, and the fate of deleted instances. One write here
 // spares every reader of the service a read.
 
-import * as m from '../../common/api/generated/messages.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import { heldPrefix } from '../model/held-record.ts';

@@ -3,12 +3,12 @@
 // has decided about its last instance: readers take a name without instances and holds for a
 // service that may be about to be held.
 
-import { isApiError } from '../../common/api/errors.ts';
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { servicesPrefix } from '../model/key-layout.ts';
 import { anyKeyBelow, hasKey, namesPrefix } from '../model/service-names.ts';

@@ -2,7 +2,7 @@
 // works on older ones. The store cannot compare a key that is deleted, so only this shows a task
 // that the change before it has been overtaken.
 
-import type { Event } from '../../common/api/generated/messages.ts';
+import type { Event } from '../../common/wire/api/generated/messages.ts';
 
 export class NewestEvents {
   /** In the order of their revisions. */

@@ -4,8 +4,8 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { formatHostPort } from '../../common/config/host-port.ts';
-import { healthMethods, servingStatus } from '../../common/operations/grpc-health.ts';
-import { askHttp } from '../../common/probe/ask-http.ts';
+import { askHttp } from '../../common/http/ask-http.ts';
+import { healthMethods, servingStatus } from '../../common/port/operations/grpc-health.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { createGrpcClient } from '../../common/wire/grpc/client.ts';
 import { type HoldCheck, type HttpHoldCheck, holdCheckTimeoutMs } from '../model/hold-terms.ts';

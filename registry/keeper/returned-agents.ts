@@ -2,7 +2,7 @@
 // leases. What such an agent had under an older lease and has not registered again is not wanted any
 // more, so it is not held. Namesakes have another address, or another host name.
 
-import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { HeldRecord, SilentAgent } from '../model/held-record.ts';
 import type { Instance } from '../model/instance.ts';
 import { leasesPrefix } from '../model/keeper-keys.ts';

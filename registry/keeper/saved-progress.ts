@@ -2,7 +2,7 @@
 // decided, for readers and for its successor. If follow-ups lag at that moment, the backlog key says
 // where the successor must resume those.
 
-import * as m from '../../common/api/generated/messages.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { backlogKey, progressKey } from '../model/keeper-keys.ts';
 import { formatProgress, progressOf } from '../model/progress.ts';
 import { keeperCall, type TermContext } from './keeper-calls.ts';

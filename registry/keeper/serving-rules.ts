@@ -2,7 +2,7 @@
 // instances and nodes, and by the policies for warnings. It reads them once in a term and then
 // follows the changes, so a decision about holds needs no reads for them.
 
-import { type Event, EventEventType } from '../../common/api/generated/messages.ts';
+import { type Event, EventEventType } from '../../common/wire/api/generated/messages.ts';
 import { drainedKey, drainedNodesPrefix, drainedPrefix } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import { everyService, policiesPrefix, policyName } from '../model/routing-keys.ts';

@@ -1,7 +1,7 @@
 // Builds the keeper's conditional writes, and sends many of them in calls that any etcd accepts.
 
-import * as m from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 
 /** etcd's default --max-txn-ops is 128. */
 const writesPerCall = 50;

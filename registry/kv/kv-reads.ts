@@ -1,17 +1,17 @@
 // Reads keys and prefixes at one revision, in pieces that neither the cluster nor this process has
 // to fear.
 
-import type { MaybePromise } from '../../common/api/call.ts';
+import { type OutgoingCall, outgoingCall } from '../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
 import {
   type KeyValue,
   RangeRequest,
   type RangeResponse,
   RequestOp,
   TxnRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { type OutgoingCall, outgoingCall } from '../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type KvEntry, readStoredValue } from '../../registry/model/kv-entry.ts';
 import { dataPrefix } from '../../registry/model/kv-layout.ts';
 

@@ -1,5 +1,6 @@
 // The parts of the transactions that change keys, locks and sessions. Keys are in latin1.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import {
   Compare,
   CompareCompareResult,
@@ -7,8 +8,7 @@ import {
   DeleteRangeRequest,
   PutRequest,
   RequestOp,
-} from '../../common/api/generated/messages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+} from '../../common/wire/api/generated/messages.ts';
 
 export interface TxnParts {
   readonly compare: readonly Compare[];

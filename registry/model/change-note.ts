@@ -4,7 +4,7 @@
 //
 //     /rollcall/registry/notes/host-a   {"by":"agent on host-a","why":"removed from web.yaml"}
 
-import { PutRequest, RequestOp } from '../../common/api/generated/messages.ts';
+import { PutRequest, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { registryPrefix } from './keeper-keys.ts';
 
 export interface ChangeNote {

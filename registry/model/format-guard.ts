@@ -2,15 +2,15 @@
 // that uses the registry or Consul's KV gets its client from here. Leases are still renewed, so
 // what was registered stays. Calls that the proxy forwards for etcd clients do not come this way.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import { RangeRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { isRead } from '../../common/client/retry-policy.ts';
 import { withCalls } from '../../common/client/with-calls.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { formatKey, formatRefusal, type NewerKeyFormat } from './key-format.ts';
 
 /** A call after this time reads the format again, without waiting for it. */

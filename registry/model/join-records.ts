@@ -1,10 +1,10 @@
 // What a cluster stores about joining: its CAs, its tokens, and the keys of its machines. Only root
 // may write these keys, and none of them holds a secret. server/join/DESIGN.md says how they are used.
 
-import type { Member } from '../../common/api/generated/messages.ts';
 import type { Authority } from '../../common/join/authority.ts';
 import type { MachineKind } from '../../common/join/join-token.ts';
 import { endpointsOf } from '../../common/join/machine-files.ts';
+import type { Member } from '../../common/wire/api/generated/messages.ts';
 
 /** Outside the registry, which every host may read. */
 export const joinPrefix = '/rollcall-join/';

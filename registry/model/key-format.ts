@@ -3,8 +3,8 @@
 // change the format, because readers ignore them. A release that changes the meaning of a key
 // raises the number first, and older processes then neither read nor write. Pure.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
 import { productVersion } from '../../common/version.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { quoted } from './dns-label.ts';
 import { registryPrefix } from './keeper-keys.ts';
 

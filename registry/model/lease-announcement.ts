@@ -1,9 +1,9 @@
 // Writes and deletes the record of a lease (lease-record.ts) for processes that hold one. Neither
 // call rejects: without the record, instances are merely dropped as soon as the lease expires.
 
-import { DeleteRangeRequest, PutRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { formatLeaseRecord, type LeaseRecord, leaseRecordKey } from './lease-record.ts';
 
 const timeoutMs = 1_000;

@@ -137,3 +137,5 @@ function externalField(value: unknown): Pick<Node, 'external'> {
     },
   };
 }
+
+export type NodeDetails = Pick<Node, 'consulForward' | 'datacenter' | 'meta' | 'wanAddress' | 'zone'>;

@@ -1,8 +1,8 @@
 // A prepared query: a stored question to the resolver. Requests, Consul's answers and stored values all have
 // Consul's field names, so one function reads them. Pure.
 
-import { parseDuration } from '../../common/config/units.ts';
 import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
 import { type Parsed, parseFields } from './routing-value.ts';
 
 /** Every host has all of them in memory. */

@@ -5,7 +5,7 @@
 // `nodes/host-a`, all of lease 1f -> web-1 and host-a have `expired`. Revision 9 deletes only
 // `services/web/host-a~web-1~…` -> web-1 is `deregistered`.
 
-import { type Event, EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
+import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { leasesPrefix, registryPrefix } from './keeper-keys.ts';
 import { defaultPrefix, type ParsedKey, parseKey } from './key-layout.ts';
 import { type LeaseRecord, parseLeaseRecord } from './lease-record.ts';

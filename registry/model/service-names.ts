@@ -2,8 +2,8 @@
 // keeper. It changes only when a service appears or disappears. The keeper derives the labels
 // from it (service-labels.ts). Partial readers of version 0.2 follow it instead of those.
 
-import { RangeRequest, RequestOp, type ResponseOp } from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { RangeRequest, RequestOp, type ResponseOp } from '../../common/wire/api/generated/messages.ts';
 import { registryPrefix } from './keeper-keys.ts';
 import { defaultPrefix } from './key-layout.ts';
 

@@ -5,7 +5,7 @@
 // Worked example: `web-2` is critical, because its check got "500" -> `registered` and `lease` are
 // ok, `checks` is broken since 14:05 with the evidence "http: 500", and `answered` is broken too.
 
-import { formatDuration } from '../../common/config/units.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import { type Hold, type Instance, type InstanceCheck, isServing } from './instance.ts';
 import { checkAdvice, maintenanceAdvice } from './verdict-advice.ts';
 

@@ -1,8 +1,8 @@
 // The audit: what the cluster has of the keys that this agent has put. Pure, except for its reads.
 // DESIGN.md says why the agent does not watch its keys instead.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { judge, type Observation, type Publications } from './reconcile.ts';
 import { areUnchanged, readKeys } from './record-calls.ts';
 

@@ -1,7 +1,7 @@
 // What to do when the cluster does not let this agent write one of its keys: its role has a
 // permission for each service, and a new service needs another one.
 
-import { isApiError } from '../../common/api/errors.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import { nodeOfSlot } from '../model/instance-slot.ts';
 import { parseKey } from '../model/key-layout.ts';
 import { deniedProblem } from '../model/node.ts';

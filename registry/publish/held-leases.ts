@@ -1,9 +1,9 @@
 // Reads which leases the processes of a node hold, from the records of these leases.
 
-import { RangeRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type LeaseRecord, leaseRecordsOf, parseLeaseRecord } from '../model/lease-record.ts';
 
 const timeoutMs = 5_000;

@@ -1,9 +1,9 @@
 // Runs passes one after another for as long as one is wanted, and again after a pause if one fails.
 // What a pass does is registrar.ts's business.
 
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import type { Logger } from '../../common/log.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';

@@ -1,12 +1,12 @@
 // The keys that this process has put, and the calls that put, delete and audit them. Remembers and
 // logs each result; registrar.ts decides what to call.
 
-import { isApiError } from '../../common/api/errors.ts';
-import type { RequestOp } from '../../common/api/generated/messages.ts';
 import type { Logger } from '../../common/log.ts';
-import { isReaderRecord } from '../catalog/reader-presence.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { type ChangeNote, noteOperation } from '../model/change-note.ts';
 import { holderText } from '../model/holder-text.ts';
+import { isReaderRecord } from '../presence/reader-presence.ts';
 import { auditKeys } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
 import type { DesiredRecord } from './desired-record.ts';

@@ -1,7 +1,8 @@
 // The calls that registration makes, in terms of keys and leases. Each has a deadline and none
 // retries; the loop in registrar.ts does that with its current state.
 
-import { isApiError } from '../../common/api/errors.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   Compare,
   CompareCompareResult,
@@ -13,9 +14,8 @@ import {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Observation } from './reconcile.ts';
 
 const callTimeoutMs = 5000;

@@ -1,9 +1,9 @@
 // Dependencies, settings and callbacks for `Registrar`, and what it counts.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { CallOrder } from './call-order.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication } from './reconcile.ts';

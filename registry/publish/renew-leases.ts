@@ -1,11 +1,11 @@
 // Renews leases once, for their whole TTL. This is for leases that pass from one agent process to
 // the next; common/client/lease-keeper.ts keeps the current lease alive.
 
-import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { consumeStream, type StreamHandle } from '../../common/client/service-stream.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 
 /**
  * Resolves when there is a response for every lease, including expired ones, or after `timeoutMs`.

@@ -3,9 +3,9 @@
 // the others are revoked, which removes exactly the remaining keys; there is no need to guess from
 // names in values.
 
-import { LeaseRevokeRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { LeaseRevokeRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 
 export interface LeaseEntry {
   /** Leases are valid only in the cluster that granted them; 0n if the cluster is not known yet. */

@@ -3,9 +3,9 @@
 // and says what to write instead. The records are watched, so that the owner learns of a change
 // before a crash or a stop could lose it.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { WatchStream, type WatchStreamOptions } from '../../common/client/watch-stream.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { DesiredRecord } from './desired-record.ts';
 import { type PutOutcome, putUnchanged, readKeys, type StoredKey } from './record-calls.ts';
 

@@ -1,6 +1,6 @@
 // What every process that reads the registry reports about it.
 
-import type { MetricsRegistry } from '../../common/operations/metrics.ts';
+import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { Source } from '../catalog/source.ts';
 
 export function registerRegistryMetrics(

@@ -1,6 +1,6 @@
 // What every process that reads the registry reports about other datacenters and failover.
 
-import { type MetricsRegistry, seriesMax } from '../../common/operations/metrics.ts';
+import { type MetricsRegistry, seriesMax } from '../../common/metrics/metrics.ts';
 import type { Resolver } from './resolver.ts';
 
 export function registerSiteMetrics(metrics: MetricsRegistry, resolver: Resolver): void {

@@ -1,14 +1,14 @@
 // Reads what all hosts of one datacenter have reported, and which hosts run without reporting.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
 import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { readerOfKey, readersPrefix } from '../catalog/reader-presence.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { leasesPrefix } from '../model/keeper-keys.ts';
 import { agentHolder, parseLeaseRecord } from '../model/lease-record.ts';
 import { isSyncNode } from '../model/sync-records.ts';
 import { callersPrefix, type Reporter, reporterKey, reporterOf } from '../model/usage-keys.ts';
 import { coveredUntilMs, parseUsageRecord, type UsageRecord } from '../model/usage-record.ts';
+import { readerOfKey, readersPrefix } from '../presence/reader-presence.ts';
 
 /** Most records have 1 kB, but one may have hundreds. */
 const pageKeys = 200;

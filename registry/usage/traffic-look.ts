@@ -1,8 +1,6 @@
 // Asks all proxies for the traffic of one service, and receives their reports. The request is a key
 // under a lease, so the reports end soon after the one who looks has gone.
 
-import { EventEventType, PutRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
@@ -12,6 +10,8 @@ import { silentLogger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { EventEventType, PutRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type Look, lookPeriodMsMin, parseTrafficReport, type TrafficReport } from '../model/proxy-reports.ts';
 import { looksPrefix, reporterKey, reporterOf, trafficPrefix } from '../model/usage-keys.ts';
 import { type Traffic, TrafficSum } from './traffic-sum.ts';

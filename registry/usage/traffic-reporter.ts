@@ -1,8 +1,6 @@
 // Counts and reports the traffic of a proxy for the services that somebody looks at. While nobody
 // does, it costs one watch.
 
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { createMirror, type Mirror } from '../../common/client/mirror.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
@@ -11,6 +9,8 @@ import { silentLogger } from '../../common/log.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import {

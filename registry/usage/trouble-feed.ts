@@ -1,13 +1,13 @@
 // Follows the complaints of all proxies, for the journal and the dashboard. It keeps only the records
 // that have one, and reads who else uses a service only while somebody complains.
 
-import { EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror } from '../../common/client/mirror.ts';
 import { silentLogger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { readersPrefix } from '../catalog/reader-presence.ts';
+import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { readersPrefix } from '../presence/reader-presence.ts';
 import { proxyingHosts } from './cluster-usage.ts';
 import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from './troubles.ts';
 import type { UsageCache } from './usage-cache.ts';

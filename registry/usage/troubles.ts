@@ -3,8 +3,7 @@
 // Worked example: four hosts send requests to `web`, and three report that 26 of 50 requests to web-2
 // got status 500 -> "3 of 4 hosts see errors: 52 % 5xx".
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
-import { readerOfKey } from '../catalog/reader-presence.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import {
   type Complaint,
@@ -14,6 +13,7 @@ import {
   reportedKey,
 } from '../model/proxy-reports.ts';
 import { parseFields } from '../model/stored-json.ts';
+import { readerOfKey } from '../presence/reader-presence.ts';
 
 const namedHostsMax = 10;
 /** A share of fewer requests may be far from the true one, so the text names their number. */

@@ -1,9 +1,9 @@
 // The reports of all hosts, for a process that needs them again and again. The more hosts there are,
 // the longer it keeps what it has read: ten thousand are read once in 100 s.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type ClusterUsage, readClusterUsage } from './cluster-usage.ts';
 
 const keptMsMin = 1_000;

@@ -1,16 +1,16 @@
 // Decides when this process writes what its clients ask for. A new use is written at once, within a
 // budget; steady use is written again only to show that the record is still kept.
 
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { TokenBucket } from '../../common/wire/http2/token-bucket.ts';
+import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { put } from '../keeper/term-writes.ts';
 import { callersPrefix, type Reporter, reporterKey } from '../model/usage-keys.ts';
 import {

@@ -2,8 +2,9 @@
 // one result for each. Deterministic: all members that apply the same entries have the same state,
 // no matter which of them answers clients.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   AlarmRequestAlarmAction,
   AlarmResponse,
@@ -15,18 +16,13 @@ import {
   MemberListResponse,
   ResponseHeader,
   type TxnRequest,
-} from '../../common/api/generated/messages.ts';
-import { ApiError } from '../../common/api/status.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { ApiError } from '../../common/wire/api/status.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
 import { Permissions } from '../auth/permissions.ts';
 import type { Alarms } from '../cluster/alarms.ts';
 import type { Membership } from '../cluster/membership.ts';
-import type { Lessor } from '../lease/lessor.ts';
-import { keyRange } from '../mvcc/key-range.ts';
-import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
-import { type AcceptToken, applyAuth } from './auth-apply.ts';
 import {
   type AlarmCommand,
   type Command,
@@ -36,7 +32,11 @@ import {
   type LeaseRevokeCommand,
   MembershipCommand,
   MembershipCommandKind,
-} from './generated/commands.ts';
+} from '../commands/generated/commands.ts';
+import type { Lessor } from '../lease/lessor.ts';
+import { keyRange } from '../mvcc/key-range.ts';
+import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
+import { type AcceptToken, applyAuth } from './auth-apply.ts';
 import { KvApply, type Work } from './kv-apply.ts';
 import { type FetchedValues, NeededValues } from './needed-values.ts';
 import { txnCost } from './request-cost.ts';

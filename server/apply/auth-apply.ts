@@ -1,6 +1,6 @@
 // Applies the changes of users and roles that are in the log, and the tokens that were issued.
 
-import { apiError } from '../../common/api/errors.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   AuthRoleAddRequest,
   AuthRoleDeleteRequest,
@@ -11,10 +11,10 @@ import {
   AuthUserDeleteRequest,
   AuthUserGrantRoleRequest,
   AuthUserRevokeRoleRequest,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
-import { type AuthCommand, AuthCommandKind, AuthenticateCommand } from './generated/commands.ts';
+import { type AuthCommand, AuthCommandKind, AuthenticateCommand } from '../commands/generated/commands.ts';
 
 export type AcceptToken = (command: AuthenticateCommand) => void;
 

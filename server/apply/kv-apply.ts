@@ -4,8 +4,8 @@
 // the answer: every member applies every change, and does so again after a restart, but only one of
 // them answers.
 
-import { type MaybePromise, when, whenAll } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
+import { type MaybePromise, when, whenAll } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type Compare,
   CompareCompareResult,
@@ -22,7 +22,7 @@ import {
   ResponseOp,
   type TxnRequest,
   TxnResponse,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import type { Lessor } from '../lease/lessor.ts';
 import { keyRange, keyString } from '../mvcc/key-range.ts';
 import type { KeyRecord } from '../mvcc/key-record.ts';

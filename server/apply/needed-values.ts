@@ -2,14 +2,14 @@
 // may no longer be in memory. They are read before the entry is applied, so that apply itself stays
 // synchronous. All other values are needed only for answers and are read afterwards.
 
-import { apiError } from '../../common/api/errors.ts';
+import { assert } from '../../common/runtime/assert.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   CompareCompareTarget,
   type PutRequest,
   type RequestOp,
   type TxnRequest,
-} from '../../common/api/generated/messages.ts';
-import { assert } from '../../common/runtime/assert.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
 import type { KeyRecord, RevisionRef } from '../mvcc/key-record.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';

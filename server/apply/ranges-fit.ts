@@ -1,7 +1,7 @@
 // Whether the results of one transaction's reads fit into memory together. It may have a hundred
 // ranges, and each may return every key, so a request of a few bytes could crash the node.
 
-import type { RangeRequest } from '../../common/api/generated/messages.ts';
+import type { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { keyRange } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 

@@ -2,7 +2,7 @@
 // write is proposed, when its revision, and so its row, are not known yet (etcd storage/quota.go).
 // Deletes, revocations and compactions cost nothing, because they free space.
 
-import type { PutRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
+import type { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 
 /** A row's revisions, version, lease, tags and lengths. */
 const rowOverheadBytes = 64;

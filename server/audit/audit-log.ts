@@ -4,8 +4,8 @@
 
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Rate } from '../../common/runtime/token-bucket.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
-import type { Rate } from '../../common/wire/http2/token-bucket.ts';
 import { auditLine } from './audit-line.ts';
 import type { Details } from './call-details.ts';
 

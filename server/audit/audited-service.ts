@@ -1,12 +1,12 @@
 // Records the calls of a Service in the audit log: who made them, what they were about, and their
 // result. The member that takes a call records it, once, whichever member leads.
 
-import type { Call, Outbound } from '../../common/api/call.ts';
-import type { ResponseHeader, WatchResponse } from '../../common/api/generated/messages.ts';
-import type { MethodName, Service } from '../../common/api/generated/service.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
-import { proxyClientsName, proxyPathName } from '../../common/client/proxy-path.ts';
 import { Fifo } from '../../common/runtime/fifo.ts';
+import type { Call, Outbound } from '../../common/wire/api/call.ts';
+import type { ResponseHeader, WatchResponse } from '../../common/wire/api/generated/messages.ts';
+import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
+import { proxyClientsName, proxyPathName } from '../../common/wire/api/proxy-path.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { BoundStream } from '../service/bound-stream.ts';
 import { decorated, type StreamCall, type UnaryCall } from '../service/decorated-service.ts';
 import type { AuditLog } from './audit-log.ts';

@@ -30,9 +30,9 @@ import type {
   TxnRequest,
   TxnResponse,
   WatchRequest,
-} from '../../common/api/generated/messages.ts';
-import { AlarmRequestAlarmAction, AlarmType, PermissionType } from '../../common/api/generated/messages.ts';
-import type { MethodName } from '../../common/api/generated/service.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { AlarmRequestAlarmAction, AlarmType, PermissionType } from '../../common/wire/api/generated/messages.ts';
+import type { MethodName } from '../../common/wire/api/generated/service.ts';
 import { isReadOnly } from '../service/request-checks.ts';
 
 /** The bytes of a key, or of another name that a client has chosen. */

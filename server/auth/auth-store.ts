@@ -2,7 +2,7 @@
 // snapshots can carry them in both directions unchanged. Only apply changes them. What a user may
 // do is decided in permissions.ts.
 
-import { apiError } from '../../common/api/errors.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type AuthRoleGrantPermissionRequest,
   type AuthRoleRevokePermissionRequest,
@@ -14,7 +14,7 @@ import {
   PermissionType,
   Role,
   User,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { type Codec, decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import {

@@ -1,8 +1,8 @@
 // The value of --auth-token, with etcd's syntax: `simple`, or `jwt` with its options. The key files
 // are read in signing-keys.ts.
 
-import { parseDuration } from '../../common/config/units.ts';
 import { UsageError } from '../../common/runtime/role.ts';
+import { parseDuration } from '../../common/runtime/units.ts';
 
 /** A method of JSON Web Tokens (RFC 7518, RFC 8037); etcd accepts these. */
 const methods = ['RS', 'PS', 'ES', 'HS'].flatMap((kind) => ['256', '384', '512'].map((bits) => kind + bits));

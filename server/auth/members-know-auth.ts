@@ -4,7 +4,7 @@
 // asked; members of version 0.1 do not answer. One that is away must not keep an operator from
 // securing the cluster: the handshake judges it when it comes back.
 
-import { ApiError, Status } from '../../common/api/status.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { AuthStore } from './auth-store.ts';
 
 /** Under this name, members answer whether they know authentication. */

@@ -7,9 +7,8 @@
 // At a limit, the branch with the most waiting jobs loses its newest one. So a client that fills
 // the queue is refused itself, and the others are not.
 
-import { apiError } from '../../common/api/errors.ts';
-
 import { FairQueue } from '../../common/runtime/fair-queue.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 
 export interface PasswordQueueLimits {
   /** Waiting jobs of all clients, and of each. */

@@ -6,7 +6,7 @@
 // for ever costs no work.
 
 import { hash, randomBytes } from 'node:crypto';
-import { ApiError, Status } from '../../common/api/status.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { PasswordQueue, type Waiter } from './password-queue.ts';
 
 /** The slow part; both reject if it cannot be done. */

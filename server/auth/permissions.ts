@@ -2,9 +2,14 @@
 // changes anything, with the state that all members have at that entry. Rules and errors are those
 // of etcd 3.6 (server/auth/store.go, server/etcdserver/apply/auth.go).
 
-import { apiError } from '../../common/api/errors.ts';
-import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import { AuthCommandKind, type Command, type Requester } from '../apply/generated/commands.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import type {
+  DeleteRangeRequest,
+  PutRequest,
+  RequestOp,
+  TxnRequest,
+} from '../../common/wire/api/generated/messages.ts';
+import { AuthCommandKind, type Command, type Requester } from '../commands/generated/commands.ts';
 import type { Lease, Lessor } from '../lease/lessor.ts';
 import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
 import type { AuthStore } from './auth-store.ts';

@@ -4,10 +4,10 @@
 
 import type { KeyObject } from 'node:crypto';
 import { type JWTPayload, jwtVerify, SignJWT } from 'jose';
-import { apiError } from '../../common/api/errors.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Requester } from '../apply/generated/commands.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
+import type { Requester } from '../commands/generated/commands.ts';
 import type { IssuedToken, Tokens } from './tokens.ts';
 
 /** How many verified tokens to remember; the oldest makes room. */

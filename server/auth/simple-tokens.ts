@@ -4,10 +4,10 @@
 // hold digests, from which no token can be made.
 
 import { hash } from 'node:crypto';
-import type { MaybePromise } from '../../common/api/call.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import type { AuthenticateCommand, Requester } from '../apply/generated/commands.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import type { AuthenticateCommand, Requester } from '../commands/generated/commands.ts';
 import type { AuthStore } from './auth-store.ts';
 import type { IssuedToken, Tokens } from './tokens.ts';
 

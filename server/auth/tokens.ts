@@ -2,8 +2,8 @@
 // Simple tokens (simple-tokens.ts) are random and known to the members; signed ones
 // (signed-tokens.ts) carry the user's name.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import type { AuthenticateCommand, Requester } from '../apply/generated/commands.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import type { AuthenticateCommand, Requester } from '../commands/generated/commands.ts';
 
 export interface Tokens {
   /** Whom the token belongs to, if this member has seen it before and it is still valid. */

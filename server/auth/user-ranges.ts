@@ -1,7 +1,7 @@
 // The keys that a user may read and write: the union of the permissions of all its roles, in a form
 // that answers with a binary search.
 
-import { PermissionType, type Role, type User } from '../../common/api/generated/messages.ts';
+import { PermissionType, type Role, type User } from '../../common/wire/api/generated/messages.ts';
 import { CoveredKeys } from '../mvcc/covered-keys.ts';
 import { keyRange } from '../mvcc/key-range.ts';
 

@@ -1,6 +1,6 @@
 // Retries requests to a discovery service that does not respond, with back-off and a time limit.
 
-import { type Backoff, createBackoff } from '../../common/client/backoff.ts';
+import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { type BootstrapEnvironment, pause, refuseWhenGivenUp } from './environment.ts';

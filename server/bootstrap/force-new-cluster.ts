@@ -5,7 +5,7 @@
 
 import { StartError } from '../../common/runtime/role.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
-import { MemberRow, MembershipCommand, MembershipCommandKind } from '../apply/generated/commands.ts';
+import { MemberRow, MembershipCommand, MembershipCommandKind } from '../commands/generated/commands.ts';
 import type { HardState, LogEntry } from '../storage/wal/log-entry.ts';
 
 export interface LogToFork {

@@ -2,9 +2,9 @@
 // DNS, or through another cluster. Only for members without data. The caller carries out the plan
 // (by writing the first log entries or an empty log).
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { unreachable } from '../../common/runtime/assert.ts';
 import { UsageError } from '../../common/runtime/role.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { clusterId, memberId } from '../cluster/member-ids.ts';
 import type { BootstrapConfig } from './bootstrap-source.ts';
 import type { BootstrapEnvironment } from './environment.ts';

@@ -2,7 +2,7 @@
 // this member, and logs the result of every lookup. Usually only one of the two SRV names exists;
 // that is not an error.
 
-import { createBackoff } from '../../common/client/backoff.ts';
+import { createBackoff } from '../../common/runtime/backoff.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { type BootstrapEnvironment, pause } from './environment.ts';

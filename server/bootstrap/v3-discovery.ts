@@ -8,6 +8,11 @@
 // A member that returns with the same id and value continues where it was; with another value, it
 // is refused.
 
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { isLasting } from '../../common/client/stream-errors.ts';
+import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { StartError } from '../../common/runtime/role.ts';
 import {
   Compare,
   CompareCompareResult,
@@ -16,14 +21,9 @@ import {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { ApiError } from '../../common/api/status.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
-import { isLasting } from '../../common/client/stream-errors.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
-import { StartError } from '../../common/runtime/role.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { ApiError } from '../../common/wire/api/status.ts';
 import { type BootstrapEnvironment, givenUp } from './environment.ts';
 import { type DiscoveryProtocol, gatherMembers, type OwnRegistration } from './gather-members.ts';
 import {

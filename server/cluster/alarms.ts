@@ -3,7 +3,7 @@
 // alarms a member raised by itself because it ran out of space (quota.ts): only those are cleared
 // without an operator.
 
-import { type AlarmMember, AlarmType } from '../../common/api/generated/messages.ts';
+import { type AlarmMember, AlarmType } from '../../common/wire/api/generated/messages.ts';
 import { encodeAlarmKey } from '../storage/keys.ts';
 import type { RowStore } from '../storage/row-store.ts';
 

@@ -8,7 +8,7 @@
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
-import { HashAnswer, HashQuestion } from '../apply/generated/commands.ts';
+import { HashAnswer, HashQuestion } from '../commands/generated/commands.ts';
 import { hashKv } from '../mvcc/hash-kv.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 

@@ -2,14 +2,14 @@
 // is derived from it: the core's voters, the API's member list, and the peers that the transport
 // connects to.
 
-import { apiError } from '../../common/api/errors.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import {
   type MemberAttributesCommand,
   MemberRow,
   type MembershipCommand,
   MembershipCommandKind,
-} from '../apply/generated/commands.ts';
+} from '../commands/generated/commands.ts';
 import { encodeMemberKey, encodeRemovedMemberKey } from '../storage/keys.ts';
 import type { RowStore } from '../storage/row-store.ts';
 

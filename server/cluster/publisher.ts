@@ -1,10 +1,10 @@
 // Publishes this member's name, its client URLs and how much of the log it has, as soon as there is
 // a leader, and repeats that until the cluster knows them. Then the member counts as joined.
 
-import type { MaybePromise } from '../../common/api/call.ts';
 import type { Logger } from '../../common/log.ts';
-import { emptyCommand } from '../apply/empty-command.ts';
-import type { Command } from '../apply/generated/commands.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { emptyCommand } from '../commands/empty-command.ts';
+import type { Command } from '../commands/generated/commands.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Membership } from './membership.ts';
 

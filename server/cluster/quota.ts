@@ -12,11 +12,11 @@
 // fallen below the low-water mark. That mark is a tenth below the quota, so that the alarm does not
 // come and go with each write. An alarm that an operator raised stays until it is disarmed.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
-import { AlarmRequestAlarmAction, AlarmType } from '../../common/api/generated/messages.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { AlarmRequestAlarmAction, AlarmType } from '../../common/wire/api/generated/messages.ts';
 import type { Alarms } from './alarms.ts';
 
 /**

@@ -2,8 +2,8 @@
 // not make the quorum depend on members that are not available. The member that receives the
 // request decides, based on its own connections.
 
-import { apiError } from '../../common/api/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import { quorumSize } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Membership } from './membership.ts';

@@ -2,7 +2,7 @@
 // proclaims a value by writing it to its key. Proclaim and Resign take effect only if that is still
 // the key that won the election.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import {
   type CampaignRequest,
   type CampaignResponse,
@@ -16,9 +16,9 @@ import {
   RequestOp,
   type ResignRequest,
   type ResignResponse,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
 import { Observation } from './observation.ts';
 import {

@@ -2,8 +2,8 @@
 // credentials, but not its cancellation or deadline: a step that has begun is always finished, so
 // that its caller knows what must be undone.
 
-import type { Call } from '../../common/api/call.ts';
-import type { Service } from '../../common/api/generated/service.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 
 export type InnerService = Pick<Service, 'range' | 'txn' | 'deleteRange' | 'watch' | 'leaseGrant' | 'leaseRevoke'>;
 

@@ -1,15 +1,15 @@
 // Watches keys from a given revision on, through the Watch call of a Service, for code that waits
 // inside the server. It reports events and the loss of the watch; the caller decides what to do.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import { apiError, isApiError } from '../../common/api/errors.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import {
   EventEventType,
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { InnerService } from './inner-call.ts';
 
 export interface WatchedKeys {

@@ -1,16 +1,16 @@
 // etcd's Lock service (v3lockpb): the first in a waiting line holds the lock until its key is
 // deleted, by Unlock or because its lease ends.
 
-import type { Call } from '../../common/api/call.ts';
+import type { Call } from '../../common/wire/api/call.ts';
 import {
   DeleteRangeRequest,
   type LockRequest,
   type LockResponse,
   type UnlockRequest,
   type UnlockResponse,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
 import { asEtcdTells, type Place, PlaceLost, WaitingLine } from './waiting-line.ts';

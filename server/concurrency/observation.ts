@@ -1,8 +1,9 @@
 // Reports the leader of an election, and the value that it proclaims, whenever they change. A
 // client that reads slowly gets only the newest state: at most one response is waiting.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import { isApiError } from '../../common/api/errors.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   EventEventType,
   type KeyValue,
@@ -10,8 +11,7 @@ import {
   type LeaderResponse,
   RangeRequestSortOrder,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
 import { KeyWatch, type WatchedKeys } from './key-watch.ts';
 import { asEtcdTells, inCreationOrder, linePrefix } from './waiting-line.ts';

@@ -4,8 +4,9 @@
 // Layout and order are those of etcd's clientv3/concurrency, so contenders using this service and
 // those using client libraries share one line.
 
-import type { Call } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   Compare,
   CompareCompareResult,
@@ -22,9 +23,8 @@ import {
   type ResponseHeader,
   TxnRequest,
   type TxnResponse,
-} from '../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
-import { prefixRange } from '../../common/client/prefix-range.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
 import { waitForDeletion } from './key-watch.ts';
 

@@ -2,8 +2,8 @@
 // that was last allowed to read all of it. So the dashboard needs no user of its own, and nobody
 // sees more through it than over the API. It writes only with those of the client that asks.
 
-import type { Call } from '../../common/api/call.ts';
-import type { Service } from '../../common/api/generated/service.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { ClientRights } from '../../dashboard/traffic-looks.ts';
 
 type Credentials = Pick<Call, 'metadata' | 'certificateName'>;

@@ -2,21 +2,21 @@
 // authentication, a page needs a token that may read the registry.
 
 import type { IncomingMessage } from 'node:http';
-import { RangeRequest } from '../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
-import { GatewayCall } from '../../common/gateway/gateway-call.ts';
+import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
+import type { Guard, Guards, Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import type { Guard, Guards, Routes } from '../../common/serve/routes.ts';
 import { productVersion } from '../../common/version.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { Dashboard, type PageCaller } from '../../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
 import { defaultPrefix, type KeyLayout } from '../../registry/model/key-layout.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
 import type { CoreNode } from '../node/core-node.ts';
+import { statusOf } from '../node/member-status.ts';
 import { LentCredentials, rightsOf } from './lent-credentials.ts';
-import { statusOf } from './member-status.ts';
 
 export interface NodeDashboard {
   /** For the port that gets the routes. */

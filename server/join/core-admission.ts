@@ -3,14 +3,14 @@
 // promotes it. Each step can be repeated.
 
 import type { KeyObject } from 'node:crypto';
-import { isApiError } from '../../common/api/errors.ts';
-import * as m from '../../common/api/generated/messages.ts';
 import { keyDigest } from '../../common/join/authority.ts';
 import { type CoreAnswer, type CoreRequest, JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
 import { endpointsOf } from '../../common/join/machine-files.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { type CoreRecord, coreRecordKey } from '../../registry/model/join-records.ts';
-import type { MemberRow } from '../apply/generated/commands.ts';
+import type { MemberRow } from '../commands/generated/commands.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { CoreIdentity } from './core-identity.ts';
 import type { Received } from './entrance.ts';

@@ -16,7 +16,7 @@ import {
 import type { CoreAnswer } from '../../common/join/join-routes.ts';
 import type { MachineFiles } from '../../common/join/machine-files.ts';
 import { type RoleEnvironment, StartError } from '../../common/runtime/role.ts';
-import { coreUser, rootName } from '../../registry/access/wanted-access.ts';
+import { coreUser, rootName } from '../../registry/etcd-roles/wanted-access.ts';
 
 export interface CoreState {
   readonly kind: 'core';

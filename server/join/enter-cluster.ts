@@ -3,11 +3,11 @@
 // joined before asks nobody.
 
 import type { KeyObject } from 'node:crypto';
-import { readJoinToken, refuseOtherCluster } from '../../common/config/join-options.ts';
 import { findAddress } from '../../common/host/find-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { digestOf, firstAuthority, newGeneration, trustedPem } from '../../common/join/authority.ts';
 import { askUntilDecided } from '../../common/join/join-client.ts';
+import { readJoinToken, refuseOtherCluster } from '../../common/join/join-options.ts';
 import { type CoreAnswer, type CoreRequest, joinPaths } from '../../common/join/join-routes.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
 import { endpointsOf, endpointUrl, MachineFiles } from '../../common/join/machine-files.ts';

@@ -4,9 +4,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { tokenIn } from '../../common/config/join-options.ts';
 import { readSecretLine } from '../../common/files/user-file.ts';
 import type { NewGeneration } from '../../common/join/authority.ts';
+import { tokenIn } from '../../common/join/join-options.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { certificatesOf, keyOf, readAtStart } from '../../common/tls/pem-file.ts';

@@ -12,7 +12,7 @@ import {
   type RightsRequest,
 } from '../../common/join/join-routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { agentUser, joinedHostAccess } from '../../registry/access/wanted-access.ts';
+import { agentUser, joinedHostAccess } from '../../registry/etcd-roles/wanted-access.ts';
 import { drainedKey } from '../../registry/model/drained-instances.ts';
 import { instancePrefix } from '../../registry/model/instance-slot.ts';
 import { allowsService, type HostRecord, hostRecordKey } from '../../registry/model/join-records.ts';

@@ -6,7 +6,7 @@ import { keyDigest } from '../../common/join/authority.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
 import type { CertificateObjection } from '../../common/tls/server-tls.ts';
-import { agentUser } from '../../registry/access/wanted-access.ts';
+import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import { type HostRecord, hostRecordKey } from '../../registry/model/join-records.ts';
 import { joinedHostMark } from './host-admission.ts';
 import type { JoinStore } from './join-store.ts';

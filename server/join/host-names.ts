@@ -1,20 +1,20 @@
 // Decides which key a node name belongs to: when a host may join under a name, take it over from a
 // failed one, or move to another. host-admission.ts gives the host what follows from that.
 
-import * as m from '../../common/api/generated/messages.ts';
 import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type HostRequest, JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { deleteHostUser, removeJoinedHost, unless } from '../../registry/access/change-access.ts';
-import { agentUser } from '../../registry/access/wanted-access.ts';
-import { readerRecordsOf } from '../../registry/catalog/reader-presence.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import { deleteHostUser, removeJoinedHost, unless } from '../../registry/etcd-roles/change-access.ts';
+import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { failedNodesPrefix } from '../../registry/model/failed-records.ts';
 import { type HostRecord, hostRecordKey } from '../../registry/model/join-records.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { readerRecordsOf } from '../../registry/presence/reader-presence.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { Received } from './entrance.ts';
 import type { JoinStore, Stored } from './join-store.ts';

@@ -1,14 +1,14 @@
 // Reads and writes the records of joining, and users and roles, by ordinary calls to this member as
 // root. So they pass through the log and the audit log like the calls of an operator.
 
-import type { Call } from '../../common/api/call.ts';
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
-import { planAccess } from '../../registry/access/access-plan.ts';
-import { takeStep, unless } from '../../registry/access/change-access.ts';
-import { agentUser, rootName, type WantedAccess } from '../../registry/access/wanted-access.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { planAccess } from '../../registry/etcd-roles/access-plan.ts';
+import { takeStep, unless } from '../../registry/etcd-roles/change-access.ts';
+import { agentUser, rootName, type WantedAccess } from '../../registry/etcd-roles/wanted-access.ts';
 import { type JoinRecord, parseJoinRecord } from '../../registry/model/join-records.ts';
 import { parseKey } from '../../registry/model/key-layout.ts';
 import { decorated } from '../service/decorated-service.ts';

@@ -1,12 +1,12 @@
 // This member's copy of the records of joining, so that its upkeep can look at them often without
 // reading anything.
 
-import { EventEventType, type KeyValue } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror } from '../../common/client/mirror.ts';
 import type { Authority } from '../../common/join/authority.ts';
 import { silentLogger } from '../../common/log.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import * as records from '../../registry/model/join-records.ts';
 import type { HostConnections } from './host-connections.ts';
 import type { Stored } from './join-store.ts';

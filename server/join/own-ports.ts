@@ -1,7 +1,7 @@
 // Adapter: tries the ports of a core node before it founds or joins a cluster.
 
 import { createServer, type Server } from 'node:net';
-import { listenFailure } from '../../common/listener/listen-failure.ts';
+import { listenFailure } from '../../common/port/listener/listen-failure.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { startsTls } from '../../common/tls/tls-acceptor.ts';

@@ -1,10 +1,10 @@
 // What happens when a sync joins with another token than before. The newer token wins for good, and the
 // sync keeps its user, so that it can go on renewing the lease of its instances.
 
-import * as m from '../../common/api/generated/messages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
-import { agentUser } from '../../registry/access/wanted-access.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import { instancePrefix } from '../../registry/model/instance-slot.ts';
 import { allowsService, type HostRecord, type TokenRecord, tokenRecordKey } from '../../registry/model/join-records.ts';
 import { copiedQueriesPrefix, queriesPrefix } from '../../registry/model/routing-keys.ts';

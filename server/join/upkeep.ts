@@ -1,16 +1,16 @@
 // What a core node that has joined does by itself, several times a second: it compares what should
 // be with what is, and makes the next step. So every step is repeated until it has worked, whoever leads.
 
-import * as m from '../../common/api/generated/messages.ts';
-import { createBackoff } from '../../common/client/backoff.ts';
 import { type Authority, signerOf, trustedPem } from '../../common/join/authority.ts';
 import { askCluster } from '../../common/join/join-client.ts';
 import { type CoreAnswer, joinPaths } from '../../common/join/join-routes.ts';
 import { secretDigest, tokenIdOf } from '../../common/join/join-token.ts';
+import { createBackoff } from '../../common/runtime/backoff.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { unless } from '../../registry/access/change-access.ts';
-import { coreAccess, rootAccess } from '../../registry/access/wanted-access.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import { unless } from '../../registry/etcd-roles/change-access.ts';
+import { coreAccess, rootAccess } from '../../registry/etcd-roles/wanted-access.ts';
 import { authorityKey, coreRecordKey, joinedEndpoints, tokenRecordKey } from '../../registry/model/join-records.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { EnteredCluster } from './enter-cluster.ts';

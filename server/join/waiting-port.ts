@@ -3,7 +3,7 @@
 
 import { createServer } from 'node:https';
 import { joinPaths, type WaitingBody } from '../../common/join/join-routes.ts';
-import { listenFailure } from '../../common/listener/listen-failure.ts';
+import { listenFailure } from '../../common/port/listener/listen-failure.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { protocolOptions } from '../../common/tls/protocol.ts';
 import type { ListenUrl } from '../options/server-config.ts';

@@ -3,11 +3,11 @@
 // other term: a leader that was replaced without knowing it must not end a lease that its successor
 // renewed (etcd-io/etcd#15247).
 
-import type { MaybePromise } from '../../common/api/call.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { emptyCommand } from '../apply/empty-command.ts';
-import type { Command, LeaseRemainder } from '../apply/generated/commands.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { emptyCommand } from '../commands/empty-command.ts';
+import type { Command, LeaseRemainder } from '../commands/generated/commands.ts';
 import type { Lease, Lessor } from './lessor.ts';
 
 /**

@@ -6,7 +6,7 @@
 // lease/lessor.go).
 
 import { encode } from '../../common/wire/protobuf/codec.ts';
-import { type LeaseRemainder, LeaseRow } from '../apply/generated/commands.ts';
+import { type LeaseRemainder, LeaseRow } from '../commands/generated/commands.ts';
 import { encodeLeaseKey } from '../storage/keys.ts';
 import type { RowStore } from '../storage/row-store.ts';
 import { ExpiryQueue } from './expiry-queue.ts';

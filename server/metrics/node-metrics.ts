@@ -6,7 +6,7 @@
 // `_total`. Those are printed as untyped, which satisfies Prometheus' linter without changing any
 // query.
 
-import { exponentialBuckets, type MetricsRegistry } from '../../common/operations/metrics.ts';
+import { exponentialBuckets, type MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { apiVersion } from '../../common/version.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { resources } from '../service/client-limits.ts';

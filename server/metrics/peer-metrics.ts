@@ -1,12 +1,7 @@
 // The links between members under etcd's metric names (etcd
 // server/etcdserver/api/rafthttp/metrics.go), by member id.
 
-import {
-  exponentialBuckets,
-  type Family,
-  type Histogram,
-  type MetricsRegistry,
-} from '../../common/operations/metrics.ts';
+import { exponentialBuckets, type Family, type Histogram, type MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { hexId } from '../peer/handshake.ts';
 import type { PeerTransport } from '../peer/peer-transport.ts';
 import type { SnapshotTransfer } from '../peer/snapshot-sender.ts';

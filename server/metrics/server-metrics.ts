@@ -2,8 +2,8 @@
 // plus those of the process and the disks. Calls and health checks are counted where they are
 // served.
 
-import { exponentialBuckets, type Histogram, MetricsRegistry } from '../../common/operations/metrics.ts';
-import { openFiles, openFilesMax, registerProcessMetrics } from '../../common/operations/process-metrics.ts';
+import { exponentialBuckets, type Histogram, MetricsRegistry } from '../../common/metrics/metrics.ts';
+import { openFiles, openFilesMax, registerProcessMetrics } from '../../common/metrics/process-metrics.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { observeNode } from './node-metrics.ts';

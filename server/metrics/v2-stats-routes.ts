@@ -3,11 +3,11 @@
 // monitoring plugins read them.
 
 import type { Context } from 'koa';
-import { methods } from '../../common/api/generated/service.ts';
-import type { Method } from '../../common/api/method.ts';
-import { formatDuration } from '../../common/config/units.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Routes } from '../../common/serve/routes.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import type { MethodStats, Outcomes } from '../../common/wire/grpc/method-stats.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { hexId } from '../peer/handshake.ts';

@@ -9,9 +9,9 @@
 // most 10 min. revision: every five minutes, everything older than the configured number of
 // revisions is compacted.
 
-import { isApiError } from '../../common/api/errors.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 
 const hourMs = 3_600_000;
 /** Samples between two compactions. */

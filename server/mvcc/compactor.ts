@@ -3,8 +3,8 @@
 // rows are found again at the next start, because `scrubbedRevision` advances only when a pass has
 // finished.
 
-import { apiError } from '../../common/api/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import { encodeRevisionKey, encodeSafeU64 } from '../storage/keys.ts';
 import type { IndexedChange } from './index-page.ts';
 import type { KeyRecord, RevisionRef } from './key-record.ts';

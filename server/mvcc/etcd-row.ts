@@ -1,8 +1,8 @@
 // Converts a revision row to its form in the `key` bucket of etcd's backend. Used for snapshot
 // files, and for the hash with which etcd's tools check whether two stores have the same content.
 
-import { KeyValue } from '../../common/api/generated/messages.ts';
 import { encodeRevision } from '../../common/snapshot/etcd-schema.ts';
+import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import type { Row } from '../storage/key-value-store.ts';
 import { decodeRevisionKey } from '../storage/keys.ts';

@@ -2,8 +2,13 @@
 // turn, with their newest values in memory. It records the current state of each key and encodes
 // the answer from that. mvcc-reader.ts and range-chunks.ts handle everything else.
 
-import type { KeyValue, RangeRequest, RangeResponse, ResponseHeader } from '../../common/api/generated/messages.ts';
-import { ResponseHeader as headerCodec } from '../../common/api/generated/messages.ts';
+import type {
+  KeyValue,
+  RangeRequest,
+  RangeResponse,
+  ResponseHeader,
+} from '../../common/wire/api/generated/messages.ts';
+import { ResponseHeader as headerCodec } from '../../common/wire/api/generated/messages.ts';
 import { SelfEncoded } from '../../common/wire/protobuf/self-encoded.ts';
 import {
   delimitedSize,

@@ -1,8 +1,8 @@
 // Some keys as they were at one revision, as many as one turn of the event loop can handle. Values
 // in memory are used directly; the others are read together.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyBytes } from './key-range.ts';
 import type { KeyRecord, RevisionRef } from './key-record.ts';

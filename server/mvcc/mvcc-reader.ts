@@ -3,14 +3,14 @@
 // write or compaction cannot change its result (rows are immutable, and compaction waits for reads
 // in progress).
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type KeyValue,
   type RangeRequest,
   RangeRequestSortOrder,
   RangeRequestSortTarget,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyRange, keyString } from './key-range.ts';
 import type { KeyRecord, RevisionRef } from './key-record.ts';

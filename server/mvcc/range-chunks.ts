@@ -3,8 +3,8 @@
 // ends the read with `compacted`, as in etcd's RangeStream. The caller decides when to read the
 // next part.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { KeyRange } from './key-range.ts';
 import type { KeyRecord } from './key-record.ts';
 import { KvSlice, type SliceLimits, sliceLimits } from './kv-slice.ts';

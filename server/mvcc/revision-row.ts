@@ -1,7 +1,7 @@
 // The value of a revision row: an encoded mvccpb.KeyValue, with exactly the bytes that range and
 // watch responses carry. A tombstone has only key and mod revision (version 0).
 
-import { KeyValue } from '../../common/api/generated/messages.ts';
+import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 
 export function encodePutRow(keyValue: KeyValue): Buffer {

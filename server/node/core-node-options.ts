@@ -2,9 +2,9 @@
 // randomness, network), and its limits for memory and log.
 
 import type { Logger } from '../../common/log.ts';
+import type { AdmissionLimits } from '../../common/port/serve/admission.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import type { AdmissionLimits } from '../../common/serve/admission.ts';
 import type { AuditOptions } from '../audit/audited-service.ts';
 import type { Passwords } from '../auth/passwords.ts';
 import type { SigningKeys } from '../auth/signed-tokens.ts';

@@ -2,10 +2,10 @@
 // store, clock and source of randomness, and provides a Service. main.ts adds the network; the
 // simulator runs many nodes in one process.
 
-import { apiError } from '../../common/api/errors.ts';
-import type { Service } from '../../common/api/generated/service.ts';
+import type { Admission } from '../../common/port/serve/admission.ts';
 import { RoleOver } from '../../common/runtime/role.ts';
-import type { Admission } from '../../common/serve/admission.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { AcceptToken } from '../apply/auth-apply.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
 import { SignedTokens } from '../auth/signed-tokens.ts';
@@ -14,7 +14,6 @@ import type { Alarms } from '../cluster/alarms.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { Quota } from '../cluster/quota.ts';
 import type { StoreSizes } from '../cluster/store-sizes.ts';
-import { statusAnswer } from '../dashboard/member-status.ts';
 import type { LeaseClock } from '../lease/lease-clock.ts';
 import type { Lessor } from '../lease/lessor.ts';
 import { Compactor } from '../mvcc/compactor.ts';
@@ -32,6 +31,7 @@ import { WatchHub } from '../watch/watch-hub.ts';
 import { type CoreNodeOptions, defaultBudgets, type NodeBudgets } from './core-node-options.ts';
 import { type DurableState, openDurableState } from './durable-state.ts';
 import { FirstFailure } from './first-failure.ts';
+import { statusAnswer } from './member-status.ts';
 import { nodeService } from './node-service.ts';
 import { openReplica } from './open-replica.ts';
 import { State, type StateOptions } from './state.ts';

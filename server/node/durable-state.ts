@@ -4,9 +4,9 @@
 import type { Logger } from '../../common/log.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
-import { MemberRow, MembershipCommand, MembershipCommandKind } from '../apply/generated/commands.ts';
 import { standalone } from '../bootstrap/force-new-cluster.ts';
 import { howToReplace } from '../cluster/replace-member.ts';
+import { MemberRow, MembershipCommand, MembershipCommandKind } from '../commands/generated/commands.ts';
 import { loadMeta, type MetaFacts } from '../mvcc/mvcc-loader.ts';
 import type { KeyValueStore } from '../storage/key-value-store.ts';
 import { memberRange } from '../storage/keys.ts';

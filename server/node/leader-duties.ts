@@ -1,12 +1,12 @@
 // Everything that only the leader does, besides replicating the log: it ends leases, compacts
 // history and compares the members' data. What it decides goes through the log.
 
-import { AlarmRequestAlarmAction, AlarmType } from '../../common/api/generated/messages.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { emptyCommand } from '../apply/empty-command.ts';
-import type { Command } from '../apply/generated/commands.ts';
+import { AlarmRequestAlarmAction, AlarmType } from '../../common/wire/api/generated/messages.ts';
 import { CorruptionCheck, hashQuestionName } from '../cluster/corruption-check.ts';
+import { emptyCommand } from '../commands/empty-command.ts';
+import type { Command } from '../commands/generated/commands.ts';
 import { LeaseClock } from '../lease/lease-clock.ts';
 import { LeaseExpiry } from '../lease/lease-expiry.ts';
 import { AutoCompactor } from '../mvcc/auto-compactor.ts';

@@ -1,13 +1,11 @@
 // The calls of a core node: each service over the parts of the node that it needs, with the quota
 // that writes are checked against. Which calls a learner answers is decided in local-service.ts.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import { callerPath } from '../../common/api/caller-path.ts';
-import { AlarmType } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { Admission, admissionDefaults } from '../../common/serve/admission.ts';
-import { emptyCommand } from '../apply/empty-command.ts';
-import type { Command } from '../apply/generated/commands.ts';
+import { Admission, admissionDefaults } from '../../common/port/serve/admission.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { callerPath } from '../../common/wire/api/caller-path.ts';
+import { AlarmType } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { leaseCost } from '../apply/request-cost.ts';
 import { auditedService } from '../audit/audited-service.ts';
 import { membersKnowAuth } from '../auth/members-know-auth.ts';
@@ -16,6 +14,8 @@ import type { Tokens } from '../auth/tokens.ts';
 import { Quota } from '../cluster/quota.ts';
 import { ReconfigurationGuard } from '../cluster/reconfiguration-guard.ts';
 import { StoreSizes } from '../cluster/store-sizes.ts';
+import { emptyCommand } from '../commands/empty-command.ts';
+import type { Command } from '../commands/generated/commands.ts';
 import type { Compactor } from '../mvcc/compactor.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Replica } from '../replica/replica.ts';

@@ -6,7 +6,6 @@ import type { AcceptToken } from '../apply/auth-apply.ts';
 import { authQuestionName } from '../auth/members-know-auth.ts';
 import { hashAnswer, hashQuestionName } from '../cluster/corruption-check.ts';
 import { Publisher } from '../cluster/publisher.ts';
-import { statusQuestionName } from '../dashboard/member-status.ts';
 import type { Compactor } from '../mvcc/compactor.ts';
 import { Raft } from '../raft/raft.ts';
 import type { Answerer } from '../replica/forwarder.ts';
@@ -15,6 +14,7 @@ import type { WatchHub } from '../watch/watch-hub.ts';
 import type { CoreNodeOptions, NodeBudgets } from './core-node-options.ts';
 import type { DurableState } from './durable-state.ts';
 import { LeaderDuties } from './leader-duties.ts';
+import { statusQuestionName } from './member-status.ts';
 import { SnapshotExchange } from './snapshot-exchange.ts';
 import type { State, StateOptions } from './state.ts';
 

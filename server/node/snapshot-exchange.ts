@@ -7,7 +7,7 @@
 
 import type { Logger } from '../../common/log.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
-import { MemberRow } from '../apply/generated/commands.ts';
+import { MemberRow } from '../commands/generated/commands.ts';
 import { loadMeta } from '../mvcc/mvcc-loader.ts';
 import type { SnapshotHeader } from '../peer/snapshot-codec.ts';
 import type { SnapshotSource, SnapshotTransfer } from '../peer/snapshot-sender.ts';

@@ -2,13 +2,13 @@
 // another member's snapshot has been loaded, `adopt` replaces the old state in one turn, so code
 // that keeps references to the parts never sees a mix of both.
 
-import { AlarmType } from '../../common/api/generated/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { AlarmType } from '../../common/wire/api/generated/messages.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
-import { LeaseRow, MemberRow } from '../apply/generated/commands.ts';
 import { AuthStore } from '../auth/auth-store.ts';
 import { Alarms } from '../cluster/alarms.ts';
 import { Membership } from '../cluster/membership.ts';
+import { LeaseRow, MemberRow } from '../commands/generated/commands.ts';
 import { Lessor } from '../lease/lessor.ts';
 import { everyKey } from '../mvcc/key-range.ts';
 import { loadMeta, loadMvcc, type MetaFacts, metaNumber } from '../mvcc/mvcc-loader.ts';

@@ -2,7 +2,7 @@
 // meaning that is no less safe, and a warning, so that a configuration that starts etcd starts us.
 
 import { describeOrigin, type Origin } from '../../common/config/assignment.ts';
-import { formatSize, parseDuration } from '../../common/config/units.ts';
+import { formatSize, parseDuration } from '../../common/runtime/units.ts';
 import { wantsToJoin } from './joining.ts';
 import type { ServerValues } from './server-options.ts';
 

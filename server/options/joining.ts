@@ -3,8 +3,8 @@
 
 import { isIP } from 'node:net';
 import { formatHostPort, parseHostPort } from '../../common/config/host-port.ts';
-import { checkJoinValues, joinOptions } from '../../common/config/join-options.ts';
 import { defineOptions } from '../../common/config/option.ts';
+import { checkJoinValues, joinOptions } from '../../common/join/join-options.ts';
 import type { ClientFiles } from '../../common/join/machine-files.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { parseAddress } from '../../registry/model/instance-value.ts';

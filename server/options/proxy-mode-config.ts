@@ -1,8 +1,8 @@
 // Turns the values of the option table into the configuration of a node that runs as a proxy
 // (`--proxy`). It needs less than a member does.
 
-import { formatDuration } from '../../common/config/units.ts';
-import type { ProxyMode } from '../../common/serve/proxy-mode.ts';
+import type { ProxyMode } from '../../common/port/serve/proxy-mode.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
 import { type BootstrapSource, bootstrapConfig } from '../bootstrap/bootstrap-source.ts';
 import { type DiscoveryClientConfig, discoveryClientConfig } from './discovery-client.ts';
 import {

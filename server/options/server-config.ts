@@ -4,10 +4,10 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { formatHostPort, type HostPort, parseHostPort } from '../../common/config/host-port.ts';
-import { formatDuration, parseDuration } from '../../common/config/units.ts';
 import { formatUnixUrl, parseUnixUrl } from '../../common/config/unix-url.ts';
+import type { BrowserRules } from '../../common/port/routes/browser-policy.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import type { BrowserRules } from '../../common/serve/browser-policy.ts';
+import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import type { AuditFilesOptions } from '../audit/audit-files.ts';

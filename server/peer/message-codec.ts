@@ -12,7 +12,7 @@
 
 import { assert, unreachable } from '../../common/runtime/assert.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
-import { Question } from '../apply/generated/commands.ts';
+import { Question } from '../commands/generated/commands.ts';
 import type { Envelope } from '../raft/message.ts';
 import type { Entry, EntryKind, Position } from '../raft/types.ts';
 import { checksumBytes, type FieldReader, FieldWriter, numberBytesMax, openFrame } from './fields.ts';

@@ -3,9 +3,9 @@
 // is lost.
 
 import type { IncomingHttpHeaders } from 'node:http';
-import { backoffMs } from '../../common/client/backoff.ts';
 import type { Logger } from '../../common/log.ts';
 import { assert } from '../../common/runtime/assert.ts';
+import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import {

@@ -3,7 +3,7 @@
 // address, by a lookup in either direction.
 
 import type { X509Certificate } from 'node:crypto';
-import type { MaybePromise } from '../../common/api/call.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
 
 export interface AddressLookup {
   /** IP addresses of a host; empty if it has none. */

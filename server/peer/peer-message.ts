@@ -27,7 +27,7 @@ export interface ProposalDone {
 }
 
 /**
- * None of the commands was accepted. `error` is a key of the error table (common/api/errors.ts);
+ * None of the commands was accepted. `error` is a key of the error table (common/wire/api/errors.ts);
  * the receiver checks that it knows the key.
  */
 export interface ProposalFailed {

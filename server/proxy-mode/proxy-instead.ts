@@ -1,8 +1,8 @@
 // Prepares a node that runs as a proxy: opens its part of the data directory and hands everything
 // over to the proxy role.
 
+import { ProxyInstead } from '../../common/port/serve/proxy-mode.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { ProxyInstead } from '../../common/serve/proxy-mode.ts';
 import { serverNames, systemNames } from '../bootstrap/node-names.ts';
 import { planEnvironment } from '../first-start.ts';
 import { listenAddress, metricsAddress } from '../listen-address.ts';

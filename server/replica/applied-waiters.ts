@@ -1,8 +1,8 @@
 // Callers waiting until an entry is applied on this member. Each wait has a deadline: the member
 // may be cut off, or far behind.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 
 interface Waiter {
   readonly index: number;

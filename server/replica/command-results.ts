@@ -10,9 +10,9 @@ import {
   MemberListResponse,
   PutResponse,
   TxnResponse,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { type Codec, decode, encode } from '../../common/wire/protobuf/codec.ts';
-import type { Command } from '../apply/generated/commands.ts';
+import type { Command } from '../commands/generated/commands.ts';
 
 export function resultBytes(command: Command, response: object): number {
   return codecOf(command).size(response);

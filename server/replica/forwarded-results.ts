@@ -1,10 +1,10 @@
 // Sends the results of forwarded commands back: in one message if they fit, in several if the
 // answers are large.
 
-import { apiError, type ErrorKey, errorKeyOf, errorTable } from '../../common/api/errors.ts';
+import { apiError, type ErrorKey, errorKeyOf, errorTable } from '../../common/wire/api/errors.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
 import type { CommandResult } from '../apply/applier.ts';
-import { type Command, type ForwardedResult, ForwardedResults } from '../apply/generated/commands.ts';
+import { type Command, type ForwardedResult, ForwardedResults } from '../commands/generated/commands.ts';
 import { defaultPeerLimits } from '../peer/limits.ts';
 import { decodeResult, encodeResult, resultBytes } from './command-results.ts';
 

@@ -3,11 +3,11 @@
 // unknown, so it is never sent again: the caller gets a timeout (jetcd's blind retries cost it
 // acknowledged writes, jepsen.io 2024).
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import { apiError, type ErrorKey, errorKeyOf } from '../../common/api/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { TransientMap } from '../../common/runtime/transient-map.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError, type ErrorKey, errorKeyOf } from '../../common/wire/api/errors.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import {
   type Command,
@@ -16,7 +16,7 @@ import {
   ForwardedResults,
   RemainingTtlAnswer,
   RemainingTtlQuestion,
-} from '../apply/generated/commands.ts';
+} from '../commands/generated/commands.ts';
 import {
   encodeOutcome,
   ForwardedAnswers,

@@ -1,9 +1,9 @@
 // Questions about leases, which only the leader can answer: it alone knows their deadlines. Asks
 // the leader for a caller on this member, and answers other members if this one is the leader.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import { apiError, isApiError } from '../../common/api/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Forwarder, LeaderWork } from './forwarder.ts';
 

@@ -2,7 +2,7 @@
 // knows, so it checks every promotion before proposing it, no matter which member received the
 // request (etcd isLearnerReady).
 
-import { type MembershipCommand, MembershipCommandKind } from '../apply/generated/commands.ts';
+import { type MembershipCommand, MembershipCommandKind } from '../commands/generated/commands.ts';
 import type { Raft } from '../raft/raft.ts';
 
 /**

@@ -2,9 +2,9 @@
 // after the leader has checked what no other member can: whether a learner is ready to vote, and
 // whether the member to be removed is the leader itself.
 
-import { apiError } from '../../common/api/errors.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
-import { MembershipCommand, MembershipCommandKind } from '../apply/generated/commands.ts';
+import { MembershipCommand, MembershipCommandKind } from '../commands/generated/commands.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Position } from '../raft/types.ts';
 import { beginHandOver } from './hand-over.ts';

@@ -2,10 +2,10 @@
 // in count and bytes. A caller that waits longer than the request timeout gets an error, although
 // the command may still take effect (as in etcd).
 
-import { apiError } from '../../common/api/errors.ts';
 import { TransientMap } from '../../common/runtime/transient-map.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import type { CommandResult } from '../apply/applier.ts';
-import type { Command } from '../apply/generated/commands.ts';
+import type { Command } from '../commands/generated/commands.ts';
 import type { Position } from '../raft/types.ts';
 
 /** One command and the callbacks for its result. */

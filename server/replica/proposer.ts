@@ -2,12 +2,12 @@
 // entry per event-loop turn; a follower forwards them to the leader. Without a leader they wait.
 // When the core is run and when entries are applied is decided by the driver (replica.ts).
 
-import { apiError, isApiError } from '../../common/api/errors.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import type { CommandResult } from '../apply/applier.ts';
-import { Command, CommandBatch } from '../apply/generated/commands.ts';
+import { Command, CommandBatch } from '../commands/generated/commands.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Position } from '../raft/types.ts';
 import type { Outcome } from './forwarded-results.ts';

@@ -3,7 +3,7 @@
 // has an id that is never reused (etcd-io/etcd#20418). A round is over when its confirmed index has
 // been applied on this member.
 
-import { apiError } from '../../common/api/errors.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { ReadState } from '../raft/types.ts';
 

@@ -4,12 +4,12 @@
 // fsync cannot be. Commands take their way through proposer.ts, questions about leases through
 // leader-questions.ts.
 
-import type { MaybePromise } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import type { CommandResult } from '../apply/applier.ts';
-import type { Command } from '../apply/generated/commands.ts';
 import { ownLostData } from '../cluster/own-lost-data.ts';
+import type { Command } from '../commands/generated/commands.ts';
 import type { PeerMessage } from '../peer/peer-message.ts';
 import type { Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';

@@ -1,13 +1,13 @@
-// Puts the writes of clients through admission (common/serve/admission.ts), and charges every call to
+// Puts the writes of clients through admission (common/port/serve/admission.ts), and charges every call to
 // its client. What a member proposes itself, Raft's messages and keepalives do not come here, so they
 // never wait for more than the window. Long reads take turns in read-turns.ts.
 
-import type { Call } from '../../common/api/call.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Logger } from '../../common/log.ts';
+import type { Admission } from '../../common/port/serve/admission.ts';
+import { baseCost, type Sizes, writeCostOf } from '../../common/port/serve/call-cost.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Admission } from '../../common/serve/admission.ts';
-import { baseCost, type Sizes, writeCostOf } from '../../common/serve/call-cost.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Lessor } from '../lease/lessor.ts';
 import { keyRange } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';

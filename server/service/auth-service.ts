@@ -2,8 +2,8 @@
 // Passwords are hashed and checked here, before anything is proposed, so that the log has only
 // hashes and applying stays fast.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import { apiError, isApiError } from '../../common/api/errors.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import {
   AuthDisableRequest,
   AuthEnableRequest,
@@ -26,15 +26,15 @@ import {
   AuthUserRevokeRoleRequest,
   type ResponseHeader,
   type User,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type Codec, encode } from '../../common/wire/protobuf/codec.ts';
-import { emptyCommand } from '../apply/empty-command.ts';
-import { AuthCommandKind, AuthenticateCommand, type Command } from '../apply/generated/commands.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
 import type { Attempt, Passwords } from '../auth/passwords.ts';
 import type { Tokens } from '../auth/tokens.ts';
 import { rootName } from '../auth/user-ranges.ts';
+import { emptyCommand } from '../commands/empty-command.ts';
+import { AuthCommandKind, AuthenticateCommand, type Command } from '../commands/generated/commands.ts';
 import type { Callers, Check } from './callers.ts';
 import type { Clients } from './client-limits.ts';
 import type { Headers } from './headers.ts';

@@ -1,8 +1,8 @@
 // One open stream, seen from outside of the call that serves it: passes both directions on until
 // the stream ends, and reports its end exactly once.
 
-import type { Inbound, Outbound } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
+import type { Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import type { StreamCall } from './decorated-service.ts';
 
 /** `error` is undefined if the call has ended the stream with status OK. */

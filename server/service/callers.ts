@@ -2,15 +2,15 @@
 // the log with the caller's identity, and apply has the last word; what only reads is decided here.
 // While authentication is disabled, callers have no identity.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import { apiError, isApiError } from '../../common/api/errors.ts';
 import { callToken } from '../../common/client/call-token.ts';
-import { proxyPathName } from '../../common/client/proxy-path.ts';
-import type { Command, Requester } from '../apply/generated/commands.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
+import { proxyPathName } from '../../common/wire/api/proxy-path.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
 import type { Permissions } from '../auth/permissions.ts';
 import { nobody } from '../auth/requester.ts';
 import type { Tokens } from '../auth/tokens.ts';
+import type { Command, Requester } from '../commands/generated/commands.ts';
 
 /**
  * How often a command is proposed again because users or roles changed while it was on its way. It

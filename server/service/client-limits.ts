@@ -5,14 +5,14 @@
 // A client is a user, wherever its calls come from. Without one (authentication is disabled, or the
 // caller has no valid credentials), it is the address that the call comes from.
 
-import type { Call } from '../../common/api/call.ts';
-import { addressOf } from '../../common/api/caller-path.ts';
-import { apiError } from '../../common/api/errors.ts';
-import type { MethodName, Service } from '../../common/api/generated/service.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Rate } from '../../common/runtime/token-bucket.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
-import type { Rate } from '../../common/wire/http2/token-bucket.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { addressOf } from '../../common/wire/api/caller-path.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
 import { BoundStream } from './bound-stream.ts';
 import { decorated } from './decorated-service.ts';
 

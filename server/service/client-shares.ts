@@ -1,10 +1,10 @@
 // Finds the client that has given a member the most work lately, for metrics, `doctor` and the log.
 // It takes samples, so that a call costs only an addition: whichever call completes a hundred units
-// of work (common/serve/call-cost.ts) is charged with them.
+// of work (common/port/serve/call-cost.ts) is charged with them.
 
-import type { Call } from '../../common/api/call.ts';
-import { addressOf, proxiedPeers } from '../../common/api/caller-path.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { addressOf, proxiedPeers } from '../../common/wire/api/caller-path.ts';
 import type { ClientName } from './client-limits.ts';
 
 const sampleCost = 100;

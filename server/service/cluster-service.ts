@@ -1,7 +1,8 @@
 // The Cluster calls of a core node, and the Maintenance call that belongs to them: moving the
 // leader.
 
-import { apiError } from '../../common/api/errors.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import type {
   Member,
   MemberAddRequest,
@@ -17,14 +18,13 @@ import type {
   MoveLeaderRequest,
   MoveLeaderResponse,
   ResponseHeader,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import { emptyCommand } from '../apply/empty-command.ts';
-import { MemberRow, type MembershipCommand, MembershipCommandKind } from '../apply/generated/commands.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { memberId as idOf } from '../cluster/member-ids.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { ReconfigurationGuard } from '../cluster/reconfiguration-guard.ts';
+import { emptyCommand } from '../commands/empty-command.ts';
+import { MemberRow, type MembershipCommand, MembershipCommandKind } from '../commands/generated/commands.ts';
 import { isPeerUrl } from '../peer/peer-target.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Replica } from '../replica/replica.ts';

@@ -1,6 +1,6 @@
 // The header of every response: cluster, member and term. The revision depends on the response.
 
-import type { ResponseHeader } from '../../common/api/generated/messages.ts';
+import type { ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 
 export class Headers {
   readonly #clusterId: bigint;

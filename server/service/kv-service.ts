@@ -1,8 +1,8 @@
 // The KV calls of a core node: each is checked first, then becomes either a linearized read of the
 // applied state or a command in the log.
 
-import { type Call, type Inbound, type MaybePromise, type Outbound, when } from '../../common/api/call.ts';
-import { apiError, isApiError } from '../../common/api/errors.ts';
+import { type Call, type Inbound, type MaybePromise, type Outbound, when } from '../../common/wire/api/call.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import {
   type CompactionRequest,
   CompactionResponse,
@@ -15,17 +15,17 @@ import {
   type RangeStreamResponse,
   type TxnRequest,
   type TxnResponse,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { largeAnswersBytesMax } from '../../common/api/large-answers.ts';
-import { emptyCommand } from '../apply/empty-command.ts';
-import type { Command } from '../apply/generated/commands.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { largeAnswersBytesMax } from '../../common/wire/api/large-answers.ts';
 import { KvApply } from '../apply/kv-apply.ts';
 import { type FetchedValues, NeededValues } from '../apply/needed-values.ts';
 import { rangeBytes } from '../apply/ranges-fit.ts';
 import { putCost, txnCost } from '../apply/request-cost.ts';
 import type { Alarms } from '../cluster/alarms.ts';
 import type { Quota } from '../cluster/quota.ts';
+import { emptyCommand } from '../commands/empty-command.ts';
+import type { Command } from '../commands/generated/commands.ts';
 import type { Lessor } from '../lease/lessor.ts';
 import type { Compactor } from '../mvcc/compactor.ts';
 import { IndexedRange, readIndexed } from '../mvcc/indexed-range.ts';

@@ -1,8 +1,9 @@
 // The Lease calls of a core node. Grants and revocations go through the log. Keepalives do not: the
 // leader extends its own deadline and answers once a majority has confirmed that it leads.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type LeaseGrantRequest,
   type LeaseGrantResponse,
@@ -13,12 +14,11 @@ import {
   type LeaseRevokeResponse,
   type LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import type { Random } from '../../common/runtime/random.ts';
-import { emptyCommand } from '../apply/empty-command.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { leaseCost } from '../apply/request-cost.ts';
 import type { Quota } from '../cluster/quota.ts';
+import { emptyCommand } from '../commands/empty-command.ts';
 import { type Lessor, leaseTtlSecondsMax } from '../lease/lessor.ts';
 import { keyBytes } from '../mvcc/key-range.ts';
 import type { Replica } from '../replica/replica.ts';

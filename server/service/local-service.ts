@@ -1,10 +1,10 @@
 // The core node's Service: combines the parts, and decides which of their calls a learner may
 // answer and which are for root only. Locks and elections are built on the other calls.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
-import { AlarmRequestAlarmAction } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { AlarmRequestAlarmAction } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ElectionService } from '../concurrency/election-service.ts';
 import { LockService } from '../concurrency/lock-service.ts';
 import type { AuthCalls } from './auth-service.ts';

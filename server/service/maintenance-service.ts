@@ -1,8 +1,9 @@
 // The Maintenance calls about a core node's state and space: status, alarms, hashes,
 // defragmentation, and the response to downgrade requests.
 
-import type { Call } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
+import { apiVersion } from '../../common/version.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type AlarmRequest,
   AlarmRequestAlarmAction,
@@ -17,14 +18,13 @@ import {
   type HashKVResponse,
   type HashResponse,
   StatusResponse,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
-import { apiVersion } from '../../common/version.ts';
-import { emptyCommand } from '../apply/empty-command.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { Alarms } from '../cluster/alarms.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { StoreSizes } from '../cluster/store-sizes.ts';
+import { emptyCommand } from '../commands/empty-command.ts';
 import { hashKv, type KvHash } from '../mvcc/hash-kv.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Raft } from '../raft/raft.ts';

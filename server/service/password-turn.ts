@@ -1,8 +1,8 @@
 // Finds out with whom a call takes turns for the thread that hashes passwords. Behind a proxy are
 // many clients, so its turn is divided among the addresses that it names.
 
-import type { Call } from '../../common/api/call.ts';
-import { addressOf, proxiedPeers } from '../../common/api/caller-path.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { addressOf, proxiedPeers } from '../../common/wire/api/caller-path.ts';
 import type { Waiter } from '../auth/password-queue.ts';
 import type { ClientName } from './client-limits.ts';
 

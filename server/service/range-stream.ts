@@ -3,9 +3,13 @@
 // reads slowly. So neither memory nor latency depends on the size of the range. Only the last part
 // has the header, `count` and `more`.
 
-import type { Inbound, MaybePromise, Outbound } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
-import { type RangeRequest, RangeResponse, type RangeStreamResponse } from '../../common/api/generated/messages.ts';
+import type { Inbound, MaybePromise, Outbound } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import {
+  type RangeRequest,
+  RangeResponse,
+  type RangeStreamResponse,
+} from '../../common/wire/api/generated/messages.ts';
 import type { Alarms } from '../cluster/alarms.ts';
 import { keyRange } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';

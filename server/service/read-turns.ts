@@ -1,13 +1,13 @@
 // Range reads take turns: each turn of the event loop has a few milliseconds for them, and longer
 // reads are done in slices. Large ones are admitted by the bytes that they hold
-// (common/api/large-answers.ts). A read whose client has cancelled ends at its next turn. Reads of
+// (common/wire/api/large-answers.ts). A read whose client has cancelled ends at its next turn. Reads of
 // single keys do not come here.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { smallCost } from '../../common/runtime/fair-queue.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import { sliceLimits } from '../mvcc/kv-slice.ts';
 
 /** What a read in slices calls between two slices. */

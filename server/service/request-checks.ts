@@ -1,7 +1,7 @@
 // Checks KV requests before anything is queued. These are pure functions of the request and throw
 // etcd's errors (etcd api/v3rpc/key.go). Apply checks what depends on the state.
 
-import { apiError } from '../../common/api/errors.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type DeleteRangeRequest,
   type PutRequest,
@@ -10,8 +10,8 @@ import {
   RangeRequestSortTarget,
   type RequestOp,
   type TxnRequest,
-} from '../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { CoveredKeys } from '../mvcc/covered-keys.ts';
 import { type KeyRange, keyRange, keyString } from '../mvcc/key-range.ts';
 import { isFiltered } from '../mvcc/mvcc-reader.ts';

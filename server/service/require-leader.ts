@@ -5,10 +5,10 @@
 // the error from every member that has just restarted. (etcd serves no clients before it knows a
 // leader.)
 
-import type { Call } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { BoundStream } from './bound-stream.ts';
 import { decorated, type StreamCall, type UnaryCall } from './decorated-service.ts';
 

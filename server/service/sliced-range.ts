@@ -2,9 +2,9 @@
 // of the event loop in between, all at one revision. So reading everything takes time for the
 // client that asked, but does not delay others.
 
-import { type MaybePromise, when } from '../../common/api/call.ts';
-import { isApiError } from '../../common/api/errors.ts';
-import type { KeyValue, RangeRequest } from '../../common/api/generated/messages.ts';
+import { type MaybePromise, when } from '../../common/wire/api/call.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import type { KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyOverheadBytes } from '../apply/ranges-fit.ts';
 import { keyRange } from '../mvcc/key-range.ts';

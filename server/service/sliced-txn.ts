@@ -2,7 +2,12 @@
 // revision of the turn in which the transaction was decided. So it delays others no more than the
 // same number of separate ranges.
 
-import { type RangeRequest, RangeResponse, ResponseHeader, ResponseOp } from '../../common/api/generated/messages.ts';
+import {
+  type RangeRequest,
+  RangeResponse,
+  ResponseHeader,
+  ResponseOp,
+} from '../../common/wire/api/generated/messages.ts';
 import { readRange } from '../mvcc/mvcc-reader.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { SlicedWork } from './read-turns.ts';

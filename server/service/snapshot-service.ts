@@ -4,12 +4,12 @@
 // slow client holds up neither compaction nor anything else.
 
 import { createHash } from 'node:crypto';
-import type { Call, Inbound, MaybePromise, Outbound } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
-import { type SnapshotRequest, SnapshotResponse } from '../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
 import type { Logger } from '../../common/log.ts';
 import { apiVersion } from '../../common/version.ts';
+import type { Call, Inbound, MaybePromise, Outbound } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { type SnapshotRequest, SnapshotResponse } from '../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { type WrittenSnapshot, writeSnapshotFile } from '../snapshot-file/write-snapshot-file.ts';
 import type { RowStore } from '../storage/row-store.ts';
 import type { Spool } from '../storage/spool.ts';

@@ -2,8 +2,12 @@
 // is all of a transaction that writes. A request of a few kilobytes could repeat a large range hundreds
 // of times. The largest operation does not count: it costs no more than the same call on its own.
 
-import { apiError } from '../../common/api/errors.ts';
-import { type RangeRequest, RangeRequestSortTarget, type TxnRequest } from '../../common/api/generated/messages.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import {
+  type RangeRequest,
+  RangeRequestSortTarget,
+  type TxnRequest,
+} from '../../common/wire/api/generated/messages.ts';
 import { keyRange } from '../mvcc/key-range.ts';
 import { isFiltered, isKeyOrder } from '../mvcc/mvcc-reader.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';

@@ -2,13 +2,13 @@
 // range, when it is created and as long as it lasts. That its token expires meanwhile does not
 // matter, but a new password ends the stream: its client reopens it and authenticates again.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import { apiError, isApiError } from '../../common/api/errors.ts';
-import type { WatchRequest, WatchResponse } from '../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
-import type { Requester } from '../apply/generated/commands.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
+import type { WatchRequest, WatchResponse } from '../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
 import type { Permissions } from '../auth/permissions.ts';
+import type { Requester } from '../commands/generated/commands.ts';
 import type { KeyRange } from '../mvcc/key-range.ts';
 import type { WatchHub } from '../watch/watch-hub.ts';
 import type { WatchOwner } from '../watch/watch-stream.ts';

@@ -3,20 +3,20 @@
 // log. The server then starts on it like on any other data directory. The log is written last and
 // completely, so the server refuses a directory in which a crash interrupted the restore.
 
-import { BoltDamaged, BoltReader } from '../../common/bbolt/bolt-reader.ts';
-import { type OpenFile, openFileAccess } from '../../common/bbolt/file-access.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { StartError } from '../../common/runtime/role.ts';
+import { BoltDamaged, BoltReader } from '../../common/snapshot/bbolt/bolt-reader.ts';
+import { type OpenFile, openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity-hash.ts';
 import type { RestoreReport, RestoreRequest } from '../../common/snapshot/restore.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
-import { MemberRow } from '../apply/generated/commands.ts';
 import { systemNames } from '../bootstrap/node-names.ts';
 import { foundingMembers, type PlannedMember } from '../bootstrap/planned-members.ts';
 import { parsePeerUrl, parseUrlsMap } from '../bootstrap/urls-map.ts';
 import { verifyFounder } from '../bootstrap/verify-flags.ts';
 import { clusterId, memberId } from '../cluster/member-ids.ts';
+import { MemberRow } from '../commands/generated/commands.ts';
 import type { RowChange } from '../storage/key-value-store.ts';
 import { encodeMemberKey, encodeSafeU64 } from '../storage/keys.ts';
 import { encodeIdentity, type Identity } from '../storage/log-identity.ts';

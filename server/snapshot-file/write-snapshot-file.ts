@@ -3,12 +3,12 @@
 // state at one applied index. It is written as etcd 3.6 would write it, but without a cluster
 // version, because etcd 3.5 refuses to start if that is newer than itself.
 
-import { AlarmMember } from '../../common/api/generated/messages.ts';
-import { BoltWriter, type BucketWriter, type PageSink } from '../../common/bbolt/bolt-writer.ts';
+import { BoltWriter, type BucketWriter, type PageSink } from '../../common/snapshot/bbolt/bolt-writer.ts';
 import { authKeys, buckets, encodeRevision, metaKeys } from '../../common/snapshot/etcd-schema.ts';
 import { apiVersion } from '../../common/version.ts';
+import { AlarmMember } from '../../common/wire/api/generated/messages.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
-import { MemberRow } from '../apply/generated/commands.ts';
+import { MemberRow } from '../commands/generated/commands.ts';
 import { etcdRow } from '../mvcc/etcd-row.ts';
 import { compactRevisionKey, currentRevisionKey } from '../mvcc/mvcc-store.ts';
 import { type KeyValueReader, type Row, type ScanOptions, StoreCorrupted } from '../storage/key-value-store.ts';

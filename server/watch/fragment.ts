@@ -1,7 +1,7 @@
 // Splits the events of one response so that no part exceeds the request limit
 // (WatchCreateRequest.fragment).
 
-import { Event } from '../../common/api/generated/messages.ts';
+import { Event } from '../../common/wire/api/generated/messages.ts';
 import { delimitedSize } from '../../common/wire/protobuf/wire.ts';
 
 /** Largest size of a response without its events: header (four numbers), watch id, flags. */

@@ -1,7 +1,7 @@
 // A step through history, prepared for the watchers of each range: filtered once for all watchers
 // of a range.
 
-import type { Event } from '../../common/api/generated/messages.ts';
+import type { Event } from '../../common/wire/api/generated/messages.ts';
 import { rangeContains } from '../mvcc/key-range.ts';
 import type { HistoryChunk } from './history.ts';
 import { type Previous, RangeEvents } from './range-events.ts';

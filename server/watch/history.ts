@@ -1,7 +1,7 @@
 // Reads past changes for watchers that are behind: whole revisions, in order, first from RocksDB
 // and then from the overlay of rows that are not written yet.
 
-import type { KeyValue } from '../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { RevisionRef } from '../mvcc/key-record.ts';
 import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
 import { decodeRow, isTombstone } from '../mvcc/revision-row.ts';

@@ -1,8 +1,8 @@
 // The changes of one range, as events for its watchers. Watchers with the same filters get the same
 // array of the same events: it is created once for a thousand watchers, and the transport
-// recognizes it and encodes it once (common/api/watch-response-codec.ts).
+// recognizes it and encodes it once (common/wire/api/watch-response-codec.ts).
 
-import type { Event, KeyValue } from '../../common/api/generated/messages.ts';
+import type { Event, KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { StoreEvent } from '../mvcc/mvcc-store.ts';
 import { eventMessage, type Watcher } from './watcher.ts';
 

@@ -3,10 +3,10 @@
 // there (catch-up.ts). No events are buffered for any watcher, so a slow client costs nothing but
 // its reads.
 
-import type { Inbound } from '../../common/api/call.ts';
-import type { WatchRequest } from '../../common/api/generated/messages.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Inbound } from '../../common/wire/api/call.ts';
+import type { WatchRequest } from '../../common/wire/api/generated/messages.ts';
 import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
 import { CatchUp } from './catch-up.ts';
 import { previousInMemory } from './history.ts';

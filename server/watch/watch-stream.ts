@@ -1,15 +1,15 @@
 // One watch stream of a client: many multiplexed watches with their ids and responses. Converts API
 // requests to watchers and events to responses; watch-hub.ts decides when events are sent.
 
-import type { Inbound, Outbound } from '../../common/api/call.ts';
-import { errorTable } from '../../common/api/errors.ts';
+import type { Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { errorTable } from '../../common/wire/api/errors.ts';
 import type {
   Event,
   ResponseHeader,
   WatchCreateRequest,
   WatchRequest,
   WatchResponse,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
 import { splitEvents } from './fragment.ts';
 import type { WatchHub } from './watch-hub.ts';

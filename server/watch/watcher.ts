@@ -7,7 +7,7 @@ import {
   EventEventType,
   type KeyValue,
   WatchCreateRequestFilterType,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import type { KeyRange } from '../mvcc/key-range.ts';
 import type { StoreEvent } from '../mvcc/mvcc-store.ts';
 import { decodeRow } from '../mvcc/revision-row.ts';

@@ -2,8 +2,8 @@
 // the service is read again and gets a new plan. So a write of a replaced copy that arrives late is
 // corrected like any other change.
 
-import { backoffMs } from '../../common/client/backoff.ts';
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
+import { backoffMs } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';

@@ -1,13 +1,13 @@
 // What the bridge knows of our own registry: the instances as clients get them, with holds and drains,
 // and the hosts that are being handed over.
 
-import { DeleteRangeRequest, EventEventType, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { createMirror, type Mirror } from '../../common/client/mirror.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { DeleteRangeRequest, EventEventType, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import { handOverPrefix } from '../../registry/model/consul-bridge.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';

@@ -1,8 +1,8 @@
 // Decides which service is read next. One that is known to have changed comes first. The others are
 // read one at a time, so that a sweep over all of them neither delays it nor loads Consul.
 
-import type { Backoff } from '../../common/client/backoff.ts';
-import { createBackoff } from '../../common/client/backoff.ts';
+import type { Backoff } from '../../common/runtime/backoff.ts';
+import { createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';

@@ -1,7 +1,7 @@
 // Follows one of Consul's lists with blocking queries, and retries by itself.
 
-import { createBackoff } from '../../common/client/backoff.ts';
 import type { ConsulAnswer, ConsulApi } from '../../common/consul/consul-api.ts';
+import { createBackoff } from '../../common/runtime/backoff.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 

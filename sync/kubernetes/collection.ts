@@ -1,8 +1,8 @@
 // A copy of all objects of one kind: a complete list, and then a watch. After any failure it lists again,
 // and until that list is complete, it keeps what it had.
 
-import { createBackoff } from '../../common/client/backoff.ts';
 import { type KubernetesApi, KubernetesError } from '../../common/kubernetes/api-client.ts';
+import { createBackoff } from '../../common/runtime/backoff.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Metadata, Resource } from './objects.ts';

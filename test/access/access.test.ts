@@ -5,10 +5,10 @@
 import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import { loadRole, roleNames } from '../../bin/roles.ts';
-import { methods } from '../../common/api/generated/service.ts';
-import type { Method } from '../../common/api/method.ts';
-import { healthMethods } from '../../common/operations/grpc-health.ts';
-import { reflectionMethods } from '../../common/operations/grpc-reflection.ts';
+import { healthMethods } from '../../common/port/operations/grpc-health.ts';
+import { reflectionMethods } from '../../common/port/operations/grpc-reflection.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { peerRoutes } from '../../server/peer/peer-port.ts';
 import { withOpenssl } from '../harness/tools.ts';
 import { type Ask, grpcAsk, isPermitted, jsonAsk, webSocketAsk } from './ask.ts';

@@ -3,8 +3,8 @@
 
 import grpc from '@grpc/grpc-js';
 import WebSocket from 'ws';
-import { jsonMapping, messageTypeOf } from '../../common/api/json.ts';
-import type { Method } from '../../common/api/method.ts';
+import { jsonMapping, messageTypeOf } from '../../common/wire/api/json.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import type { Scope } from '../harness/rollcall.ts';
 import { harmlessRequest } from './harmless-requests.ts';

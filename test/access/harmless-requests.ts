@@ -1,9 +1,9 @@
 // A request for each call that gets past the checks of its form, so that the answer depends on who
 // asks. No request waits for another client. Those that succeed disturb none of the others.
 
-import * as m from '../../common/api/generated/messages.ts';
-import { type MethodName, methods } from '../../common/api/generated/service.ts';
-import type { Method } from '../../common/api/method.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import { type MethodName, methods } from '../../common/wire/api/generated/service.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 

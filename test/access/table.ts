@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
-import type { Declaration } from '../../common/serve/routes.ts';
+import type { Declaration } from '../../common/runtime/route-declaration.ts';
 
 export const page = join(import.meta.dirname, '..', '..', '..', 'docs', 'access.md');
 

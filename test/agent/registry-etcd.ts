@@ -1,17 +1,17 @@
 // A real etcd and what an agent has registered there.
 
+import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { silentLogger } from '../../common/log.ts';
+import { realClock } from '../../common/runtime/real-clock.ts';
+import { systemRandom } from '../../common/runtime/system-random.ts';
 import {
   LeaseLeasesRequest,
   LeaseRevokeRequest,
   LeaseTimeToLiveRequest,
   RangeRequest,
   type RangeResponse,
-} from '../../common/api/generated/messages.ts';
-import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { silentLogger } from '../../common/log.ts';
-import { realClock } from '../../common/runtime/real-clock.ts';
-import { systemRandom } from '../../common/runtime/system-random.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { journalPrefix } from '../../registry/journal/journal-batch.ts';
 import { addressesPrefix } from '../../registry/model/address-hints.ts';
 import { notesPrefix } from '../../registry/model/change-note.ts';

@@ -4,7 +4,10 @@
 // member, with `--listen-client-urls`.
 
 import type { Duplex } from 'node:stream';
-import type { Inbound, Outbound } from '../../common/api/call.ts';
+import { silentLogger } from '../../common/log.ts';
+import { listen } from '../../common/port/serve/client-port.ts';
+import { realClock } from '../../common/runtime/real-clock.ts';
+import type { Inbound, Outbound } from '../../common/wire/api/call.ts';
 import {
   Event,
   KeyValue,
@@ -18,12 +21,9 @@ import {
   ResponseHeader,
   WatchRequest,
   WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
-import type { Method } from '../../common/api/method.ts';
-import { silentLogger } from '../../common/log.ts';
-import { realClock } from '../../common/runtime/real-clock.ts';
-import { listen } from '../../common/serve/client-port.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { createGrpcServer, type StreamHandler, type UnaryHandler } from '../../common/wire/grpc/server.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { bytesCodec } from '../common/wire/grpc/text-codec.ts';

@@ -4,8 +4,8 @@
 // many bytes as that client received.
 
 import type grpc from '@grpc/grpc-js';
-import { PutRequest, RangeRequest, type RangeResponse } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
+import { PutRequest, RangeRequest, type RangeResponse } from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import { type GrpcCalls, grpcCalls } from '../harness/grpc-calls.ts';
 import { Cleanup } from './cleanup.ts';

@@ -3,17 +3,17 @@
 
 import { type AddressInfo, createServer } from 'node:net';
 import type { ExecutionContext } from 'ava';
+import { realClock } from '../../common/runtime/real-clock.ts';
 import {
   KeyValue,
   PutResponse,
   type RangeRequest,
   RangeResponse,
   ResponseHeader,
-} from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
-import type { Method } from '../../common/api/method.ts';
-import { ApiError, Status } from '../../common/api/status.ts';
-import { realClock } from '../../common/runtime/real-clock.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
+import type { Method } from '../../common/wire/api/method.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { createGrpcServer, type UnaryHandler } from '../../common/wire/grpc/server.ts';
 import { eventually } from '../harness/eventually.ts';
 import { Cleanup } from './cleanup.ts';

@@ -3,10 +3,10 @@
 // keys.
 
 import { connect } from 'node:net';
-import { PutRequest, RangeRequest } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
+import { PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { createGrpcClient, type GrpcClient } from '../../common/wire/grpc/client.ts';
 import type { Cleanup } from './cleanup.ts';
 import { numberedKey } from './numbered.ts';

@@ -1,7 +1,7 @@
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import test from 'ava';
-import type { Method } from '../../common/api/method.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { createGrpcServer, type StreamHandler } from '../../common/wire/grpc/server.ts';
 import { chat } from '../common/wire/grpc/text-codec.ts';
 import { eventually } from '../harness/eventually.ts';

@@ -2,8 +2,8 @@
 // It uses as many calls in flight and as many connections, and each call uses the next numbered
 // key. Every response is checked: ranges for the value of the key, puts for their revisions.
 
-import { PutRequest, RangeRequest, RangeResponse } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
+import { PutRequest, RangeRequest, RangeResponse } from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import type { Cleanup } from './cleanup.ts';
 import { callTimeoutMs, openClient } from './filling.ts';

@@ -5,7 +5,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Method } from '../../common/api/method.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import type { Cleanup } from './cleanup.ts';
 import { percentile } from './statistics.ts';

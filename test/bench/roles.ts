@@ -1,8 +1,8 @@
 // Starts the process that a suite measures at the edge: a role of Rollcall, or the program that
 // shows its limit. Also the core node behind a role, which is never profiled.
 
-import { PutRequest } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
+import { PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { spawnProgram } from '../harness/rollcall.ts';
 import { callTimeoutMs, openClient } from './filling.ts';
 import { limit, rollcall } from './products.ts';

@@ -5,8 +5,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { StatusRequest } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
+import { StatusRequest } from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import type { CertificateFiles } from '../harness/certificates.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { grpcCalls } from '../harness/grpc-calls.ts';

@@ -3,9 +3,9 @@
 // gets the same ones. Every read is checked, and finally the number of writes. The suites decide
 // when calls are made, and what is measured.
 
-import { PutRequest, RangeRequest } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import { PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import type { GrpcClient } from '../../common/wire/grpc/client.ts';
 import { callTimeoutMs, expectCount, fill } from './filling.ts';
 import { numberedKey, numberedValue } from './numbered.ts';

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { WatchResponse } from '../../common/api/generated/messages.ts';
+import { WatchResponse } from '../../common/wire/api/generated/messages.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
-import { messageArbitrary } from '../common/api/message-arbitrary.ts';
+import { messageArbitrary } from '../common/wire/api/message-arbitrary.ts';
 import fc from '../harness/fast-check.ts';
 import { countWatch, type WatchCount } from './watch-count.ts';
 

@@ -2,9 +2,9 @@
 // responds when every watch has received the announced number. If latency is measured, values
 // contain the time at which they were put.
 
-import { WatchCreateRequest, WatchRequest, WatchResponse } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { WatchCreateRequest, WatchRequest, WatchResponse } from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { decode, encode } from '../../common/wire/protobuf/codec.ts';
 import { FrameClient } from './frame-client.ts';
 import { countWatch, type WatchCount } from './watch-count.ts';

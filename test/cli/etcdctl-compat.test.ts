@@ -3,17 +3,17 @@
 // 3.6, and the case is in printers.test.ts.
 
 import type { ExecutionContext } from 'ava';
-import {
-  AlarmRequest,
-  AlarmRequestAlarmAction,
-  AlarmType,
-  MemberListRequest,
-} from '../../common/api/generated/messages.ts';
 import { createClient } from '../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import {
+  AlarmRequest,
+  AlarmRequestAlarmAction,
+  AlarmType,
+  MemberListRequest,
+} from '../../common/wire/api/generated/messages.ts';
 import { withEtcd } from '../harness/tools.ts';
 import { normalise, runBoth, runEtcdctl, startTwins, type Twins } from './etcd-twins.ts';
 import { runToEnd } from './verb-run.ts';

@@ -2,12 +2,12 @@
 // form that a terminal would obey.
 
 import test from 'ava';
-import { PutRequest } from '../../common/api/generated/messages.ts';
 import { createClient } from '../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { eventually } from '../harness/eventually.ts';
 import { startCoreNode } from './core-node.ts';
 import { RunningVerb, runToEnd } from './verb-run.ts';

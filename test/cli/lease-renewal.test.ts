@@ -1,9 +1,9 @@
 import test from 'ava';
 import { renewLease } from '../../cli/lease-renewal.ts';
 import type { Session } from '../../cli/session.ts';
-import type { Outbound } from '../../common/api/call.ts';
-import { LeaseKeepAliveResponse } from '../../common/api/generated/messages.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import type { Outbound } from '../../common/wire/api/call.ts';
+import { LeaseKeepAliveResponse } from '../../common/wire/api/generated/messages.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 
 /** A lease of 9 seconds at a server that answers when the test says so. */

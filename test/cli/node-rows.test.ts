@@ -1,5 +1,5 @@
 import test from 'ava';
-import { nodeRows } from '../../cli/service/node-rows.ts';
+import { nodeRows } from '../../cli/reads/node-rows.ts';
 import { parseInstanceValue } from '../../registry/model/instance-value.ts';
 import { journalEntry } from '../../registry/model/journal-entry.ts';
 

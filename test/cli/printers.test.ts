@@ -5,7 +5,7 @@
 import test from 'ava';
 import { createPrinter } from '../../cli/printers/create-printer.ts';
 import type { Printer } from '../../cli/printers/printer.ts';
-import * as m from '../../common/api/generated/messages.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 
 function printed(format: string, print: (printer: Printer) => void, hex = false): string {
   const chunks: Buffer[] = [];

@@ -1,7 +1,7 @@
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
-import { AccessTokens, readTokenLines } from '../../common/serve/access-tokens.ts';
+import { AccessTokens, readTokenLines } from '../../common/port/serve/access-tokens.ts';
 import { temporaryDirectory } from '../harness/rollcall.ts';
 import { runToEnd } from './verb-run.ts';
 

@@ -2,7 +2,6 @@
 // proxy. One member is stopped during each change, so it learns of it later than the others.
 
 import test, { type ExecutionContext } from 'ava';
-import * as m from '../../common/api/generated/messages.ts';
 import { createClient } from '../../common/client/cluster-client.ts';
 import { createMirror } from '../../common/client/mirror.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
@@ -10,6 +9,7 @@ import { consumeStream } from '../../common/client/service-stream.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { startRollcall } from '../harness/rollcall.ts';

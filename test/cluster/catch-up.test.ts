@@ -1,6 +1,7 @@
 // Members that missed more entries than the others keep in memory: they receive a snapshot.
 
 import test, { type ExecutionContext } from 'ava';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import {
   HashKVRequest,
   type Member,
@@ -10,9 +11,8 @@ import {
   MemberRemoveRequest,
   PutRequest,
   StatusRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type ClusterMember, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 

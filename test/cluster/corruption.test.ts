@@ -2,6 +2,7 @@
 // member is stopped.
 
 import test from 'ava';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import {
   AlarmRequest,
   AlarmRequestAlarmAction,
@@ -9,8 +10,7 @@ import {
   PutRequest,
   RangeRequest,
   StatusRequest,
-} from '../../common/api/generated/messages.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { decodeRow, encodePutRow } from '../../server/mvcc/revision-row.ts';
 import { DataDirectory } from '../../server/storage/data-directory.ts';
 import { revisionRange } from '../../server/storage/keys.ts';

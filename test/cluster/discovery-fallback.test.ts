@@ -2,8 +2,8 @@
 // 3.4's default).
 
 import test from 'ava';
-import { PutRequest, RangeRequest } from '../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { type ClusterMember, memberArgs, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { startRollcall } from '../harness/rollcall.ts';

@@ -3,13 +3,13 @@
 
 import { rmSync } from 'node:fs';
 import test from 'ava';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import {
   MemberAddRequest,
   MemberListRequest,
   MemberRemoveRequest,
   StatusRequest,
-} from '../../common/api/generated/messages.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { holdsAll, leaderOf, sawAll, startLoad, watchLoad } from './load.ts';

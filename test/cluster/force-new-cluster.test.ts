@@ -1,15 +1,15 @@
 // The majority is lost permanently: one member's data becomes a new cluster, which others join.
 
 import test from 'ava';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import {
   type Member,
   MemberAddRequest,
   MemberListRequest,
   PutRequest,
   RangeRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { memberArgs, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { spawnRollcall } from '../harness/rollcall.ts';

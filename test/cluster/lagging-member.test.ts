@@ -2,14 +2,14 @@
 // them slightly later.
 
 import test from 'ava';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import {
   AlarmRequest,
   AlarmRequestAlarmAction,
   AlarmType,
   PutRequest,
   RangeRequest,
-} from '../../common/api/generated/messages.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { TestCluster } from '../harness/cluster.ts';
 
 const rounds = 30;

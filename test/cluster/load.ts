@@ -2,18 +2,18 @@
 // that must hold afterwards.
 
 import type { ExecutionContext } from 'ava';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { realClock } from '../../common/runtime/real-clock.ts';
+import { systemRandom } from '../../common/runtime/system-random.ts';
 import {
   EventEventType,
   HashKVRequest,
   PutRequest,
   RangeRequest,
   StatusRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
-import { realClock } from '../../common/runtime/real-clock.ts';
-import { systemRandom } from '../../common/runtime/system-random.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { ClusterMember, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 

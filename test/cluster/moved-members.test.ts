@@ -2,8 +2,8 @@
 // restart.
 
 import test from 'ava';
-import { MemberListRequest, MemberUpdateRequest, PutRequest } from '../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { MemberListRequest, MemberUpdateRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';

@@ -1,8 +1,8 @@
 // Scripts rely on the ready line: the member must be serving, and the cluster must know it.
 
 import test from 'ava';
-import { MemberListRequest } from '../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { MemberListRequest } from '../../common/wire/api/generated/messages.ts';
 import { memberArgs, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { spawnRollcall } from '../harness/rollcall.ts';

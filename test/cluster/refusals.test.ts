@@ -3,8 +3,8 @@
 
 import { rmSync } from 'node:fs';
 import test from 'ava';
-import { PutRequest } from '../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { memberArgs, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { spawnRollcall } from '../harness/rollcall.ts';

@@ -2,8 +2,8 @@
 // this was linearizable. Revisions give the order of the writes, so it is sufficient that no
 // operation shows an older revision than one that had ended before it began.
 
-import { type KeyValue, PutRequest, RangeRequest } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
+import { type KeyValue, PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { eventually } from '../harness/eventually.ts';
 import type { GrpcCalls } from '../harness/grpc-calls.ts';
 import type { Scope } from '../harness/rollcall.ts';

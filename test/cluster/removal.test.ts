@@ -1,8 +1,8 @@
 // Removing a member is answered, no matter which member is asked and which one is removed.
 
 import test from 'ava';
-import { MemberRemoveRequest, StatusRequest } from '../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { MemberRemoveRequest, StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import { type ClusterMember, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 

@@ -1,8 +1,8 @@
 // Members restart one by one, as in an upgrade, while clients write over connections old and new.
 
 import test from 'ava';
-import { PutRequest } from '../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 

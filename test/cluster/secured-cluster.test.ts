@@ -3,13 +3,13 @@
 
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { PutRequest, RangeRequest } from '../../common/api/generated/messages.ts';
 import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
+import { PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { type ClusterMember, memberArgs, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';

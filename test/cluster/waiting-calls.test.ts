@@ -3,8 +3,8 @@
 
 import grpc from '@grpc/grpc-js';
 import test from 'ava';
-import { RangeRequest, WatchCreateRequest, WatchRequest } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
+import { RangeRequest, WatchCreateRequest, WatchRequest } from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { postJson } from '../harness/endpoints.ts';
 import { eventually } from '../harness/eventually.ts';

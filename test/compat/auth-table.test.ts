@@ -1,16 +1,16 @@
 // Every call, made by clients with and without permission, at a core node and at Debian's etcd: who
 // may do what is the same, except for what is listed here.
 
-import type { Outbound } from '../../common/api/call.ts';
-import * as m from '../../common/api/generated/messages.ts';
-import { type MethodName, methods, type Service } from '../../common/api/generated/service.ts';
-import type { Method } from '../../common/api/method.ts';
-import { ApiError } from '../../common/api/status.ts';
 import { createClient } from '../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import type { Outbound } from '../../common/wire/api/call.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import { type MethodName, methods, type Service } from '../../common/wire/api/generated/service.ts';
+import type { Method } from '../../common/wire/api/method.ts';
+import { ApiError } from '../../common/wire/api/status.ts';
 import type { MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { harmlessRequest, key } from '../access/harmless-requests.ts';
 import { etcdEndpoint, rollcallEndpoint } from '../harness/endpoints.ts';

@@ -9,8 +9,8 @@ import {
   RangeRequest,
   WatchCreateRequest,
   WatchRequest,
-} from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { etcdEndpoint, proxyEndpoint, rollcallEndpoint } from '../harness/endpoints.ts';
 import { type GrpcCalls, grpcCalls, grpcOutcome } from '../harness/grpc-calls.ts';
 import { missingTools, testUnless } from '../harness/tools.ts';

@@ -3,7 +3,7 @@
 // waiting, deadlines and disconnects, and the same calls over gRPC with grpc-js.
 
 import grpc from '@grpc/grpc-js';
-import { methods } from '../../common/api/generated/service.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import {
   comparableJson,
   etcdEndpoint,

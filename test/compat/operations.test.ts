@@ -3,8 +3,8 @@
 
 import { spawnSync } from 'node:child_process';
 import test, { type ExecutionContext } from 'ava';
-import { PutRequest } from '../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { type ClusterMember, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';

@@ -8,8 +8,13 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { Etcd3 } from 'etcd3';
-import { PutRequest, RangeRequest, WatchCreateRequest, WatchRequest } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
+import {
+  PutRequest,
+  RangeRequest,
+  WatchCreateRequest,
+  WatchRequest,
+} from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import { certificates } from '../harness/certificates.ts';
 import { Etcd } from '../harness/etcd.ts';

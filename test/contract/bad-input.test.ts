@@ -4,9 +4,9 @@
 
 import assert from 'node:assert/strict';
 import test, { type ExecutionContext } from 'ava';
-import { methods } from '../../common/api/generated/service.ts';
-import { messageTypeOf } from '../../common/api/json.ts';
-import type { Method } from '../../common/api/method.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
+import { messageTypeOf } from '../../common/wire/api/json.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { rollcallEndpoint } from '../harness/endpoints.ts';
 import { grpcCalls, grpcOutcome } from '../harness/grpc-calls.ts';
 import { type BadRequest, badRequests, misfitJson } from './bad-requests.ts';

@@ -3,7 +3,7 @@
 // of another kind; and all fields with random, contradictory values.
 
 import type { Field, MessageType } from '../../common/wire/protobuf/message-type.ts';
-import { messageArbitrary } from '../common/api/message-arbitrary.ts';
+import { messageArbitrary } from '../common/wire/api/message-arbitrary.ts';
 import fc from '../harness/fast-check.ts';
 
 export interface BadRequest {

@@ -1,15 +1,15 @@
 // Calls with grpc-js, a third-party client, and with our own client.
 
 import grpc from '@grpc/grpc-js';
-import type { Call, Inbound, MaybePromise, Outbound } from '../../common/api/call.ts';
-import type { MethodName, Service } from '../../common/api/generated/service.ts';
-import type { Method } from '../../common/api/method.ts';
-import { ApiError } from '../../common/api/status.ts';
 import { createClient } from '../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import type { Call, Inbound, MaybePromise, Outbound } from '../../common/wire/api/call.ts';
+import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
+import type { Method } from '../../common/wire/api/method.ts';
+import { ApiError } from '../../common/wire/api/status.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 import { Heard, Refused, type Wire, type WireStream } from './wire.ts';
 

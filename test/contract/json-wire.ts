@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { type ClientRequest, request as httpRequest } from 'node:http';
 import WebSocket from 'ws';
-import { jsonMapping, messageTypeOf } from '../../common/api/json.ts';
-import type { Method } from '../../common/api/method.ts';
+import { jsonMapping, messageTypeOf } from '../../common/wire/api/json.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { Heard, Refused, statusName, type Wire, type WireStream } from './wire.ts';
 
 /** gRPC code to HTTP status (grpc-gateway's runtime/errors.go). */
@@ -79,7 +79,7 @@ async function post(
   const error = JSON.parse(text) as { code: number; message: string };
   const name = statusName(error.code);
   const expected = (older ? olderHttpStatuses[name] : undefined) ?? httpStatuses[name];
-  // Requests that are too large have a separate status (common/gateway/DESIGN.md).
+  // Requests that are too large have a separate status (common/port/gateway/DESIGN.md).
   const tooLarge = response.status === 413 && error.message === 'etcdserver: request is too large';
   assert.ok(tooLarge || response.status === expected, `HTTP status ${response.status} of ${text}`);
   assert.deepEqual(Object.keys(error), older ? ['error', 'message', 'code'] : ['code', 'message', 'details']);

@@ -7,9 +7,9 @@ import {
   type AlarmResponse,
   type DeleteRangeResponse,
   type LeaseLeasesResponse,
-} from '../../common/api/generated/messages.ts';
-import { messageTypeOf } from '../../common/api/json.ts';
-import type { Method } from '../../common/api/method.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { messageTypeOf } from '../../common/wire/api/json.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { type Ask, ask, type ContractCase, type Step } from './contract-case.ts';
 import { absolute, type Short, shortForm } from './short-form.ts';
 import { Refused, type Wire, type WireStream } from './wire.ts';

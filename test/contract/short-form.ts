@@ -5,7 +5,7 @@
 //   a=1 c1 m3 v2 l7      key a, value 1, created at 1, modified at 3, version 2, lease 7
 //   PUT a=1 c1 m3 v2     an event; ` was …` after it is the previous key and value
 
-import type { Event, KeyValue, ResponseHeader } from '../../common/api/generated/messages.ts';
+import type { Event, KeyValue, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import type { Field, MessageType } from '../../common/wire/protobuf/message-type.ts';
 
 export interface Short {

@@ -1,8 +1,8 @@
 // How a case reaches a server. `unary` and the content of streams are the same for all transports.
 // Failures are reported as a `Refused` with the name of the gRPC code and the message.
 
-import type { Method } from '../../common/api/method.ts';
-import { Status } from '../../common/api/status.ts';
+import type { Method } from '../../common/wire/api/method.ts';
+import { Status } from '../../common/wire/api/status.ts';
 
 export interface Wire {
   readonly name: string;

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { apiError } from '../../common/api/errors.ts';
-import { Member, StatusResponse } from '../../common/api/generated/messages.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { Member, StatusResponse } from '../../common/wire/api/generated/messages.ts';
 import { type AskedMember, clusterFacts } from '../../dashboard/cluster-facts.ts';
 
 const [a, b, c] = [1n, 2n, 3n].map((id) =>

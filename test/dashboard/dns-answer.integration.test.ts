@@ -1,6 +1,6 @@
 // The DNS answer on the dashboard is what dig prints when it asks our responder.
 
-import { KeyValue } from '../../common/api/generated/messages.ts';
+import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { dnsAnswer } from '../../dashboard/dns-answer.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../registry/model/key-layout.ts';

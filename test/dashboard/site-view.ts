@@ -1,6 +1,6 @@
 // The use of a made-up site as the dashboard reads it, without a cluster.
 
-import { KeyValue } from '../../common/api/generated/messages.ts';
+import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { inSteps } from '../../dashboard/in-steps.ts';
 import { UsageView } from '../../dashboard/usage-view.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';

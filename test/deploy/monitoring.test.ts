@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { registerAgentMetrics, registerProbeMetrics } from '../../agent/agent-metrics.ts';
-import { MetricsRegistry } from '../../common/operations/metrics.ts';
+import { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { registerDnsMetrics } from '../../dns/dns-metrics.ts';
 import { createStats } from '../../dns/stats.ts';

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { Member, MemberListResponse } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { silentLogger } from '../../common/log.ts';
+import { Member, MemberListResponse } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { BootstrapNames } from '../../dns/bootstrap.ts';
 import { memberFeed } from '../../dns/member-feed.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';

@@ -1,4 +1,4 @@
-import { LeaseRevokeResponse } from '../../common/api/generated/messages.ts';
+import { LeaseRevokeResponse } from '../../common/wire/api/generated/messages.ts';
 import { eventually } from '../harness/eventually.ts';
 import { withTools } from '../harness/tools.ts';
 import { digShort, startDns } from './harness/running-dns.ts';

@@ -2,15 +2,15 @@
 // first two bytes of a message's input select its type.
 
 import assert from 'node:assert/strict';
-import * as api from '../../common/api/generated/messages.ts';
-import { JsonError, jsonMapping } from '../../common/api/json.ts';
-import { JsonSplitter } from '../../common/gateway/json-splitter.ts';
+import { JsonSplitter } from '../../common/port/gateway/json-splitter.ts';
+import * as api from '../../common/wire/api/generated/messages.ts';
+import { JsonError, jsonMapping } from '../../common/wire/api/json.ts';
 import { decode, encode, WireError } from '../../common/wire/protobuf/codec.ts';
 import type { MessageType } from '../../common/wire/protobuf/message-type.ts';
 import { grpcNamingLayout, skydnsLayout } from '../../registry/model/foreign-layouts.ts';
 import { rollcallLayout } from '../../registry/model/key-layout.ts';
-import * as commands from '../../server/apply/generated/commands.ts';
-import { messageArbitrary } from '../common/api/message-arbitrary.ts';
+import * as commands from '../../server/commands/generated/commands.ts';
+import { messageArbitrary } from '../common/wire/api/message-arbitrary.ts';
 import fc from '../harness/fast-check.ts';
 import { type FuzzTarget, target } from './target.ts';
 

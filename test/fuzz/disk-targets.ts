@@ -2,14 +2,14 @@
 // other programs.
 
 import { crc32 } from 'node:zlib';
-import { KeyValue, Role, User } from '../../common/api/generated/messages.ts';
-import { BoltDamaged, BoltReader } from '../../common/bbolt/bolt-reader.ts';
 import { AssertionError } from '../../common/runtime/assert.ts';
 import { StartError } from '../../common/runtime/role.ts';
+import { BoltDamaged, BoltReader } from '../../common/snapshot/bbolt/bolt-reader.ts';
 import { encodeRevision } from '../../common/snapshot/etcd-schema.ts';
 import { snapshotStatus } from '../../common/snapshot/snapshot-status.ts';
+import { KeyValue, Role, User } from '../../common/wire/api/generated/messages.ts';
 import { encode, WireError } from '../../common/wire/protobuf/codec.ts';
-import { LeaseRow, MemberRow } from '../../server/apply/generated/commands.ts';
+import { LeaseRow, MemberRow } from '../../server/commands/generated/commands.ts';
 import { IndexPageWriter } from '../../server/mvcc/index-page.ts';
 import { currentRevisionKey } from '../../server/mvcc/mvcc-store.ts';
 import { encodePutRow, encodeTombstoneRow } from '../../server/mvcc/revision-row.ts';

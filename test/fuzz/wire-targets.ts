@@ -4,12 +4,17 @@
 import assert from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { crc32, gzipSync } from 'node:zlib';
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import { PutRequest, RangeRequest, WatchCreateRequest, WatchRequest } from '../../common/api/generated/messages.ts';
-import { methods } from '../../common/api/generated/service.ts';
-import { messageTypeOf } from '../../common/api/json.ts';
-import type { Method } from '../../common/api/method.ts';
-import { AnswerError, AnswerReader } from '../../common/probe/answer-reader.ts';
+import { AnswerError, AnswerReader } from '../../common/http/answer-reader.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import {
+  PutRequest,
+  RangeRequest,
+  WatchCreateRequest,
+  WatchRequest,
+} from '../../common/wire/api/generated/messages.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
+import { messageTypeOf } from '../../common/wire/api/json.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { createGrpcServer, type StreamHandler, type UnaryHandler } from '../../common/wire/grpc/server.ts';
 import { ConnectionError } from '../../common/wire/http2/error-code.ts';
 import { clientPreface, encodeSettings, Setting } from '../../common/wire/http2/frame.ts';

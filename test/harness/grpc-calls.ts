@@ -2,7 +2,7 @@
 
 import grpc from '@grpc/grpc-js';
 import type { ExecutionContext } from 'ava';
-import type { Method } from '../../common/api/method.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { encode } from '../../common/wire/protobuf/codec.ts';
 
 export interface GrpcCalls {

@@ -3,7 +3,6 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PutRequest, RangeRequest } from '../../common/api/generated/messages.ts';
 import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
@@ -11,6 +10,7 @@ import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
+import { PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { eventually } from './eventually.ts';
 import { freePorts } from './free-ports.ts';

@@ -1,7 +1,7 @@
 // A spool in memory that records whether it was closed, and a bbolt file that a test writes and
 // reads.
 
-import type { RandomAccess } from '../../common/bbolt/random-access.ts';
+import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
 import type { Spool } from '../../server/storage/spool.ts';
 
 export class MemorySpool implements Spool, RandomAccess {

@@ -2,8 +2,9 @@
 // silence, a wiped or compacted store. `KvModel`, which tests compare with a real etcd, decides
 // what keys, transactions and watches do. Calls that it does not have fail the test by throwing.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
-import { apiError, type ErrorKey, errorTable } from '../../common/api/errors.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { apiError, type ErrorKey, errorTable } from '../../common/wire/api/errors.ts';
 import {
   DeleteRangeRequest,
   type Event,
@@ -24,9 +25,8 @@ import {
   type WatchCreateRequest,
   type WatchRequest,
   WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import { methods, type Service } from '../../common/api/generated/service.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { methods, type Service } from '../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import { KvModel, Refusal } from '../server/model/kv-model.ts';
 

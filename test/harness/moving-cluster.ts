@@ -3,6 +3,11 @@
 // three. Rollcall's server and etcd take the same flags.
 
 import { join } from 'node:path';
+import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { silentLogger } from '../../common/log.ts';
+import { realClock } from '../../common/runtime/real-clock.ts';
+import { systemRandom } from '../../common/runtime/system-random.ts';
 import {
   LeaseTimeToLiveRequest,
   type Member,
@@ -12,12 +17,7 @@ import {
   MemberRemoveRequest,
   PutRequest,
   RangeRequest,
-} from '../../common/api/generated/messages.ts';
-import { type ClusterClient, createClient } from '../../common/client/cluster-client.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import { silentLogger } from '../../common/log.ts';
-import { realClock } from '../../common/runtime/real-clock.ts';
-import { systemRandom } from '../../common/runtime/system-random.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { dnsClient } from './dns-client.ts';
 import { eventually } from './eventually.ts';
 import { freePorts } from './free-ports.ts';

@@ -2,7 +2,8 @@
 // what was not synced and `kill` only the process; `reopen` starts it again on what is left. Calls
 // are driven until they are answered.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
+import { type Random, seededRandom } from '../../common/runtime/random.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import {
   CompactionRequest,
   type CompactionResponse,
@@ -21,9 +22,8 @@ import {
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import { type Random, seededRandom } from '../../common/runtime/random.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { foundingMembers } from '../../server/bootstrap/planned-members.ts';
 import { clusterId, memberId } from '../../server/cluster/member-ids.ts';
 import { type CoreNode, openCoreNode } from '../../server/node/core-node.ts';

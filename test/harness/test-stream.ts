@@ -1,7 +1,7 @@
 // The client's half of a streaming call of a Service, without a transport. It collects what
 // arrives, and can stop reading.
 
-import type { Call, Inbound, Outbound } from '../../common/api/call.ts';
+import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 
 export type StreamCall<Request, Response> = (call: Call, out: Outbound<Response>) => Inbound<Request>;
 

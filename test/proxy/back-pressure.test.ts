@@ -2,15 +2,15 @@
 // of filling the proxy's memory.
 
 import test from 'ava';
-import { SnapshotRequest, SnapshotResponse } from '../../common/api/generated/messages.ts';
 import { createClient } from '../../common/client/cluster-client.ts';
 import { consumeStream } from '../../common/client/service-stream.ts';
 import { defaultValues } from '../../common/config/load-options.ts';
 import { silentLogger } from '../../common/log.ts';
-import { MetricsRegistry } from '../../common/operations/metrics.ts';
+import { MetricsRegistry } from '../../common/metrics/metrics.ts';
+import { serveService } from '../../common/port/serve/serve-service.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
-import { serveService } from '../../common/serve/serve-service.ts';
+import { SnapshotRequest, SnapshotResponse } from '../../common/wire/api/generated/messages.ts';
 import { options, start } from '../../proxy/main.ts';
 import { eventually } from '../harness/eventually.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';

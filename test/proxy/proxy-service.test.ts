@@ -1,10 +1,15 @@
 import test from 'ava';
-import type { Call, Outbound } from '../../common/api/call.ts';
-import { apiError } from '../../common/api/errors.ts';
-import { LockRequest, RangeRequest, SnapshotRequest, SnapshotResponse } from '../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import type { Call, Outbound } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import {
+  LockRequest,
+  RangeRequest,
+  SnapshotRequest,
+  SnapshotResponse,
+} from '../../common/wire/api/generated/messages.ts';
 import { createProxyMetrics } from '../../proxy/proxy-metrics.ts';
 import { createProxyService } from '../../proxy/proxy-service.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';

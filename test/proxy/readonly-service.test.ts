@@ -1,6 +1,7 @@
 import test from 'ava';
-import type { Call } from '../../common/api/call.ts';
-import { isApiError } from '../../common/api/errors.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   AlarmRequest,
   AlarmRequestAlarmAction,
@@ -10,10 +11,9 @@ import {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../../common/api/generated/messages.ts';
-import { type MethodName, methods, type Service } from '../../common/api/generated/service.ts';
-import type { Method } from '../../common/api/method.ts';
-import { outgoingCall } from '../../common/client/outgoing-call.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import { type MethodName, methods, type Service } from '../../common/wire/api/generated/service.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import { readonlyService } from '../../proxy/readonly-service.ts';
 
 /** Records which calls reach the cluster. */

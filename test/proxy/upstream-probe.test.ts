@@ -1,7 +1,7 @@
 import test from 'ava';
-import { apiError } from '../../common/api/errors.ts';
-import { StatusResponse } from '../../common/api/generated/messages.ts';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { StatusResponse } from '../../common/wire/api/generated/messages.ts';
 import { UpstreamProbe } from '../../proxy/upstream-probe.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 

@@ -3,9 +3,9 @@
 import test, { type ExecutionContext } from 'ava';
 import { defaultValues } from '../../common/config/load-options.ts';
 import { silentLogger } from '../../common/log.ts';
+import type { ProxyMode } from '../../common/port/serve/proxy-mode.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
-import type { ProxyMode } from '../../common/serve/proxy-mode.ts';
 import { options, startProxy } from '../../proxy/main.ts';
 import { Etcd } from '../harness/etcd.ts';
 import { freePort, freePorts } from '../harness/free-ports.ts';

@@ -1,8 +1,8 @@
 import test from 'ava';
-import { Member, MemberListResponse } from '../../common/api/generated/messages.ts';
 import { MemberNews } from '../../common/client/member-news.ts';
 import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import { Member, MemberListResponse } from '../../common/wire/api/generated/messages.ts';
 import { MemberAnnouncements } from '../../registry/member-announcements.ts';
 import { keeperKey } from '../../registry/model/keeper-keys.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';

@@ -2,7 +2,8 @@
 // off, and changes roles and permissions while clients work. At the end it turns authentication
 // off.
 
-import type { MaybePromise } from '../../common/api/call.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import type { MaybePromise } from '../../common/wire/api/call.ts';
 import {
   AuthDisableRequest,
   AuthEnableRequest,
@@ -16,9 +17,8 @@ import {
   AuthUserGrantRoleRequest,
   AuthUserRevokeRoleRequest,
   Permission,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import type { Random } from '../../common/runtime/random.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Caller } from './caller.ts';
 import { keyPrefix, keysEnd } from './client.ts';
 import type { SimCluster } from './cluster.ts';

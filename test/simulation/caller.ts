@@ -1,9 +1,9 @@
 // Calls of simulated clients: over a separate network to one member or proxy. The result is a
 // response, an error or, if the process ended or the time is over, an unknown outcome.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { SimProcess } from './process.ts';
 import type { Timeline } from './timeline.ts';
 

@@ -2,8 +2,9 @@
 // transactions, compactions, and leases that it keeps alive for a while. The history checks every
 // response.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
-import { apiError, errorKeyOf, isApiError } from '../../common/api/errors.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError, errorKeyOf, isApiError } from '../../common/wire/api/errors.ts';
 import {
   CompactionRequest,
   Compare,
@@ -18,9 +19,8 @@ import {
   type RangeResponse,
   RequestOp,
   TxnRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import type { Random } from '../../common/runtime/random.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import type { CallEnd, Caller, SimServer } from './caller.ts';
 import type { Credentials } from './credentials.ts';

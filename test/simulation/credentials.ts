@@ -1,9 +1,9 @@
 // What a simulated client shows with its calls in a world with users: the token that it got for its
 // password. A client without a user has none, and must neither read nor change anything.
 
-import type { Call } from '../../common/api/call.ts';
-import { isApiError } from '../../common/api/errors.ts';
-import { AuthenticateRequest } from '../../common/api/generated/messages.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { AuthenticateRequest } from '../../common/wire/api/generated/messages.ts';
 import { type Caller, callFrom, type SimServer } from './caller.ts';
 import type { Journal } from './journal.ts';
 

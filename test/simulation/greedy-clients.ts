@@ -2,9 +2,9 @@
 // each byte, so the greedy ones want far more than the cluster can do. In a world without faults, the
 // modest client must get every answer soon, and the leader must stay.
 
-import * as m from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type CallEnd, type Caller, callFrom, type SimServer } from './caller.ts';
 import { keyPrefix } from './client.ts';
 import type { SimCluster } from './cluster.ts';

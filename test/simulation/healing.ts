@@ -2,7 +2,7 @@
 // and accepts writes through every member, all members reach the same state as the model, watchers
 // have received all events, and leases that are not renewed have expired.
 
-import { PutRequest, RangeRequest } from '../../common/api/generated/messages.ts';
+import { PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Administrator } from './administrator.ts';
 import { type Caller, call } from './caller.ts';
 import { keyPrefix, keysEnd } from './client.ts';

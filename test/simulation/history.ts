@@ -10,7 +10,7 @@ import type {
   RangeRequest,
   RangeResponse,
   ResponseHeader,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { demand } from './journal.ts';
 import type { TrueCommand, Truth } from './truth.ts';
 import { need } from './user-model.ts';

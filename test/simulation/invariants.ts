@@ -2,7 +2,7 @@
 // index, a state that is a function of the log, and no promise that a crash revokes. It observes
 // the members from outside and does not influence them.
 
-import { AlarmType } from '../../common/api/generated/messages.ts';
+import { AlarmType } from '../../common/wire/api/generated/messages.ts';
 import type { PeerMessage } from '../../server/peer/peer-message.ts';
 import { Raft } from '../../server/raft/raft.ts';
 import type { Ready } from '../../server/raft/types.ts';

@@ -2,13 +2,13 @@
 // number of seeds. Mutations that the core's own random schedules (test/server/raft) detect better
 // are tested there.
 
+import { Admission } from '../../common/port/serve/admission.ts';
 import { FairQueue } from '../../common/runtime/fair-queue.ts';
-import { Admission } from '../../common/serve/admission.ts';
 import { Applier } from '../../server/apply/applier.ts';
-import type { Command } from '../../server/apply/generated/commands.ts';
 import type { AuthStore } from '../../server/auth/auth-store.ts';
 import { Permissions } from '../../server/auth/permissions.ts';
 import { Alarms } from '../../server/cluster/alarms.ts';
+import type { Command } from '../../server/commands/generated/commands.ts';
 import { Lessor } from '../../server/lease/lessor.ts';
 import { LogicalSize } from '../../server/mvcc/logical-size.ts';
 import { MvccStore } from '../../server/mvcc/mvcc-store.ts';

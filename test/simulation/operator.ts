@@ -1,15 +1,15 @@
 // An operator who occasionally changes the members: adds a learner or a voter and starts it,
 // promotes, removes, moves the leader. Never removes the last voter.
 
-import type { Call, MaybePromise } from '../../common/api/call.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import {
   MemberAddRequest,
   MemberPromoteRequest,
   MemberRemoveRequest,
   MoveLeaderRequest,
-} from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import type { Random } from '../../common/runtime/random.ts';
+} from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Caller } from './caller.ts';
 import type { SimCluster } from './cluster.ts';
 import type { Journal } from './journal.ts';

@@ -2,13 +2,13 @@
 // order, a slow reader holds the sender back, and the connection breaks when the member's process
 // ends or is silent for too long.
 
-import type { Inbound, Outbound } from '../../common/api/call.ts';
-import { deadlineExceeded } from '../../common/api/errors.ts';
-import type { Service } from '../../common/api/generated/service.ts';
-import type { Method } from '../../common/api/method.ts';
 import { type OutgoingCall, outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { OpenStream } from '../../common/client/service-stream.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
+import type { Inbound, Outbound } from '../../common/wire/api/call.ts';
+import { deadlineExceeded } from '../../common/wire/api/errors.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import type { Method } from '../../common/wire/api/method.ts';
 import type { CallOptions, ClientStream, ConnectionState, GrpcClient } from '../../common/wire/grpc/client.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import type { Caller, SimServer } from './caller.ts';

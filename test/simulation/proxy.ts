@@ -2,9 +2,9 @@
 // with simulated connections. Its process never ends, so everything that goes wrong below it must
 // stay hidden from its clients.
 
-import type { Service } from '../../common/api/generated/service.ts';
 import { createClient } from '../../common/client/cluster-client.ts';
 import { type Random, seededRandom } from '../../common/runtime/random.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { createProxyMetrics, type ProxyMetrics } from '../../proxy/proxy-metrics.ts';
 import { createProxyService } from '../../proxy/proxy-service.ts';
 import type { Caller, SimServer } from './caller.ts';

@@ -10,7 +10,7 @@ import {
   type KeyValue,
   type PutRequest,
   type TxnRequest,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
 import {
   type AlarmCommand,
@@ -18,7 +18,7 @@ import {
   CommandBatch,
   MembershipCommand,
   MembershipCommandKind,
-} from '../../server/apply/generated/commands.ts';
+} from '../../server/commands/generated/commands.ts';
 import type { Entry } from '../../server/raft/types.ts';
 import { KvModel, Refusal } from '../server/model/kv-model.ts';
 import { summary } from './invariants.ts';

@@ -2,7 +2,7 @@
 // clients may take effect, and who could read what, and when. It shares no code with the product's
 // own decision, and so can contradict it.
 
-import type { ErrorKey } from '../../common/api/errors.ts';
+import type { ErrorKey } from '../../common/wire/api/errors.ts';
 import {
   AuthDisableRequest,
   AuthEnableRequest,
@@ -20,9 +20,9 @@ import {
   type PutRequest,
   type RequestOp,
   type TxnRequest,
-} from '../../common/api/generated/messages.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import { type Codec, decode } from '../../common/wire/protobuf/codec.ts';
-import { type AuthCommand, AuthCommandKind, type Command } from '../../server/apply/generated/commands.ts';
+import { type AuthCommand, AuthCommandKind, type Command } from '../../server/commands/generated/commands.ts';
 import { Refusal } from '../server/model/kv-model.ts';
 
 export type Access = 'read' | 'write';

@@ -2,8 +2,9 @@
 // knows the expected events from the true history. It must get exactly these, each once, in order,
 // whole revisions at a time, with the previous values (etcd's watch guarantees).
 
-import type { Outbound } from '../../common/api/call.ts';
-import { apiError, isApiError } from '../../common/api/errors.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import type { Outbound } from '../../common/wire/api/call.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import {
   type Event,
   EventEventType,
@@ -11,8 +12,7 @@ import {
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../common/api/generated/messages.ts';
-import type { Random } from '../../common/runtime/random.ts';
+} from '../../common/wire/api/generated/messages.ts';
 import type { Caller, SimServer } from './caller.ts';
 import { keyPrefix, keysEnd } from './client.ts';
 import type { Credentials } from './credentials.ts';

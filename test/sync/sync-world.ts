@@ -1,9 +1,9 @@
 // Copies of a sync between a model of Kubernetes and a model of the registry, in simulated time.
 
-import { apiError } from '../../common/api/errors.ts';
-import { EventEventType } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { EventEventType } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { parseSyncStatus, syncStatusKey } from '../../registry/model/sync-records.ts';

@@ -1,9 +1,9 @@
 // A registry as large and as restless as the dashboard must bear: many services, whose instances
 // fail and recover all the time. Written as agents write it, one put for each change.
 
-import { PutRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { InstanceStatus } from '../../registry/model/instance.ts';
 import { instanceKey } from '../../registry/model/key-layout.ts';
 

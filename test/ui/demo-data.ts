@@ -2,10 +2,10 @@
 // readers who see it for the first time. One instance fails, one has a warning, and others are kept
 // out on purpose.
 
-import { PutRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { batchKey, formatBatch } from '../../registry/journal/journal-batch.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { type JournalEntry, journalEntry } from '../../registry/model/journal-entry.ts';

@@ -6,8 +6,8 @@
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Service } from '../../common/api/generated/service.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { closeBrowser, openPage } from '../harness/browser.ts';
 import { TestCluster } from '../harness/cluster.ts';
 import { developerOptions } from '../harness/developer-options.ts';

@@ -1,15 +1,15 @@
 // Made-up sites whose hosts report what they use: a small shop with a broken canary, and a large site.
 // The keys are those that hosts would write.
 
-import { PutRequest, RequestOp, TxnRequest } from '../../common/api/generated/messages.ts';
-import type { Service } from '../../common/api/generated/service.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
-import { readerRecordsOf } from '../../registry/catalog/reader-presence.ts';
+import { PutRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { type Complaint, latencyBucket, type TrafficReport } from '../../registry/model/proxy-reports.ts';
 import { callersPrefix, reporterKey, trafficPrefix } from '../../registry/model/usage-keys.ts';
 import type { Demand, UsageRecord, Use } from '../../registry/model/usage-record.ts';
+import { readerRecordsOf } from '../../registry/presence/reader-presence.ts';
 
 const hourMs = 3_600_000;
 const putsPerTxn = 100;

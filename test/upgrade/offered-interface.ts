@@ -8,7 +8,7 @@
 //     metric agent rollcall_agent_services gauge
 
 import { join } from 'node:path';
-import { methods } from '../../common/api/generated/service.ts';
+import { methods } from '../../common/wire/api/generated/service.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePort } from '../harness/free-ports.ts';
 import { memoryDirectory, type Scope } from '../harness/rollcall.ts';

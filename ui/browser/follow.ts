@@ -3,9 +3,9 @@
 import { batch } from '@preact/signals';
 import { type Hello, pulseMs, type Update } from '../../dashboard/messages.ts';
 import { withUpdate } from '../model/overview.ts';
-import { connection, hasUsers, hello, isCurrent, nowMs, overview } from '../state.ts';
 import { readEvents, type StreamEvent } from './event-stream.ts';
 import { ask, Refused } from './server.ts';
+import { connection, hasUsers, hello, isCurrent, nowMs, overview } from './state.ts';
 import { userFirst } from './user-first.ts';
 
 /** After this many missing pulses, the connection is lost. A busy server may skip one. */

@@ -2,7 +2,7 @@
 // closes. Everything can also be reached with Tab.
 
 import { hashOf } from '../model/place.ts';
-import { place } from '../state.ts';
+import { place } from './state.ts';
 
 export function listenToKeys(): void {
   addEventListener('keydown', (event) => {

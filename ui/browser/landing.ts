@@ -3,7 +3,7 @@
 // place.
 
 import type { Place } from '../model/place.ts';
-import { place } from '../state.ts';
+import { place } from './state.ts';
 
 let isClicked = false;
 

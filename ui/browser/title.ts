@@ -4,7 +4,7 @@
 import { effect } from '@preact/signals';
 import { viewTitles } from '../model/place.ts';
 import { short } from '../model/shown-text.ts';
-import { connection, isCurrent, place, verdict } from '../state.ts';
+import { connection, isCurrent, place, verdict } from './state.ts';
 
 export function keepTitle(): void {
   effect(() => {

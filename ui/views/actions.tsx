@@ -4,10 +4,10 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { InstanceDetails } from '../../dashboard/messages.ts';
 import { ask } from '../browser/server.ts';
+import { agentAccess, hello } from '../browser/state.ts';
 import { agentCommandNote } from '../model/agent-command.ts';
 import { type InstanceAction, possibilities } from '../model/instance-actions.ts';
 import { line } from '../model/shown-text.ts';
-import { agentAccess, hello } from '../state.ts';
 import { Command } from './command.tsx';
 
 export function Actions({ service, instance }: { readonly service: string; readonly instance: InstanceDetails }) {

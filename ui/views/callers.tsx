@@ -2,11 +2,11 @@
 
 import type { CallerRow, ServiceCallers, UsageLimits } from '../../dashboard/usage-messages.ts';
 import { usePolled } from '../browser/polled.ts';
+import { nowMs } from '../browser/state.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText } from '../model/time-text.ts';
 import { demandText, limitsText, servicesText } from '../model/usage-text.ts';
-import { nowMs } from '../state.ts';
 
 const periodMs = 5_000;
 

@@ -3,10 +3,10 @@
 import { useState } from 'preact/hooks';
 import type { InstanceState } from '../../dashboard/instance-state.ts';
 import type { ChainLink } from '../../registry/model/verdict.ts';
+import { nowMs } from '../browser/state.ts';
 import { shapeOf } from '../model/mark-shapes.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText } from '../model/time-text.ts';
-import { nowMs } from '../state.ts';
 
 const states = { ok: 'passing', warning: 'warning', broken: 'critical' } as const;
 const names: Readonly<Record<ChainLink['link'], string>> = {

@@ -4,8 +4,8 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import type { InstanceDetails } from '../../dashboard/messages.ts';
 import { Loader } from '../browser/loaded.ts';
+import { hello } from '../browser/state.ts';
 import { line, lines } from '../model/shown-text.ts';
-import { hello } from '../state.ts';
 
 /** The answer of `/v1/agent/checks`, by the id of the check. */
 type AgentChecks = Readonly<Record<string, { readonly Output: string }>>;

@@ -2,9 +2,9 @@
 // may fail.
 
 import type { ClusterFacts, MemberFacts } from '../../dashboard/messages.ts';
+import { cluster as facts } from '../browser/state.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { line } from '../model/shown-text.ts';
-import { cluster as facts } from '../state.ts';
 import { StateWord } from './marks.tsx';
 import { Sites } from './sites.tsx';
 

@@ -1,8 +1,8 @@
 // A command line with a button that copies it.
 
 import { useState } from 'preact/hooks';
+import { hello } from '../browser/state.ts';
 import { lines } from '../model/shown-text.ts';
-import { hello } from '../state.ts';
 
 /** `text`: as it is typed where `rollcall` is installed. */
 export function Command({ text: installed }: { readonly text: string }) {

@@ -1,6 +1,6 @@
 // What a newcomer sees before anything is registered: how to register something.
 
-import { flags } from '../state.ts';
+import { flags } from '../browser/state.ts';
 import { Command } from './command.tsx';
 
 export function Empty() {

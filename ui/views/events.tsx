@@ -3,13 +3,13 @@
 import { signal, useSignalEffect } from '@preact/signals';
 import { type JournalEntry, namesInstance } from '../../registry/model/journal-entry.ts';
 import { Loader } from '../browser/loaded.ts';
+import { chosenMs, eventFilter, goTo, isUnkept, nowMs, place, timeline } from '../browser/state.ts';
 import { entryGroups } from '../model/entry-groups.ts';
 import { withoutFlapping } from '../model/entry-runs.ts';
 import { entryCause, entryState, entrySubject, entryWord, matchesEntry } from '../model/entry-text.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { exactText } from '../model/time-text.ts';
-import { chosenMs, eventFilter, goTo, isUnkept, nowMs, place, timeline } from '../state.ts';
 import { StateWord } from './marks.tsx';
 
 const loader = new Loader<readonly JournalEntry[]>();

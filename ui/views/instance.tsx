@@ -2,11 +2,11 @@
 
 import { useState } from 'preact/hooks';
 import type { InstanceDetails } from '../../dashboard/messages.ts';
+import { agentAccess, hello, nowMs } from '../browser/state.ts';
 import { errorsText } from '../model/errors-text.ts';
 import { possibilities } from '../model/instance-actions.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
-import { agentAccess, hello, nowMs } from '../state.ts';
 import { Actions } from './actions.tsx';
 import { Chain } from './chain.tsx';
 import { Checks } from './checks.tsx';

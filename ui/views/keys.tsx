@@ -5,9 +5,9 @@ import { useEffect, useState } from 'preact/hooks';
 import type { KeyDetails, KeyEntry, KeyLevel } from '../../dashboard/messages.ts';
 import { Loader } from '../browser/loaded.ts';
 import { askJson } from '../browser/server.ts';
+import { hello, place } from '../browser/state.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
-import { hello, place } from '../state.ts';
 import { KeyValue } from './key-value.tsx';
 
 const loader = new Loader<KeyDetails>();

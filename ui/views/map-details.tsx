@@ -3,12 +3,12 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import type { Listed, MapNode, Neighborhood, Relation } from '../../dashboard/usage-messages.ts';
+import { services } from '../browser/state.ts';
 import { errorsSentence } from '../model/errors-text.ts';
 import { faceOf } from '../model/map-nodes.ts';
 import { hashOf } from '../model/place.ts';
 import { line, short } from '../model/shown-text.ts';
 import { counted, namesText, nodeText, servicesText } from '../model/usage-text.ts';
-import { services } from '../state.ts';
 import { StateWord } from './marks.tsx';
 
 interface MapDetailsProps {

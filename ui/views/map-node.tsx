@@ -2,10 +2,10 @@
 
 import type { JSX } from 'preact';
 import type { MapNode } from '../../dashboard/usage-messages.ts';
+import { place, services } from '../browser/state.ts';
 import { faceOf } from '../model/map-nodes.ts';
 import { hashOf } from '../model/place.ts';
 import { nodeText } from '../model/usage-text.ts';
-import { place, services } from '../state.ts';
 import { StateWord } from './marks.tsx';
 
 interface MapLinkProps {

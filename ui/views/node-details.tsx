@@ -1,11 +1,11 @@
 // One node: its instances, worst first, each with the way to its service.
 
 import { shellWord } from '../../common/shell-word.ts';
+import { flags, nodes, nowMs, past, place, shownServices } from '../browser/state.ts';
 import { nodeInstances } from '../model/node-matrix.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { exactText } from '../model/time-text.ts';
-import { flags, nodes, nowMs, past, place, shownServices } from '../state.ts';
 import { Command } from './command.tsx';
 import { StateWord } from './marks.tsx';
 

@@ -1,12 +1,12 @@
 // Nodes × services: what runs where. A problem of a host is a row, a problem of a service a column.
 
 import { computed } from '@preact/signals';
+import { nodes, nowMs, past, place, shownServices } from '../browser/state.ts';
 import { shapeOf } from '../model/mark-shapes.ts';
 import { cellOf, type NodeMatrix, nodeMatrix } from '../model/node-matrix.ts';
 import { hashOf } from '../model/place.ts';
 import { line, short } from '../model/shown-text.ts';
 import { clockText } from '../model/time-text.ts';
-import { nodes, nowMs, past, place, shownServices } from '../state.ts';
 
 /** In the past, only nodes with instances are known. */
 const matrix = computed(() =>

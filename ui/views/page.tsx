@@ -1,6 +1,5 @@
 // The whole page: the sentence at the top, the choice of views, and the chosen view.
 
-import { hashOf, type View, views, viewTitles } from '../model/place.ts';
 import {
   cluster,
   connection,
@@ -13,7 +12,8 @@ import {
   place,
   serverName,
   services,
-} from '../state.ts';
+} from '../browser/state.ts';
+import { hashOf, type View, views, viewTitles } from '../model/place.ts';
 import { Cluster } from './cluster.tsx';
 import { Empty } from './empty.tsx';
 import { Events } from './events.tsx';

@@ -3,10 +3,10 @@
 import { computed } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import { sortedList } from '../browser/sorting.ts';
+import { eventFilter, nowMs, past, place, serviceFilter, shownServices } from '../browser/state.ts';
 import { isNarrow } from '../browser/width.ts';
 import { parseFilter } from '../model/filter.ts';
 import { hashOf } from '../model/place.ts';
-import { eventFilter, nowMs, past, place, serviceFilter, shownServices } from '../state.ts';
 import { ServiceLine } from './service-line.tsx';
 import { VirtualRows } from './virtual-rows.tsx';
 

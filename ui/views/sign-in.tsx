@@ -3,8 +3,8 @@
 import { useState } from 'preact/hooks';
 import { connectAgain } from '../browser/follow.ts';
 import { signIn, storeToken } from '../browser/server.ts';
+import { connection, hasUsers } from '../browser/state.ts';
 import { line } from '../model/shown-text.ts';
-import { connection, hasUsers } from '../state.ts';
 
 const hasNoTokens = /has no tokens/;
 /** The server only says that it got no token. */

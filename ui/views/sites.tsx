@@ -3,10 +3,10 @@
 
 import type { ComponentChildren } from 'preact';
 import type { DatacenterFacts, SiteFacts } from '../../dashboard/messages.ts';
+import { nowMs, past, sites } from '../browser/state.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
-import { nowMs, past, sites } from '../state.ts';
 import { StateWord } from './marks.tsx';
 
 const namesMax = 3;

@@ -1,7 +1,7 @@
 // The last day as a slider: how much happened when, and the page as it was at any of these times.
 
+import { chosenMs, goTo, isPastAwaited, nowMs, pastProblem, timeline } from '../browser/state.ts';
 import { clockText, fieldText, lastTimeAt } from '../model/time-text.ts';
-import { chosenMs, goTo, isPastAwaited, nowMs, pastProblem, timeline } from '../state.ts';
 
 const barWidth = 10;
 const barHeight = 22;

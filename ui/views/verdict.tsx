@@ -1,6 +1,16 @@
 // The top of the page: the sentence that says how things are, and the facts about the cluster.
 
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import {
+  cluster as clusterFacts,
+  isCurrent,
+  isLoaded,
+  nowMs,
+  overview,
+  past,
+  place,
+  verdict,
+} from '../browser/state.ts';
 import { keepViewSteady, standOf } from '../browser/steady-view.ts';
 import { isNarrow } from '../browser/width.ts';
 import { bytesText } from '../model/bytes-text.ts';
@@ -8,7 +18,6 @@ import { clusterSentence } from '../model/cluster-text.ts';
 import { hashOf } from '../model/place.ts';
 import { short } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
-import { cluster as clusterFacts, isCurrent, isLoaded, nowMs, overview, past, place, verdict } from '../state.ts';
 import { StateWord } from './marks.tsx';
 
 export function Verdict() {

@@ -2,9 +2,9 @@
 // caller receives the messages and exactly one outcome; client.ts owns the connection and the queue
 // of waiting calls.
 
-import type { Method } from '../../api/method.ts';
-import { ApiError, Status } from '../../api/status.ts';
 import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { Method } from '../api/method.ts';
+import { ApiError, Status } from '../api/status.ts';
 import { ErrorCode } from '../http2/error-code.ts';
 import { type HeaderField, makeField } from '../http2/header-field.ts';
 import type { ResponseHead } from '../http2/header-rules.ts';

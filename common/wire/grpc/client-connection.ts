@@ -3,9 +3,9 @@
 // may be retried elsewhere.
 
 import type { Duplex } from 'node:stream';
-import type { Method } from '../../api/method.ts';
-import { ApiError, Status } from '../../api/status.ts';
 import { messageOf } from '../../runtime/error-text.ts';
+import type { Method } from '../api/method.ts';
+import { ApiError, Status } from '../api/status.ts';
 import { ByteBudget } from '../byte-budget.ts';
 import { type ConnectionEvents, Http2Connection } from '../http2/connection.ts';
 import { makeField } from '../http2/header-field.ts';

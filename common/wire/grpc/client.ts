@@ -3,10 +3,10 @@
 // which failures are safe to retry.
 
 import type { Duplex } from 'node:stream';
-import type { Inbound, Outbound } from '../../api/call.ts';
-import type { Method } from '../../api/method.ts';
-import { ApiError, Status } from '../../api/status.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { Inbound, Outbound } from '../api/call.ts';
+import type { Method } from '../api/method.ts';
+import { ApiError, Status } from '../api/status.ts';
 import type { Http2Limits } from '../http2/limits.ts';
 import type { TransportTimes } from '../http2/transport.ts';
 import { GrpcClientConnection } from './client-connection.ts';

@@ -4,7 +4,7 @@
 // whose size counts against a budget shared by the calls of a connection.
 
 import { constants, gunzipSync } from 'node:zlib';
-import { ApiError, Status } from '../../api/status.ts';
+import { ApiError, Status } from '../api/status.ts';
 import type { ByteBudget } from '../byte-budget.ts';
 import { readUint32 } from '../http2/frame.ts';
 import { type HeaderField, makeField } from '../http2/header-field.ts';

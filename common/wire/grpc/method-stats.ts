@@ -1,8 +1,8 @@
 // Call statistics of one method. Counting is an addition to an existing number: there are no label
 // lookups or allocations per call. The caller decides under which names the numbers are published.
 
-import type { Status } from '../../api/status.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { Status } from '../api/status.ts';
 
 interface Count {
   value: number;

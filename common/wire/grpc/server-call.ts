@@ -1,14 +1,14 @@
 // The common part of all calls on the server, unary or streaming: metadata, deadline, cancellation,
 // and ending the call with a status. unary-call.ts and streaming-call.ts handle the messages.
 
-import type { Call, MaybePromise } from '../../api/call.ts';
-import { callerPath } from '../../api/caller-path.ts';
-import { LargeAnswer, type LargeAnswers } from '../../api/large-answers.ts';
-import { ApiError, Status } from '../../api/status.ts';
 import { AssertionError } from '../../runtime/assert.ts';
 import type { Clock, Timer } from '../../runtime/clock.ts';
 import { messageOf } from '../../runtime/error-text.ts';
 import type { SharedTurns } from '../../runtime/shared-turns.ts';
+import type { Call, MaybePromise } from '../api/call.ts';
+import { callerPath } from '../api/caller-path.ts';
+import { LargeAnswer, type LargeAnswers } from '../api/large-answers.ts';
+import { ApiError, Status } from '../api/status.ts';
 import type { ByteBudget } from '../byte-budget.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
 import type { AbortCause, Http2Stream } from '../http2/stream.ts';

@@ -3,13 +3,12 @@
 // (HTTP on the same port), or get status 415.
 
 import type { Duplex } from 'node:stream';
-import type { LargeAnswers } from '../../api/large-answers.ts';
-import type { Method } from '../../api/method.ts';
-import { type ApiError, Status } from '../../api/status.ts';
-import type { Activity, Occupant } from '../../listener/connection-table.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { SharedTurns } from '../../runtime/shared-turns.ts';
 import { certificateName } from '../../tls/client-certificate.ts';
+import type { LargeAnswers } from '../api/large-answers.ts';
+import type { Method } from '../api/method.ts';
+import { type ApiError, Status } from '../api/status.ts';
 import { ByteBudget } from '../byte-budget.ts';
 import { type ConnectionEvents, Http2Connection } from '../http2/connection.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
@@ -17,6 +16,7 @@ import type { InputTurns } from '../http2/input-turns.ts';
 import type { Http2Limits } from '../http2/limits.ts';
 import { type Http2Stream, type StreamReceiver, silentReceiver } from '../http2/stream.ts';
 import { Http2Transport, type TransportTimes } from '../http2/transport.ts';
+import type { Activity, Occupant } from '../occupant.ts';
 import type { LongShape } from '../protobuf/long-messages.ts';
 import { Intake, type IntakeBudgets } from './intake.ts';
 import { acceptedEncodings } from './message-reader.ts';

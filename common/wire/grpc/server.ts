@@ -2,18 +2,18 @@
 // connection; the caller listens and inspects the first bytes of each socket.
 
 import type { Duplex } from 'node:stream';
-import type { Call, Inbound, MaybePromise, Outbound } from '../../api/call.ts';
-import { LargeAnswers } from '../../api/large-answers.ts';
-import type { Method } from '../../api/method.ts';
-import type { ApiError } from '../../api/status.ts';
-import type { Occupant } from '../../listener/connection-table.ts';
 import type { Clock, Timer } from '../../runtime/clock.ts';
 import { SharedTurns } from '../../runtime/shared-turns.ts';
+import type { Call, Inbound, MaybePromise, Outbound } from '../api/call.ts';
+import { LargeAnswers } from '../api/large-answers.ts';
+import type { Method } from '../api/method.ts';
+import type { ApiError } from '../api/status.ts';
 import { ByteBudget } from '../byte-budget.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
 import { InputTurns } from '../http2/input-turns.ts';
 import { type Http2Limits, serverLimits } from '../http2/limits.ts';
 import type { TransportTimes } from '../http2/transport.ts';
+import type { Occupant } from '../occupant.ts';
 import { longShapeOf } from '../protobuf/long-messages.ts';
 import { unreadSweepMs } from '../unread-output.ts';
 import { intakeBudgets } from './intake.ts';

@@ -2,7 +2,7 @@
 // and grpc-message are in the trailers, or in the only header block of a call that failed before
 // its first message. Also maps HTTP errors and stream resets to outcomes.
 
-import { ApiError, Status } from '../../api/status.ts';
+import { ApiError, Status } from '../api/status.ts';
 import { ErrorCode } from '../http2/error-code.ts';
 import { type HeaderField, makeField } from '../http2/header-field.ts';
 import { encodeStateless } from '../http2/hpack-encoder.ts';

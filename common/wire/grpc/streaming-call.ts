@@ -2,9 +2,9 @@
 // call begins, and returns the receiving side, which gets the requests as they arrive and `end`
 // when the client has ended its side.
 
-import type { Inbound, Outbound } from '../../api/call.ts';
-import type { Method } from '../../api/method.ts';
-import { ApiError, Status } from '../../api/status.ts';
+import type { Inbound, Outbound } from '../api/call.ts';
+import type { Method } from '../api/method.ts';
+import { ApiError, Status } from '../api/status.ts';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.ts';
 import { MessageReader, type MessageSink } from './message-reader.ts';
 import { sendMessage } from './message-writer.ts';

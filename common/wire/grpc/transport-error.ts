@@ -2,7 +2,7 @@
 // error. Only this layer knows whether the request was sent; the retry policy above decides whether
 // to send it again.
 
-import { ApiError, Status } from '../../api/status.ts';
+import { ApiError, Status } from '../api/status.ts';
 
 /** UNAVAILABLE: the connection failed or refused the call. */
 export class TransportError extends ApiError {

@@ -2,10 +2,10 @@
 // place and, if its handler answers immediately, the answer is in the output buffer before the next
 // frame is processed, without a promise or a timer.
 
-import type { MaybePromise } from '../../api/call.ts';
-import { callerPath } from '../../api/caller-path.ts';
-import type { Method } from '../../api/method.ts';
-import { Status } from '../../api/status.ts';
+import type { MaybePromise } from '../api/call.ts';
+import { callerPath } from '../api/caller-path.ts';
+import type { Method } from '../api/method.ts';
+import { Status } from '../api/status.ts';
 import { readUint32, writeUint32 } from '../http2/frame.ts';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.ts';
 import { inParts, isLong, type LongShape, measureParts, type Part, writeParts } from '../protobuf/long-messages.ts';

@@ -3,6 +3,7 @@
 // the lifecycle and the streams; frame-receiver.ts checks what arrives, and sender.ts decides what
 // is sent when. `receive` never throws because of a peer's error: it becomes RST_STREAM or GOAWAY.
 
+import { TokenBucket } from '../../runtime/token-bucket.ts';
 import { TransientMap } from '../../runtime/transient-map.ts';
 import { ByteBudget } from '../byte-budget.ts';
 import { ClosedStreams } from './closed-streams.ts';
@@ -30,7 +31,6 @@ import { PeerSettings } from './peer-settings.ts';
 import { PingPolicy } from './ping-policy.ts';
 import { Sender } from './sender.ts';
 import { type AbortCause, Http2Stream, type StreamHost, type StreamReceiver, silentReceiver } from './stream.ts';
-import { TokenBucket } from './token-bucket.ts';
 
 /** The events that the surrounding layers receive from a connection. */
 export interface ConnectionEvents {

@@ -2,6 +2,7 @@
 // on the connection's state; header blocks are in header-receiver.ts, the lifecycle and everything
 // that we send on our own initiative in connection.ts.
 
+import { TokenBucket } from '../../runtime/token-bucket.ts';
 import type { Http2Connection } from './connection.ts';
 import { ConnectionError, ErrorCode, frameSizeError, protocolError } from './error-code.ts';
 import { Flag, FrameType, paddingOf, readUint32, windowMax } from './frame.ts';
@@ -10,7 +11,6 @@ import { HeaderReceiver } from './header-receiver.ts';
 import { unknownLength } from './header-rules.ts';
 import type { Http2Limits } from './limits.ts';
 import type { Http2Stream } from './stream.ts';
-import { TokenBucket } from './token-bucket.ts';
 
 /** Credit returned at a time on a stream whose reader is slow. */
 const pausedCreditBytes = 1024;

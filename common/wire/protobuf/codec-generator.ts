@@ -72,8 +72,8 @@ export function generateService(files: ProtoFiles, options: GenerateOptions & { 
   const lines = [
     `// ${options.banner}`,
     '',
-    `import type { Call, Inbound, MaybePromise, Outbound } from '${options.common}api/call.ts';`,
-    `import type { Method } from '${options.common}api/method.ts';`,
+    `import type { Call, Inbound, MaybePromise, Outbound } from '${options.common}wire/api/call.ts';`,
+    `import type { Method } from '${options.common}wire/api/method.ts';`,
     `import * as m from '${options.messages}';`,
     '',
     '/** Every call of the API. Implemented by the core node, the client and the proxy. */',

@@ -16,21 +16,24 @@ export function generated(root: string): { path: string; text: string }[] {
       .filter((file) => file.endsWith('.proto'))
       .sort()
       .map((file) => ({ file: `${folder}/${file}`, text: readFileSync(join(root, folder, file), 'utf8') }));
-  const api = parseProto(read('common/api/proto'));
-  const served = parseProto([...read('common/api/proto'), ...read('common/operations/proto')]);
-  const commands = parseProto([...read('common/api/proto'), ...read('server/apply/proto')]);
-  const options = { common: '../../', banner };
+  const api = parseProto(read('common/wire/api/proto'));
+  const served = parseProto([...read('common/wire/api/proto'), ...read('common/port/operations/proto')]);
+  const commands = parseProto([...read('common/wire/api/proto'), ...read('server/commands/proto')]);
+  const options = { common: '../../../', banner };
   return [
-    { path: 'common/api/generated/messages.ts', text: generateMessages(api, options) },
-    { path: 'common/api/generated/service.ts', text: generateService(api, { ...options, messages: './messages.ts' }) },
-    { path: 'common/api/generated/descriptors.ts', text: generateDescriptors(served, { banner }) },
+    { path: 'common/wire/api/generated/messages.ts', text: generateMessages(api, options) },
     {
-      path: 'server/apply/generated/commands.ts',
+      path: 'common/wire/api/generated/service.ts',
+      text: generateService(api, { ...options, messages: './messages.ts' }),
+    },
+    { path: 'common/wire/api/generated/descriptors.ts', text: generateDescriptors(served, { banner }) },
+    {
+      path: 'server/commands/generated/commands.ts',
       text: generateMessages(commands, {
         common: '../../../common/',
         banner,
         ofPackage: 'commandpb',
-        messages: '../../../common/api/generated/messages.ts',
+        messages: '../../../common/wire/api/generated/messages.ts',
       }),
     },
   ];

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import test from 'ava';
 import { requestBytesMax } from '../../../agent/api/json-body.ts';
 import { probeResult } from '../../../agent/checks/probe.ts';
-import { AccessTokens, readTokenLines } from '../../../common/serve/access-tokens.ts';
+import { AccessTokens, readTokenLines } from '../../../common/port/serve/access-tokens.ts';
 import { eventually } from '../../harness/eventually.ts';
 
 import { type Answer, serving } from './serving-agent.ts';

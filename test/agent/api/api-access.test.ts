@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import test from 'ava';
 import { ApiAccess } from '../../../agent/api/api-access.ts';
-import { AccessTokens, readTokenLines } from '../../../common/serve/access-tokens.ts';
+import { AccessTokens, readTokenLines } from '../../../common/port/serve/access-tokens.ts';
 
 const writer = 'a-token-that-writes';
 const reader = 'a-token-that-reads';

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
 import { turnMsMax } from '../../../common/runtime/shared-turns.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { serving } from './serving-agent.ts';
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { parseFilter } from '../../../agent/api/filter-expression.ts';
-import { Refusal } from '../../../agent/api/refusal.ts';
+import { Refusal } from '../../../agent/refusal.ts';
 
 const row = {
   Node: { Node: 'host-a', Meta: {} },

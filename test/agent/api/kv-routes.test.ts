@@ -4,16 +4,16 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
-import { type AgentRoutesOptions, agentRequestListener } from '../../../agent/api/agent-routes.ts';
+import { type AgentRoutesOptions, agentRequestListener } from '../../../agent/agent-routes.ts';
 import { ApiAccess } from '../../../agent/api/api-access.ts';
 import { requestBytesMax } from '../../../agent/api/json-body.ts';
 import { LongPolls } from '../../../agent/api/long-polls.ts';
 import { ConsulKv } from '../../../agent/kv/consul-kv.ts';
-import { BodyReader } from '../../../common/gateway/request-body.ts';
 import { silentLogger } from '../../../common/log.ts';
+import { BodyReader } from '../../../common/port/gateway/request-body.ts';
+import { BrowserPolicy } from '../../../common/port/routes/browser-policy.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
-import { BrowserPolicy } from '../../../common/serve/browser-policy.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 
 async function serving(t: ExecutionContext) {

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { LinearPatterns } from '../../../agent/api/linear-pattern.ts';
-import { Refusal } from '../../../agent/api/refusal.ts';
+import { Refusal } from '../../../agent/refusal.ts';
 
 const linearPattern = (source: string) => new LinearPatterns().compile(source);
 

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { Member, MemberListResponse, StatusResponse } from '../../../common/api/generated/messages.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { Member, MemberListResponse, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
 import { serving } from './serving-agent.ts';
 
 test('the leader and the members are those of the cluster', async (t) => {

@@ -3,10 +3,10 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
+import { endOrphans } from '../../../agent/checks/end-orphans.ts';
 import { osServiceProbe, runsProgram, unitResult } from '../../../agent/checks/os-service-probe.ts';
 import { type ProbeProgress, type ProbeResult, probeResult } from '../../../agent/checks/probe.ts';
 import { scriptProbe } from '../../../agent/checks/script-probe.ts';
-import { endOrphans } from '../../../agent/exec/end-orphans.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -178,7 +178,7 @@ onLinux('what a killed agent leaves is ended by the next one, except daemons', a
     process.execPath,
     '--input-type=module',
     '-e',
-    `import { runProgram } from '${new URL('../../../agent/exec/run-program.js', import.meta.url)}';
+    `import { runProgram } from '${new URL('../../../agent/checks/run-program.js', import.meta.url)}';
      const script = 'sleep 600 & echo $!; setsid sleep 600 >/dev/null 2>&1 & echo $!; wait';
      const onOutput = (soFar) => setInterval(() => process.stdout.write(soFar()), 50);
      const signal = new AbortController().signal;

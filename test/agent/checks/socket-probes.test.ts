@@ -12,7 +12,7 @@ import { httpProbe } from '../../../agent/checks/http-probe.ts';
 import type { Probe } from '../../../agent/checks/probe.ts';
 import { tcpProbe } from '../../../agent/checks/tcp-probe.ts';
 import { udpProbe } from '../../../agent/checks/udp-probe.ts';
-import { healthMethods } from '../../../common/operations/grpc-health.ts';
+import { healthMethods } from '../../../common/port/operations/grpc-health.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import type { Codec } from '../../../common/wire/protobuf/codec.ts';
 import { issueCertificate } from '../../../common/x509/issue-certificate.ts';

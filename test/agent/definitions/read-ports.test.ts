@@ -4,9 +4,9 @@ import { formatProblem } from '../../../agent/definitions/field-reader.ts';
 import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
 import { recoveredFields } from '../../../agent/definitions/recovered-fields.ts';
 import type { DefinitionFields, ServiceDefinition } from '../../../agent/definitions/service-definition.ts';
+import { instanceRecord } from '../../../agent/state/desired-records.ts';
 import { restore } from '../../../agent/state/restore.ts';
 import { entryKey } from '../../../agent/store/registration-store.ts';
-import { instanceRecord } from '../../../agent/sync/desired-records.ts';
 import type { Instance } from '../../../registry/model/instance.ts';
 import { parseInstance } from '../../../registry/model/key-layout.ts';
 

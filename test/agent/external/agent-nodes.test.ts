@@ -2,11 +2,11 @@
 // and remove what nobody would register again.
 
 import test, { type ExecutionContext } from 'ava';
-import { instanceRecord, nodeRecord } from '../../../agent/sync/desired-records.ts';
-import { PutRequest } from '../../../common/api/generated/messages.ts';
+import { instanceRecord, nodeRecord } from '../../../agent/state/desired-records.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { formatHeldRecord, heldKeyOf } from '../../../registry/model/held-record.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';

@@ -9,7 +9,7 @@ import test, { type ExecutionContext } from 'ava';
 import { forwardedMax } from '../../../agent/forward/consul-upstream.ts';
 import { forwardUrl } from '../../../agent/forward/forward-options.ts';
 import { outlivesHost } from '../../../agent/forward/session-owner.ts';
-import { AccessTokens, readTokenLines } from '../../../common/serve/access-tokens.ts';
+import { AccessTokens, readTokenLines } from '../../../common/port/serve/access-tokens.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { serving } from '../api/serving-agent.ts';

@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import type { ConsulKv } from '../../../agent/kv/consul-kv.ts';
-import { EventEventType } from '../../../common/api/generated/messages.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { EventEventType } from '../../../common/wire/api/generated/messages.ts';
 import { readStoredValue } from '../../../registry/model/kv-entry.ts';
 import { dataPrefix, sessionsPrefix } from '../../../registry/model/kv-layout.ts';
 import { KvAgents } from './kv-agents.ts';

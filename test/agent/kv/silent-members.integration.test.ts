@@ -3,8 +3,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { StatusRequest } from '../../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { StatusRequest } from '../../../common/wire/api/generated/messages.ts';
 import { TestCluster } from '../../harness/cluster.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { memoryDirectory, spawnRollcall } from '../../harness/rollcall.ts';

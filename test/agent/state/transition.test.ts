@@ -1,7 +1,7 @@
 import test from 'ava';
-import { Refusal } from '../../../agent/api/refusal.ts';
 import { FieldReader } from '../../../agent/definitions/field-reader.ts';
 import { readService } from '../../../agent/definitions/read-service.ts';
+import { Refusal } from '../../../agent/refusal.ts';
 import { chosenService, isEmpty, type Row } from '../../../agent/state/row.ts';
 import { type Outcome, type RowEvent, transition } from '../../../agent/state/transition.ts';
 import fc from '../../harness/fast-check.ts';

@@ -7,8 +7,8 @@ import type { ServiceDefinition } from '../../../agent/definitions/service-defin
 import { restore } from '../../../agent/state/restore.ts';
 import type { Registered } from '../../../agent/state/row.ts';
 import { DataFiles } from '../../../agent/store/data-files.ts';
+import { openLeaseJournal } from '../../../agent/store/lease-journal.ts';
 import { SavedEntries } from '../../../agent/store/saved-entries.ts';
-import { openLeaseJournal } from '../../../agent/sync/lease-journal.ts';
 import { silentLogger } from '../../../common/log.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { dataHome } from '../../../common/runtime/data-home.ts';

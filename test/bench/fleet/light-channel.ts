@@ -3,10 +3,10 @@
 // another one after a random pause, and makes the calls that the real host made on a new connection.
 
 import type { SecureContext } from 'node:tls';
-import { methods } from '../../../common/api/generated/service.ts';
-import { backoffMs } from '../../../common/client/backoff.ts';
 import { reopenMaxMs, reopenMinMs } from '../../../common/client/reopening-stream.ts';
+import { backoffMs } from '../../../common/runtime/backoff.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { LightConnection, type StreamListener, sendPlain, type Way } from './light-connection.ts';
 import { revisionOf } from './messages.ts';

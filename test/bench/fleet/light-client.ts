@@ -3,10 +3,10 @@
 // Then it repeats the idle traffic by the clock. If it loses a lease, it starts again.
 
 import type { SecureContext } from 'node:tls';
-import { type Event, RangeResponse } from '../../../common/api/generated/messages.ts';
 import { Pace } from '../../../common/client/pace.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
+import { type Event, RangeResponse } from '../../../common/wire/api/generated/messages.ts';
 import { spreadMs as complaintSpreadMs } from '../../../proxy/routes/complaints.ts';
 import { hostAddress, type Identity } from './layout.ts';
 import { type ChannelOwner, LightChannel, retryMs } from './light-channel.ts';

@@ -2,8 +2,8 @@
 // opened again after a random pause, and each watch then resumes at the last revision it has:
 // a host asks for that again, to see that the history is the same.
 
-import type { Event } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
+import type { Event } from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { type LightChannel, retryMs } from './light-channel.ts';
 import type { LightConnection } from './light-connection.ts';

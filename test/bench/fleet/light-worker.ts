@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { createSecureContext } from 'node:tls';
-import type { Event } from '../../../common/api/generated/messages.ts';
+import type { Event } from '../../../common/wire/api/generated/messages.ts';
 import { machineMs } from '../watch-orders.ts';
 import type { Access } from './access.ts';
 import { FleetLayout } from './layout.ts';

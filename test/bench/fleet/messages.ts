@@ -1,7 +1,7 @@
 // Cuts the DATA frames of one gRPC stream into messages, and reads the revision of a response
 // without decoding the rest. The relay and the light clients share this.
 
-import { ResponseHeader } from '../../../common/api/generated/messages.ts';
+import { ResponseHeader } from '../../../common/wire/api/generated/messages.ts';
 
 const headBytes = 5;
 /** Field 1 with a length: the header of every response of etcd's API. */

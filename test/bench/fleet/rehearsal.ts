@@ -3,11 +3,11 @@
 // the same phases. Another real host is the keeper, and the services in use have 20 instances each.
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { instanceRecord, type KeyedRecord, nodeRecord } from '../../../agent/sync/desired-records.ts';
-import { PutRequest, RangeRequest } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
+import { instanceRecord, type KeyedRecord, nodeRecord } from '../../../agent/state/desired-records.ts';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import { keeperKey } from '../../../registry/model/keeper-keys.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';

@@ -1,14 +1,14 @@
 // What the store says about a fleet, apart from what its hosts believe: every deletion of an
 // instance, every election of a keeper, and whether the real hosts answer with what it has.
 
-import { RangeRequest, WatchCreateRequestFilterType } from '../../../common/api/generated/messages.ts';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { createWatcher, type WatcherOptions } from '../../../common/client/watcher.ts';
-import { readersPrefix } from '../../../registry/catalog/reader-presence.ts';
+import { RangeRequest, WatchCreateRequestFilterType } from '../../../common/wire/api/generated/messages.ts';
 import { keeperKey } from '../../../registry/model/keeper-keys.ts';
 import { servicesPrefix } from '../../../registry/model/key-layout.ts';
+import { readersPrefix } from '../../../registry/presence/reader-presence.ts';
 import { hostComplaints } from '../../../registry/usage/troubles.ts';
 import type { Cleanup } from '../cleanup.ts';
 import { type Access, environment, openCluster } from './access.ts';

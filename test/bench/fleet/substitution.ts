@@ -2,8 +2,8 @@
 // so they are written over the recorded ones without decoding. Only requests that name a revision
 // are decoded.
 
-import { CompareCompareResult } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
+import { CompareCompareResult } from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { hostAddress, type Identity, nodeName, serviceName } from './layout.ts';
 

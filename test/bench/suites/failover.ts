@@ -2,8 +2,8 @@
 // others see its connections break), frozen (they see nothing) or stopped gracefully, and then
 // restarted. Writers stay with the other two members, like a client that has left a dead endpoint.
 
-import { PutRequest } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
+import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import { Cleanup } from '../cleanup.ts';
 import { expectCount, openClient } from '../filling.ts';
 import type { Member } from '../member.ts';

@@ -5,8 +5,8 @@ import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
-} from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
 import { callTimeoutMs, each, openClient } from '../filling.ts';
 import { FrameClient } from '../frame-client.ts';

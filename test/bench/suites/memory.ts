@@ -2,8 +2,8 @@
 // a key is served, with all keys in the store. Also the worst case for memory that surviving values
 // can pin: one in sixteen puts has its own key, while the others overwrite each other.
 
-import { PutRequest, RangeRequest } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
+import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import { callTimeoutMs, each, expectCount, fill, openClient } from '../filling.ts';
 import { numberedKey, numberedValue } from '../numbered.ts';
 import { type Run, type Suite, units } from '../suite.ts';

@@ -1,7 +1,7 @@
 // `rollcall proxy` and `etcd grpc-proxy` in front of one etcd: reads from their caches, and what a
 // call costs that they pass on.
 
-import { RangeRequest } from '../../../common/api/generated/messages.ts';
+import { RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { rollcallBin } from '../../harness/rollcall.ts';
 import { benchKey, measureRanges } from '../checked-load.ts';

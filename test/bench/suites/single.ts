@@ -1,8 +1,8 @@
 // One member: single calls with h2load, from one at a time to a thousand in flight, and the cost of
 // an idle server.
 
-import { RangeRequest } from '../../../common/api/generated/messages.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
+import { RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import {
   benchValue,
   measureJsonPuts,

@@ -1,7 +1,7 @@
 // Values of many sizes: puts of distinct keys, then a range for each.
 
-import { PutRequest, RangeRequest } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
+import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import type { GrpcClient } from '../../../common/wire/grpc/client.ts';
 import { callTimeoutMs, each, expectCount, openClient } from '../filling.ts';
 import { numberedKey, numberedValue, scattered } from '../numbered.ts';

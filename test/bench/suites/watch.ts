@@ -2,8 +2,8 @@
 // each, and ten thousand on a thousand prefixes. Measures how many events per second they get and
 // what that costs the server, and the time from a put to its watchers at a low rate.
 
-import { PutRequest } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
+import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import type { GrpcClient } from '../../../common/wire/grpc/client.ts';
 import { callTimeoutMs, each, openClient } from '../filling.ts';
 import { numberedKey } from '../numbered.ts';

@@ -1,7 +1,7 @@
 // A real Consul and a core node, with the modes of `sync consul` and the records of a bridge.
 
 import type { ExecutionContext } from 'ava';
-import { runConsulMode } from '../../../cli/consul/modes.ts';
+import { runConsulMode } from '../../../cli/consul-modes.ts';
 import { formatInstance, type Instance } from '../../../registry/model/instance.ts';
 import { instanceSlot } from '../../../registry/model/instance-slot.ts';
 import { instanceKey } from '../../../registry/model/key-layout.ts';

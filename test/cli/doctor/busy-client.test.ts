@@ -2,12 +2,12 @@
 
 import test from 'ava';
 import { loadFindings } from '../../../cli/doctor/load-findings.ts';
-import * as m from '../../../common/api/generated/messages.ts';
 import { createClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
+import * as m from '../../../common/wire/api/generated/messages.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { runToEnd } from '../verb-run.ts';
 

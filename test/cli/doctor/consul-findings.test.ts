@@ -1,6 +1,6 @@
 import test from 'ava';
 import { consulFindings, type MoveFacts } from '../../../cli/doctor/consul-findings.ts';
-import type { ListedBridge } from '../../../cli/service/bridge-read.ts';
+import type { ListedBridge } from '../../../cli/reads/bridge-read.ts';
 
 const node = 'consul.sync';
 const copy = (service: string, sourceNode: string) => ({ node, service, sourceNode });

@@ -6,11 +6,11 @@ import { endpointFindings, memberFindings, unlistedFindings } from '../../../cli
 import { etcdVersionFindings } from '../../../cli/doctor/etcd-findings.ts';
 import type { Finding } from '../../../cli/doctor/finding.ts';
 import { agentFindings, keeperFinding, resolverFindings } from '../../../cli/doctor/registry-findings.ts';
-import { apiError } from '../../../common/api/errors.ts';
-import { Member, ResponseHeader, StatusResponse } from '../../../common/api/generated/messages.ts';
 import { serverFacts } from '../../../common/client/server-facts.ts';
 import { defaultClientTls } from '../../../common/tls/client-tls.ts';
 import { serverProblem } from '../../../common/tls/tls-problem.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { Member, ResponseHeader, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { Etcd, etcdctl } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';

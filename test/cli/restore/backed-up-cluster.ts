@@ -3,13 +3,13 @@
 
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
-import * as m from '../../../common/api/generated/messages.ts';
 import { type ClusterClient, createClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
+import * as m from '../../../common/wire/api/generated/messages.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
 import { RunningVerb, runToEnd, type VerbResult } from '../verb-run.ts';

@@ -2,7 +2,7 @@
 
 import { cpSync } from 'node:fs';
 import test from 'ava';
-import { PutRequest, RangeRequest } from '../../../common/api/generated/messages.ts';
+import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, foundCluster, hostNode } from '../../harness/joined-cluster.ts';

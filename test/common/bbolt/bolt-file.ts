@@ -1,9 +1,9 @@
 // bbolt files in memory for tests: our writer creates them from a plain model, and our reader
 // converts them back.
 
-import { BoltReader } from '../../../common/bbolt/bolt-reader.ts';
-import { BoltWriter } from '../../../common/bbolt/bolt-writer.ts';
-import type { RandomAccess } from '../../../common/bbolt/random-access.ts';
+import { BoltReader } from '../../../common/snapshot/bbolt/bolt-reader.ts';
+import { BoltWriter } from '../../../common/snapshot/bbolt/bolt-writer.ts';
+import type { RandomAccess } from '../../../common/snapshot/bbolt/random-access.ts';
 import fc from '../../harness/fast-check.ts';
 import { MemorySpool } from '../../harness/memory-spool.ts';
 

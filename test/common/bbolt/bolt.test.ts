@@ -2,9 +2,9 @@
 // number, without any other effect.
 
 import test from 'ava';
-import { BoltDamaged, BoltReader } from '../../../common/bbolt/bolt-reader.ts';
-import { writtenPageSize } from '../../../common/bbolt/bolt-writer.ts';
-import { decodeMeta, encodeMeta, fnv1a64, noFreelist } from '../../../common/bbolt/page.ts';
+import { BoltDamaged, BoltReader } from '../../../common/snapshot/bbolt/bolt-reader.ts';
+import { writtenPageSize } from '../../../common/snapshot/bbolt/bolt-writer.ts';
+import { decodeMeta, encodeMeta, fnv1a64, noFreelist } from '../../../common/snapshot/bbolt/page.ts';
 import fc from '../../harness/fast-check.ts';
 import { MemorySpool } from '../../harness/memory-spool.ts';
 import { boltFile, modelArbitrary, readBolt } from './bolt-file.ts';

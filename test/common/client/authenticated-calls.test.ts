@@ -1,8 +1,12 @@
 // A client with a user, against a core node with authentication in the same process.
 
 import test from 'ava';
-import type { Call, Outbound } from '../../../common/api/call.ts';
-import { apiError } from '../../../common/api/errors.ts';
+import { authenticatedCalls } from '../../../common/client/authenticated-calls.ts';
+import { consumeStream } from '../../../common/client/service-stream.ts';
+import { createWatcher } from '../../../common/client/watcher.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import type { Call, Outbound } from '../../../common/wire/api/call.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import {
   AuthRoleAddRequest,
   AuthUserAddRequest,
@@ -11,12 +15,8 @@ import {
   type LeaseKeepAliveResponse,
   PutRequest,
   RangeRequest,
-} from '../../../common/api/generated/messages.ts';
-import type { Service } from '../../../common/api/generated/service.ts';
-import { authenticatedCalls } from '../../../common/client/authenticated-calls.ts';
-import { consumeStream } from '../../../common/client/service-stream.ts';
-import { createWatcher } from '../../../common/client/watcher.ts';
-import { seededRandom } from '../../../common/runtime/random.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 import { addUser, callAs, enableAuth } from '../../server/auth/node-users.ts';
 

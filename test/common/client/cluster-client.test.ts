@@ -1,15 +1,15 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
+import { type ClientOptions, createClient } from '../../../common/client/cluster-client.ts';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import {
   PutRequest,
   type PutResponse,
   RangeRequest,
   type RangeResponse,
-} from '../../../common/api/generated/messages.ts';
-import { type ClientOptions, createClient } from '../../../common/client/cluster-client.ts';
-import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { silentLogger } from '../../../common/log.ts';
-import { seededRandom } from '../../../common/runtime/random.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { FakeNetwork } from './fake-dial.ts';

@@ -1,12 +1,12 @@
 // Which endpoints a client uses if they do not all belong to one cluster.
 
 import test from 'ava';
-import { RangeRequest } from '../../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../../common/api/status.ts';
 import { type ClientOptions, createClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { RangeRequest } from '../../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../../common/wire/api/status.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { type FakeIdentity, FakeNetwork } from './fake-dial.ts';
 

@@ -1,13 +1,13 @@
 // Clients that run longer than the members in their settings.
 
 import test from 'ava';
-import { Member, MemberListResponse, RangeRequest } from '../../../common/api/generated/messages.ts';
 import { type ClientOptions, createClient } from '../../../common/client/cluster-client.ts';
 import type { RememberedCluster } from '../../../common/client/cluster-tracker.ts';
 import { MemberNews, memberListText } from '../../../common/client/member-news.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { Member, MemberListResponse, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { FakeNetwork } from './fake-dial.ts';
 

@@ -1,10 +1,10 @@
 // Connections without a network: for each endpoint, a test decides whether connections are
 // accepted, refused or ignored, and how each call ends.
 
-import type { Inbound } from '../../../common/api/call.ts';
-import { ResponseHeader, StatusResponse } from '../../../common/api/generated/messages.ts';
-import type { Method } from '../../../common/api/method.ts';
 import type { Dial } from '../../../common/client/dial.ts';
+import type { Inbound } from '../../../common/wire/api/call.ts';
+import { ResponseHeader, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
+import type { Method } from '../../../common/wire/api/method.ts';
 import type { CallOptions, ClientStream, GrpcClient } from '../../../common/wire/grpc/client.ts';
 
 /** What happens when a client connects to an endpoint. */

@@ -1,8 +1,8 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
 import { createLeaseKeeper } from '../../../common/client/lease-keeper.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';

@@ -1,9 +1,9 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
 import { createMirror, type MirrorOptions } from '../../../common/client/mirror.ts';
 import { WatchStream } from '../../../common/client/watch-stream.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { describeEvent, ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -1,8 +1,8 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { RangeResponse } from '../../../common/api/generated/messages.ts';
 import { Pace } from '../../../common/client/pace.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { RangeResponse } from '../../../common/wire/api/generated/messages.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 const key = Buffer.from('k');

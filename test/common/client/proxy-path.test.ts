@@ -1,5 +1,5 @@
 import test from 'ava';
-import { extendProxyClients, extendProxyPath, isProxyLoop } from '../../../common/client/proxy-path.ts';
+import { extendProxyClients, extendProxyPath, isProxyLoop } from '../../../common/wire/api/proxy-path.ts';
 
 test('each proxy adds its name', (t) => {
   t.is(extendProxyPath(undefined, 'a:1/x'), 'a:1/x');

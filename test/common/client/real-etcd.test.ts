@@ -1,14 +1,5 @@
 // The client with a real etcd.
 
-import {
-  DeleteRangeRequest,
-  PutRequest,
-  RangeRequest,
-  RequestOp,
-  SnapshotRequest,
-  StatusRequest,
-  TxnRequest,
-} from '../../../common/api/generated/messages.ts';
 import { type ClientOptions, createClient } from '../../../common/client/cluster-client.ts';
 import { createLeaseKeeper } from '../../../common/client/lease-keeper.ts';
 import { createMirror } from '../../../common/client/mirror.ts';
@@ -18,6 +9,15 @@ import { createWatcher } from '../../../common/client/watcher.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
+import {
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+  SnapshotRequest,
+  StatusRequest,
+  TxnRequest,
+} from '../../../common/wire/api/generated/messages.ts';
 import { Etcd, etcdctl } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { FaultLink } from '../../harness/fault-link.ts';

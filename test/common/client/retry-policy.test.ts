@@ -1,5 +1,6 @@
 import test from 'ava';
-import { apiError, deadlineExceeded } from '../../../common/api/errors.ts';
+import { isRead, mayRetry } from '../../../common/client/retry-policy.ts';
+import { apiError, deadlineExceeded } from '../../../common/wire/api/errors.ts';
 import {
   AlarmRequest,
   AlarmRequestAlarmAction,
@@ -7,9 +8,8 @@ import {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../../../common/api/generated/messages.ts';
-import { type MethodName, methods } from '../../../common/api/generated/service.ts';
-import { isRead, mayRetry } from '../../../common/client/retry-policy.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import { type MethodName, methods } from '../../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 
 const rangeOp = RequestOp.create({ requestRange: RangeRequest.create() });

@@ -1,12 +1,12 @@
 // A member that goes silent without closing its connections, as the whole client deals with it.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { PutRequest, RangeRequest } from '../../../common/api/generated/messages.ts';
 import { createClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { CallOptions } from '../../../common/wire/grpc/client.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { FakeNetwork } from './fake-dial.ts';

@@ -1,11 +1,11 @@
 import test from 'ava';
-import type { Inbound } from '../../../common/api/call.ts';
-import { apiError } from '../../../common/api/errors.ts';
-import { methods } from '../../../common/api/generated/service.ts';
-import type { Method } from '../../../common/api/method.ts';
 import type { Acquirer, Connection } from '../../../common/client/endpoint-pool.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { UpstreamStream } from '../../../common/client/upstream-stream.ts';
+import type { Inbound } from '../../../common/wire/api/call.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
+import type { Method } from '../../../common/wire/api/method.ts';
 import type { ClientStream } from '../../../common/wire/grpc/client.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 

@@ -1,12 +1,12 @@
 import test from 'ava';
+import { consumeStream } from '../../../common/client/service-stream.ts';
+import { watchWithIds } from '../../../common/client/watch-ids.ts';
 import {
   ResponseHeader,
   WatchCreateRequest,
   WatchRequest,
   WatchResponse,
-} from '../../../common/api/generated/messages.ts';
-import { consumeStream } from '../../../common/client/service-stream.ts';
-import { watchWithIds } from '../../../common/client/watch-ids.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 
 /** A stream with three create requests, whose server answers as the test says. */
 function opened() {

@@ -1,8 +1,8 @@
 import test from 'ava';
-import { WatchResponse } from '../../../common/api/generated/messages.ts';
 import { WatchStream } from '../../../common/client/watch-stream.ts';
 import { createWatcher } from '../../../common/client/watcher.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { WatchResponse } from '../../../common/wire/api/generated/messages.ts';
 import { describeEvent, ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -1,8 +1,8 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import type { Event } from '../../../common/api/generated/messages.ts';
 import { createWatcher, type WatcherOptions } from '../../../common/client/watcher.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import type { Event } from '../../../common/wire/api/generated/messages.ts';
 import { describeEvent, ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

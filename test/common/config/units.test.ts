@@ -1,5 +1,5 @@
 import test from 'ava';
-import { formatDuration, formatSize, parseDuration, parseSize } from '../../../common/config/units.ts';
+import { formatDuration, formatSize, parseDuration, parseSize } from '../../../common/runtime/units.ts';
 import fc from '../../harness/fast-check.ts';
 
 test('durations are read as Go reads them', (t) => {

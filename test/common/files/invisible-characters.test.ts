@@ -6,8 +6,8 @@ import { loadOptions } from '../../../common/config/load-options.ts';
 import { readEnvironmentFile } from '../../../common/files/environment-file.ts';
 import { invisibleNotes } from '../../../common/files/invisible-characters.ts';
 import { decodePem } from '../../../common/files/user-text.ts';
+import { readTokenLines } from '../../../common/port/serve/access-tokens.ts';
 import { messageOf } from '../../../common/runtime/error-text.ts';
-import { readTokenLines } from '../../../common/serve/access-tokens.ts';
 import { parseRoutesFile } from '../../../proxy/routes/parse-routes.ts';
 
 const about = { section: '', help: '' };

@@ -1,10 +1,10 @@
 import { PassThrough } from 'node:stream';
 import test from 'ava';
-import { ApiError, Status } from '../../../common/api/status.ts';
+import { followHostAddress } from '../../../common/client/host-address.ts';
 import { OpenSockets } from '../../../common/client/open-sockets.ts';
-import { followHostAddress } from '../../../common/host/host-address.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { ApiError, Status } from '../../../common/wire/api/status.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 function world(failure?: Error) {

@@ -2,7 +2,7 @@ import { lookup } from 'node:dns';
 import { connect, createServer } from 'node:net';
 import test from 'ava';
 import { systemAddresses, systemLookup } from '../../../common/host/system-lookup.ts';
-import { bind } from '../../../common/listener/bind.ts';
+import { bind } from '../../../common/port/listener/bind.ts';
 
 test('localhost leads to this host, as an address to listen on and to connect to', async (t) => {
   t.regex((await systemAddresses('localhost'))[0]!.address, /^(127\.0\.0\.1|::1)$/);

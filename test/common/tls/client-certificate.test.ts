@@ -4,18 +4,18 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import type { ExecutionContext } from 'ava';
-import type { Call } from '../../../common/api/call.ts';
-import { RangeRequest } from '../../../common/api/generated/messages.ts';
 import { createClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { readClientTls } from '../../../common/tls/client-tls.ts';
+import type { Call } from '../../../common/wire/api/call.ts';
+import { RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { type CertificateFiles, certificates } from '../../harness/certificates.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { withOpenssl } from '../../harness/tools.ts';
-import { fakeService } from '../gateway/fake-service.ts';
+import { fakeService } from '../port/gateway/fake-service.ts';
 import { listenerTls, secured, startTlsServer } from './tls-port.ts';
 
 interface NamedPort {

@@ -4,7 +4,6 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:tls';
 import type { ExecutionContext } from 'ava';
-import { PutRequest, RangeRequest } from '../../../common/api/generated/messages.ts';
 import { type ClusterClient, createClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
@@ -12,9 +11,10 @@ import { realClock } from '../../../common/runtime/real-clock.ts';
 import { StartError, UsageError } from '../../../common/runtime/role.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { type ClientTlsValues, type ClientTlsWishes, readClientTls } from '../../../common/tls/client-tls.ts';
+import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { certificates } from '../../harness/certificates.ts';
 import { withOpenssl } from '../../harness/tools.ts';
-import { startServer } from '../gateway/gateway-server.ts';
+import { startServer } from '../port/gateway/gateway-server.ts';
 import { listenerTls, startTlsServer } from './tls-port.ts';
 
 const nothing: ClientTlsValues = { cacert: '', cert: '', key: '', insecureSkipTlsVerify: false };

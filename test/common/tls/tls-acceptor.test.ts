@@ -8,16 +8,16 @@ import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import type { ConnectionOptions } from 'node:tls';
 import type { ExecutionContext } from 'ava';
+import { urlOf } from '../../../common/port/serve/client-port.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { StartError } from '../../../common/runtime/role.ts';
-import { urlOf } from '../../../common/serve/client-port.ts';
 import { type ListenerTlsValues, readServerTls } from '../../../common/tls/server-tls.ts';
 import { TlsAcceptor } from '../../../common/tls/tls-acceptor.ts';
 import { type CertificateAuthority, type CertificateFiles, certificates } from '../../harness/certificates.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { withOpenssl } from '../../harness/tools.ts';
-import { rawConnection, startServer } from '../gateway/gateway-server.ts';
+import { rawConnection, startServer } from '../port/gateway/gateway-server.ts';
 import { listenerTls, secured, startTlsServer, warnings } from './tls-port.ts';
 
 const read = (path: string): Buffer => readFileSync(path);

@@ -4,10 +4,10 @@ import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import type { ExecutionContext } from 'ava';
 import type { LogFields, Logger } from '../../../common/log.ts';
 import { silentLogger } from '../../../common/log.ts';
-import type { ServeServiceOptions } from '../../../common/serve/serve-service.ts';
+import type { ServeServiceOptions } from '../../../common/port/serve/serve-service.ts';
 import { type ListenerTlsValues, readServerTls } from '../../../common/tls/server-tls.ts';
 import type { CertificateFiles } from '../../harness/certificates.ts';
-import { startServer, type TestServer } from '../gateway/gateway-server.ts';
+import { startServer, type TestServer } from '../port/gateway/gateway-server.ts';
 
 /** The values of a listener's settings that make it use this certificate. */
 export function listenerTls(

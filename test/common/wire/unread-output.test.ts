@@ -3,13 +3,13 @@
 
 import { Duplex } from 'node:stream';
 import test from 'ava';
-import type { Outbound } from '../../../common/api/call.ts';
-import { Status } from '../../../common/api/status.ts';
+import type { Outbound } from '../../../common/wire/api/call.ts';
+import { Status } from '../../../common/wire/api/status.ts';
 import { createGrpcClient } from '../../../common/wire/grpc/client.ts';
 import { UnreadSockets } from '../../../common/wire/unread-output.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
-import { rawConnection, startServer } from '../gateway/gateway-server.ts';
+import { rawConnection, startServer } from '../port/gateway/gateway-server.ts';
 import { call, callFields, HandClient, MemorySocket, message, settle, testServer } from './grpc/hand-client.ts';
 import { chat, download, echo } from './grpc/text-codec.ts';
 import { data, headers, settings, windowUpdate } from './http2/hand-peer.ts';

@@ -1,7 +1,7 @@
 // Auth while it is disabled: users and roles are stored, but clients do not have to authenticate.
 // Each case removes what it creates.
 
-import { Permission, PermissionType, UserAddOptions } from '../../../common/api/generated/messages.ts';
+import { Permission, PermissionType, UserAddOptions } from '../../../common/wire/api/generated/messages.ts';
 import { type Ask, ask, type ContractCase, call, refused } from '../contract-case.ts';
 import { bytes } from './requests.ts';
 

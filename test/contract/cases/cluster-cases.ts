@@ -6,7 +6,7 @@ import {
   AlarmType as Alarm,
   type AlarmRequest,
   DowngradeRequestDowngradeAction as Downgrade,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { type Ask, ask, type ContractCase, call, refused, type Step } from '../contract-case.ts';
 import type { Short } from '../short-form.ts';
 import { compact, put, range } from './requests.ts';

@@ -3,7 +3,7 @@
 import {
   RangeRequestSortOrder as Order,
   RangeRequestSortTarget as Target,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { type ContractCase, call, hear, open, refused, type Step } from '../contract-case.ts';
 import { compact, del, put, range, rangeStream, toTheEnd } from './requests.ts';
 

@@ -12,7 +12,7 @@ import {
   WatchCancelRequest,
   WatchCreateRequest,
   WatchProgressRequest,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { type Ask, ask } from '../contract-case.ts';
 
 /** Range end that means "every key from here on". */

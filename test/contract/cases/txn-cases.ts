@@ -4,7 +4,7 @@ import {
   CompareCompareResult as Is,
   CompareCompareTarget as Of,
   RequestOp,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { ask, type ContractCase, call, refused, type Step } from '../contract-case.ts';
 import { compact, deleteOp, put, putOp, range, rangeOp, toTheEnd, txn, txnOp, when } from './requests.ts';
 

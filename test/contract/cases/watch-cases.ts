@@ -1,6 +1,6 @@
 // Watches: which events they see, from which revision, and their other messages.
 
-import { WatchCreateRequestFilterType as Filter, WatchRequest } from '../../../common/api/generated/messages.ts';
+import { WatchCreateRequestFilterType as Filter, WatchRequest } from '../../../common/wire/api/generated/messages.ts';
 import { ask, type ContractCase, call, hear, open, send } from '../contract-case.ts';
 import {
   cancelWatch,

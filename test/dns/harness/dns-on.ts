@@ -1,8 +1,8 @@
 // The DNS role on any `Service`, for example a model of etcd.
 
-import type { Service } from '../../../common/api/generated/service.ts';
-import { MetricsRegistry } from '../../../common/operations/metrics.ts';
+import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
 import type { RoleEnvironment } from '../../../common/runtime/role.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { type RunningDns, serve } from '../../../dns/main.ts';
 import type { DnsValues } from '../../../dns/options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';

@@ -1,10 +1,10 @@
 // A zone over a registry given as keys and values, and a responder on it: DNS without a cluster or
 // sockets.
 
-import { KeyValue } from '../../../common/api/generated/messages.ts';
 import { addressOctets } from '../../../common/host/address-octets.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { type BootstrapMember, BootstrapNames } from '../../../dns/bootstrap.ts';
 import type { Forwarder } from '../../../dns/recursion/forwarder.ts';
 import { type Client, Responder, type Transport } from '../../../dns/responder.ts';

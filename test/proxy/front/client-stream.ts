@@ -1,8 +1,8 @@
 // The client's end of a stream to a relay, which behaves like a transport: it records what arrives,
 // can be slow, and can disconnect.
 
-import type { Inbound, Outbound } from '../../../common/api/call.ts';
 import { type OutgoingCall, outgoingCall } from '../../../common/client/outgoing-call.ts';
+import type { Inbound, Outbound } from '../../../common/wire/api/call.ts';
 
 export class ClientStream<Request, Response> {
   readonly call: OutgoingCall;

@@ -3,9 +3,9 @@
 // must get exactly what the model says that a watch gets.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { WatchCreateRequest, WatchRequest, type WatchResponse } from '../../../common/api/generated/messages.ts';
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { WatchCreateRequest, WatchRequest, type WatchResponse } from '../../../common/wire/api/generated/messages.ts';
 import { describeEvent, type ModelEtcd } from '../../harness/model-etcd.ts';
 import { ClientStream } from './client-stream.ts';
 import { proxiedEtcd } from './proxied.ts';

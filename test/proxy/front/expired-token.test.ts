@@ -1,12 +1,12 @@
 import test from 'ava';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
 import {
   AuthUserChangePasswordRequest,
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
-import { silentLogger } from '../../../common/log.ts';
-import { seededRandom } from '../../../common/runtime/random.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { createProxyMetrics } from '../../../proxy/proxy-metrics.ts';
 import { createProxyService } from '../../../proxy/proxy-service.ts';
 import { TestNode } from '../../harness/test-node.ts';

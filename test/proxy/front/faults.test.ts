@@ -4,18 +4,18 @@
 // mirror.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
+import { createMirror } from '../../../common/client/mirror.ts';
+import { createWatcher } from '../../../common/client/watcher.ts';
+import { silentLogger } from '../../../common/log.ts';
+import { type Random, seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import {
   type Event,
   EventEventType,
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
-import { createMirror } from '../../../common/client/mirror.ts';
-import { createWatcher } from '../../../common/client/watcher.ts';
-import { silentLogger } from '../../../common/log.ts';
-import { type Random, seededRandom } from '../../../common/runtime/random.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { createProxyMetrics } from '../../../proxy/proxy-metrics.ts';
 import { createProxyService } from '../../../proxy/proxy-service.ts';
 import { describeEvent, ModelEtcd } from '../../harness/model-etcd.ts';

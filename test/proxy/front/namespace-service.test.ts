@@ -2,6 +2,8 @@
 // other clients use as well.
 
 import test from 'ava';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
 import {
   CampaignRequest,
   LeaderRequest,
@@ -15,9 +17,7 @@ import {
   UnlockRequest,
   type WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
-import { silentLogger } from '../../../common/log.ts';
-import { seededRandom } from '../../../common/runtime/random.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { namespaceService } from '../../../proxy/front/namespace-service.ts';
 import { createProxyMetrics } from '../../../proxy/proxy-metrics.ts';
 import { createProxyService } from '../../../proxy/proxy-service.ts';

@@ -3,9 +3,9 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import { RangeRequest } from '../../../common/api/generated/messages.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { namespaceService } from '../../../proxy/front/namespace-service.ts';
 import { createProxyMetrics } from '../../../proxy/proxy-metrics.ts';
 import { createProxyService } from '../../../proxy/proxy-service.ts';

@@ -2,10 +2,10 @@
 // answer claims; and the guarantees that a connection has.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { RangeRequest, type RangeResponse } from '../../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { RangeRequest, type RangeResponse } from '../../../common/wire/api/generated/messages.ts';
 import { proxiedEtcd } from './proxied.ts';
 
 /**

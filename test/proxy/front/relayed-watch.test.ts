@@ -5,7 +5,7 @@ import {
   ResponseHeader,
   WatchCreateRequest,
   WatchResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { RelayedWatch } from '../../../proxy/front/relayed-watch.ts';
 
 function relayed(request: Partial<WatchCreateRequest> = {}) {

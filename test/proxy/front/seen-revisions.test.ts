@@ -1,7 +1,7 @@
 // When the proxy must forget what its clients have seen, and when not.
 
 import test from 'ava';
-import { ResponseHeader, WatchResponse } from '../../../common/api/generated/messages.ts';
+import { ResponseHeader, WatchResponse } from '../../../common/wire/api/generated/messages.ts';
 import { SeenRevisions } from '../../../proxy/front/seen-revisions.ts';
 
 const header = (revision: number) => ResponseHeader.create({ clusterId: 1n, revision });

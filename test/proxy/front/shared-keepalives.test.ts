@@ -1,6 +1,6 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../../common/api/generated/messages.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from '../../../common/wire/api/generated/messages.ts';
 import { ClientStream } from './client-stream.ts';
 import { proxiedEtcd } from './proxied.ts';
 

@@ -2,7 +2,8 @@
 // state than before on its connection.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import {
   Compare,
   CompareCompareResult,
@@ -13,8 +14,7 @@ import {
   type RangeStreamResponse,
   RequestOp,
   TxnRequest,
-} from '../../../common/api/generated/messages.ts';
-import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { isSerializable } from '../../../server/service/request-checks.ts';
 import { ClientStream } from './client-stream.ts';
 import { proxiedEtcd } from './proxied.ts';

@@ -3,6 +3,11 @@
 // and again.
 
 import test, { type ExecutionContext } from 'ava';
+import { createClient } from '../../../common/client/cluster-client.ts';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { silentLogger } from '../../../common/log.ts';
+import { realClock } from '../../../common/runtime/real-clock.ts';
+import { systemRandom } from '../../../common/runtime/system-random.ts';
 import {
   LeaseGrantRequest,
   type LeaseKeepAliveRequest,
@@ -11,12 +16,7 @@ import {
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
-import { createClient } from '../../../common/client/cluster-client.ts';
-import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { silentLogger } from '../../../common/log.ts';
-import { realClock } from '../../../common/runtime/real-clock.ts';
-import { systemRandom } from '../../../common/runtime/system-random.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { createProxyMetrics } from '../../../proxy/proxy-metrics.ts';
 import { createProxyService } from '../../../proxy/proxy-service.ts';
 import { Etcd } from '../../harness/etcd.ts';

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { WatchCreateRequest, WatchRequest, type WatchResponse } from '../../../common/api/generated/messages.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { WatchCreateRequest, WatchRequest, type WatchResponse } from '../../../common/wire/api/generated/messages.ts';
 import { WatchRelay } from '../../../proxy/front/watch-relay.ts';
 import { describeEvent } from '../../harness/model-etcd.ts';
 import { ClientStream } from './client-stream.ts';

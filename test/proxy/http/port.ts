@@ -10,7 +10,7 @@ import {
   request,
 } from 'node:http';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import { MetricsRegistry } from '../../../common/operations/metrics.ts';
+import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';

@@ -1,8 +1,8 @@
 // A catalog whose instances a test sets directly, and a balancer on it.
 
-import { KeyValue } from '../../../common/api/generated/messages.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { Balancer, type BalancerOptions, type Destination } from '../../../proxy/routes/balancer.ts';
 import type { InstanceLoad } from '../../../proxy/routes/instance-load.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Event, KeyValue } from '../../../common/api/generated/messages.ts';
+import { Event, KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import type { Selection } from '../../../registry/catalog/selection.ts';
 import type { UnreadableEntry } from '../../../registry/catalog/stored-entries.ts';

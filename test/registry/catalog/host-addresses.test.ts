@@ -1,7 +1,7 @@
 import test from 'ava';
 import { silentLogger } from '../../../common/log.ts';
-import { HostAddresses } from '../../../registry/catalog/host-addresses.ts';
 import { HostNames } from '../../../registry/catalog/host-names.ts';
+import { HostAddresses } from '../../../registry/resolve/host-addresses.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 /** Host addresses over a resolver whose answers a test sets: addresses, or an error. */

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { Datacenter } from '../../../registry/follow/datacenter.ts';
 import { skydnsLayout } from '../../../registry/model/foreign-layouts.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';

@@ -1,10 +1,10 @@
 import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
-import { drainProgress } from '../../../registry/catalog/drain-progress.ts';
 import { isSmall } from '../../../registry/follow/registry-size.ts';
 import { stepsPerTurn } from '../../../registry/follow/sliced-loads.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import { drainProgress } from '../../../registry/presence/drain-progress.ts';
 import { minuteMs, World } from './world.ts';
 
 async function started({ hasKeeper = true } = {}) {

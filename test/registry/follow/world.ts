@@ -1,8 +1,8 @@
 // A cluster in simulated time with a keeper, and readers whose watches each have a delay of their own.
 
-import type { Service } from '../../../common/api/generated/service.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import type { Need } from '../../../registry/catalog/source.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';

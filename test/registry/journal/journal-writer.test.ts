@@ -1,11 +1,11 @@
 // The journal of a keeper over a model of etcd, with a simulated clock.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { type Logger, silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { batchKey, journalPrefix, parseBatch } from '../../../registry/journal/journal-batch.ts';
 import { journalTask } from '../../../registry/journal/journal-task.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';

@@ -1,8 +1,8 @@
 // What the keeper decides while the cluster refuses its calls, or does not answer them.
 
 import test, { type ExecutionContext } from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import type { TxnRequest } from '../../../common/api/generated/messages.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import type { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { progressKey } from '../../../registry/model/keeper-keys.ts';
 import { SilentWorld } from './silent-world.ts';
 

@@ -1,8 +1,8 @@
 // What the keeper keeps of a host whose agent went silent.
 
 import test, { type ExecutionContext } from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { TxnRequest } from '../../../common/api/generated/messages.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
 import { journalPrefix } from '../../../registry/journal/journal-batch.ts';
 import { failedNodesPrefix, failedPrefix, failedTtlSeconds } from '../../../registry/model/failed-records.ts';

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import { TxnRequest } from '../../../common/api/generated/messages.ts';
+import { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { SilentWorld } from './silent-world.ts';
 
 async function fourAgents(t: ExecutionContext, more: Readonly<Record<string, unknown>> = {}): Promise<SilentWorld> {

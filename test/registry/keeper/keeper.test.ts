@@ -1,8 +1,8 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import type { Service } from '../../../common/api/generated/service.ts';
 import { type Logger, silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
 import type { ChangeBatch, KeeperTask } from '../../../registry/keeper/keeper-task.ts';
 import { keeperKey } from '../../../registry/model/keeper-keys.ts';

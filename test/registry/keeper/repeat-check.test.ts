@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
-import { instanceRecord } from '../../../agent/sync/desired-records.ts';
+import { instanceRecord } from '../../../agent/state/desired-records.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { failsCheck } from '../../../registry/keeper/repeat-check.ts';
 import type { HoldCheck } from '../../../registry/model/hold-terms.ts';

@@ -1,7 +1,7 @@
 // A keeper that reads old changes, again or late, changes nothing that is newer.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { drainedKey } from '../../../registry/model/drained-instances.ts';
 import { heldKey } from '../../../registry/model/held-record.ts';
 import { KeptStore } from './kept-store.ts';

@@ -1,7 +1,7 @@
 // What readers learn from the keeper's key, its progress and the directory of names.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { isCatchingUp, keeperKey, progressKey } from '../../../registry/model/keeper-keys.ts';
 import { KeptStore } from './kept-store.ts';
 

@@ -2,11 +2,11 @@ import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { confirmationSpreadMs } from '../../../registry/catalog/drain-progress.ts';
-import { type OpenTraffic, parseReaderRecord } from '../../../registry/catalog/reader-presence.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import { confirmationSpreadMs } from '../../../registry/presence/drain-progress.ts';
+import { type OpenTraffic, parseReaderRecord } from '../../../registry/presence/reader-presence.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

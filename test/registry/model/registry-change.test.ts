@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Event, EventEventType, KeyValue } from '../../../common/api/generated/messages.ts';
+import { Event, EventEventType, KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
 import { changesOf } from '../../../registry/model/registry-change.ts';
 

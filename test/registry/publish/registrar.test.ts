@@ -1,16 +1,16 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { PutRequest } from '../../../common/api/generated/messages.ts';
-import type { Service } from '../../../common/api/generated/service.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { type LogFields, type Logger, silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import type { DesiredRecord } from '../../../registry/publish/desired-record.ts';
 import type { LeaseHolder } from '../../../registry/publish/own-lease-record.ts';
 import { ownLeaseRecord } from '../../../registry/publish/own-lease-record.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
 import type { LeaseEntry, LeaseJournal } from '../../../registry/publish/retired-leases.ts';
-import { DistantCluster } from '../../agent/sync/distant-cluster.ts';
+import { DistantCluster } from '../../agent/publish/distant-cluster.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 /** `essence` or `essence|wording`. */

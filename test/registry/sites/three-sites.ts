@@ -1,8 +1,8 @@
 // Three clusters in simulated time, and a host in zone a of dc1 with its DNS resolver and balancer.
 
-import type { Service } from '../../../common/api/generated/service.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { TransportError } from '../../../common/wire/grpc/transport-error.ts';
 import { BootstrapNames } from '../../../dns/bootstrap.ts';
 import { nameFromText } from '../../../dns/name.ts';

@@ -9,7 +9,7 @@ import {
   PutRequest,
   RequestOp,
   TxnRequest,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { NeededValues } from '../../../server/apply/needed-values.ts';
 import { TestNode } from '../../harness/test-node.ts';
 

@@ -7,7 +7,7 @@ import {
   RequestOp,
   TxnRequest,
   TxnResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { txnNestingMax } from '../../../server/service/request-checks.ts';
 import { TestNode } from '../../harness/test-node.ts';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { PutRequest, RangeRequest, RequestOp } from '../../../common/api/generated/messages.ts';
+import { PutRequest, RangeRequest, RequestOp } from '../../../common/wire/api/generated/messages.ts';
 import { rangesFit } from '../../../server/apply/ranges-fit.ts';
 import { prefixEnd, TestNode } from '../../harness/test-node.ts';
 

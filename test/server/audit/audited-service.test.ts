@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { Call, MaybePromise } from '../../../common/api/call.ts';
+import type { Call, MaybePromise } from '../../../common/wire/api/call.ts';
 import {
   AuthenticateRequest,
   AuthUserChangePasswordRequest,
@@ -13,9 +13,9 @@ import {
   TxnRequest,
   WatchCreateRequest,
   WatchRequest,
-} from '../../../common/api/generated/messages.ts';
-import { type MethodName, methods, type Service } from '../../../common/api/generated/service.ts';
-import type { Method } from '../../../common/api/method.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import { type MethodName, methods, type Service } from '../../../common/wire/api/generated/service.ts';
+import type { Method } from '../../../common/wire/api/method.ts';
 import { auditLine } from '../../../server/audit/audit-line.ts';
 import type { Details } from '../../../server/audit/call-details.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';

@@ -12,7 +12,7 @@ import {
   AuthUserListRequest,
   Permission,
   UserAddOptions,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { recordBytesMax } from '../../../server/auth/auth-store.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 

@@ -1,7 +1,7 @@
 // What users may do, on a whole node.
 
 import test from 'ava';
-import type { Call, MaybePromise } from '../../../common/api/call.ts';
+import type { Call, MaybePromise } from '../../../common/wire/api/call.ts';
 import {
   AuthDisableRequest,
   AuthRoleAddRequest,
@@ -21,8 +21,8 @@ import {
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
-import type { Service } from '../../../common/api/generated/service.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { Passwords } from '../../../server/auth/passwords.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';

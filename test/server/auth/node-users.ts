@@ -1,6 +1,6 @@
 // Users on a test node: creates them, enables authentication, and makes calls as one of them.
 
-import type { Call } from '../../../common/api/call.ts';
+import type { Call } from '../../../common/wire/api/call.ts';
 import {
   AuthEnableRequest,
   AuthenticateRequest,
@@ -10,7 +10,7 @@ import {
   AuthUserGrantRoleRequest,
   Permission,
   PermissionType,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { type TestNode, testCall } from '../../harness/test-node.ts';
 
 /** `key`, or `key` and `end`. */

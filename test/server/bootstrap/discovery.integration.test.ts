@@ -2,14 +2,14 @@
 // protocols, and as the members that bootstrap through our cluster.
 
 import type { ExecutionContext } from 'ava';
-import type { Service } from '../../../common/api/generated/service.ts';
 import { createClient } from '../../../common/client/cluster-client.ts';
 import { silentLogger } from '../../../common/log.ts';
-import { MetricsRegistry } from '../../../common/operations/metrics.ts';
+import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
+import { serveService } from '../../../common/port/serve/serve-service.ts';
+import { addV2KeysRoutes } from '../../../common/port/v2-api/keys/v2-keys-routes.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
-import { serveService } from '../../../common/serve/serve-service.ts';
-import { addV2KeysRoutes } from '../../../common/v2-api/keys/v2-keys-routes.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { bootstrapConfig } from '../../../server/bootstrap/bootstrap-source.ts';
 import { nodeHttp } from '../../../server/bootstrap/node-http.ts';
 import { systemNames } from '../../../server/bootstrap/node-names.ts';

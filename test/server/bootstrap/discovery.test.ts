@@ -1,9 +1,9 @@
 // Both discovery protocols on the model of a store, with simulated time.
 
 import test, { type ExecutionContext } from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { RangeRequest } from '../../../common/api/generated/messages.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { DiscoveryOutcome } from '../../../server/bootstrap/registered-members.ts';
 import { formatUrlsMap, parseUrlsMap } from '../../../server/bootstrap/urls-map.ts';
 import { discoverByV2 } from '../../../server/bootstrap/v2-discovery.ts';

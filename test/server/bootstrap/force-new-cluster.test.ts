@@ -1,7 +1,7 @@
 import test from 'ava';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
-import { MemberRow, MembershipCommand, MembershipCommandKind } from '../../../server/apply/generated/commands.ts';
 import { standalone } from '../../../server/bootstrap/force-new-cluster.ts';
+import { MemberRow, MembershipCommand, MembershipCommandKind } from '../../../server/commands/generated/commands.ts';
 import type { LogEntry } from '../../../server/storage/wal/log-entry.ts';
 
 const { ADD, REMOVE, PROMOTE } = MembershipCommandKind;

@@ -2,13 +2,13 @@
 // Tests with real etcds cover the sockets.
 
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { v2Error } from '../../../common/port/v2-api/keys/v2-error.ts';
+import { cleanPath } from '../../../common/port/v2-api/keys/v2-path.ts';
+import { readParameters } from '../../../common/port/v2-api/keys/v2-request.ts';
+import { V2Store } from '../../../common/port/v2-api/keys/v2-store.ts';
+import { startWait } from '../../../common/port/v2-api/keys/v2-wait.ts';
 import { unreachable } from '../../../common/runtime/assert.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import { v2Error } from '../../../common/v2-api/keys/v2-error.ts';
-import { cleanPath } from '../../../common/v2-api/keys/v2-path.ts';
-import { readParameters } from '../../../common/v2-api/keys/v2-request.ts';
-import { V2Store } from '../../../common/v2-api/keys/v2-store.ts';
-import { startWait } from '../../../common/v2-api/keys/v2-wait.ts';
 import type { HttpAnswer, HttpExchange } from '../../../server/bootstrap/http-exchange.ts';
 import type { ModelEtcd } from '../../harness/model-etcd.ts';
 

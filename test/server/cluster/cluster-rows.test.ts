@@ -6,7 +6,7 @@ import {
   AlarmRequestAlarmAction,
   AlarmType,
   MemberListRequest,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { TestNode, testBootstrap, testCall } from '../../harness/test-node.ts';
 
 const { GET, ACTIVATE, DEACTIVATE } = AlarmRequestAlarmAction;

@@ -2,9 +2,9 @@
 // start.
 
 import test from 'ava';
-import { MemberRow } from '../../../server/apply/generated/commands.ts';
 import type { Membership } from '../../../server/cluster/membership.ts';
 import { LostDataCheck } from '../../../server/cluster/peer-lost-data.ts';
+import { MemberRow } from '../../../server/commands/generated/commands.ts';
 import type { MemberStatus, Raft } from '../../../server/raft/raft.ts';
 
 function check(matchIndex: number, heldIndex = 0, commitIndex = 100): LostDataCheck {

@@ -1,7 +1,7 @@
 // When a learner may become a voter: from then on, its vote may be needed.
 
 import test from 'ava';
-import { MemberAddRequest, MemberPromoteRequest } from '../../../common/api/generated/messages.ts';
+import { MemberAddRequest, MemberPromoteRequest } from '../../../common/wire/api/generated/messages.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
 const notReady = { message: 'etcdserver: can only promote a learner member which is in sync with leader' };

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { AlarmRequestAlarmAction, AlarmType } from '../../../common/api/generated/messages.ts';
+import { AlarmRequestAlarmAction, AlarmType } from '../../../common/wire/api/generated/messages.ts';
 import { Alarms } from '../../../server/cluster/alarms.ts';
 import { Quota } from '../../../server/cluster/quota.ts';
 import type { RowStore } from '../../../server/storage/row-store.ts';

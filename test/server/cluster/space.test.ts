@@ -15,7 +15,7 @@ import {
   PutRequest,
   RequestOp,
   StatusRequest,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { fixedRowsBytes } from '../../../server/cluster/store-sizes.ts';
 import { revisionRange } from '../../../server/storage/keys.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';

@@ -1,7 +1,7 @@
 // The Election service on a whole node, with simulated time.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import {
   type CampaignResponse,
   type LeaderKey,
@@ -9,8 +9,8 @@ import {
   type LeaderResponse,
   ProclaimRequest,
   ResignRequest,
-} from '../../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../../common/api/status.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../../common/wire/api/status.ts';
 import { prefixEnd, TestNode, testCall } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';
 import { WaitingCall } from './waiting-call.ts';

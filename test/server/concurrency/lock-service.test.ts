@@ -1,9 +1,9 @@
 // The Lock service on a whole node, with simulated time.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
-import { LockRequest, type LockResponse } from '../../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../../common/api/status.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { LockRequest, type LockResponse } from '../../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../../common/wire/api/status.ts';
 import { prefixEnd, TestNode, testCall } from '../../harness/test-node.ts';
 import { WaitingCall } from './waiting-call.ts';
 

@@ -1,7 +1,7 @@
 // A blocking call on a node: its outcome, if there is one yet, and a way to cancel it as its
 // transport would.
 
-import type { Call, MaybePromise } from '../../../common/api/call.ts';
+import type { Call, MaybePromise } from '../../../common/wire/api/call.ts';
 
 export class WaitingCall<T> {
   answer: T | undefined;

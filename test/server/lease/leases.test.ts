@@ -1,13 +1,13 @@
 // Leases on a whole node, with simulated time.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import {
   type LeaseKeepAliveRequest,
   type LeaseKeepAliveResponse,
   LeaseTimeToLiveRequest,
-} from '../../../common/api/generated/messages.ts';
-import { emptyCommand } from '../../../server/apply/empty-command.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import { emptyCommand } from '../../../server/commands/empty-command.ts';
 import type { Replica } from '../../../server/replica/replica.ts';
 import { type LeaseParts, LeaseService } from '../../../server/service/lease-service.ts';
 import { prefixEnd, TestNode, testCall } from '../../harness/test-node.ts';

@@ -1,7 +1,7 @@
 // The metrics of a core node, compared with the operations that it executed.
 
 import test from 'ava';
-import { MetricsRegistry } from '../../../common/operations/metrics.ts';
+import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
 import { observeNode } from '../../../server/metrics/node-metrics.ts';
 import { TestNode } from '../../harness/test-node.ts';
 import { type Exposition, readExposition } from './exposition.ts';

@@ -2,13 +2,13 @@
 // with an independent server.
 
 import assert from 'node:assert/strict';
-import { errorTable } from '../../../common/api/errors.ts';
+import { errorTable } from '../../../common/wire/api/errors.ts';
 import {
   RangeRequest,
   type RequestOp,
   type WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { RegistryEtcd } from '../../agent/registry-etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
 import fc from '../../harness/fast-check.ts';

@@ -7,7 +7,7 @@ import {
   PutRequest,
   RangeRequest,
   RangeRequestSortTarget,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import fc from '../../harness/fast-check.ts';
 import { TestNode, type TestNodeOptions, testCall, toTheEnd } from '../../harness/test-node.ts';
 import { KvModel } from './kv-model.ts';

@@ -3,7 +3,7 @@
 // nothing is indexed. It takes the API's own requests and returns its responses (headers have the
 // revision only), or the error's message.
 
-import { type ErrorKey, errorTable } from '../../../common/api/errors.ts';
+import { type ErrorKey, errorTable } from '../../../common/wire/api/errors.ts';
 import {
   type Compare,
   CompareCompareResult,
@@ -25,7 +25,7 @@ import {
   type TxnRequest,
   TxnResponse,
   type WatchCreateRequest,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 
 /** Keys are latin1 strings. */
 type State = ReadonlyMap<string, KeyValue>;

@@ -9,7 +9,7 @@ import {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import fc from '../../harness/fast-check.ts';
 
 export type Operation =

@@ -1,16 +1,16 @@
 // Runs one operation on the model and on a service. The two results must be equal: the response
 // (with only the revision of its headers) or the error's message, and the revision afterwards.
 
-import type { MaybePromise } from '../../../common/api/call.ts';
+import type { MaybePromise } from '../../../common/wire/api/call.ts';
 import {
   CompactionRequest,
   LeaseGrantRequest,
   LeaseRevokeRequest,
   RangeResponse,
   type ResponseHeader,
-} from '../../../common/api/generated/messages.ts';
-import type { Service } from '../../../common/api/generated/service.ts';
-import { ApiError } from '../../../common/api/status.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
+import { ApiError } from '../../../common/wire/api/status.ts';
 import { type TestNode, testCall } from '../../harness/test-node.ts';
 import { type KvModel, Refusal } from './kv-model.ts';
 import type { Operation } from './operations.ts';

@@ -8,7 +8,7 @@ import {
   type WatchCreateRequest,
   type WatchRequest,
   WatchResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import type { KvModel } from './kv-model.ts';
 
 interface Watch {

@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import type { WatchRequest, WatchResponse } from '../../../common/api/generated/messages.ts';
+import type { WatchRequest, WatchResponse } from '../../../common/wire/api/generated/messages.ts';
 import fc from '../../harness/fast-check.ts';
 import { TestNode } from '../../harness/test-node.ts';
 import type { TestStream } from '../../harness/test-stream.ts';

@@ -6,7 +6,7 @@ import {
   WatchCreateRequest,
   WatchProgressRequest,
   WatchRequest,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import fc from '../../harness/fast-check.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');

@@ -1,7 +1,7 @@
 // A range response that encodes itself equals one that is created from messages.
 
 import test from 'ava';
-import { RangeRequest, RangeRequestSortTarget, RangeResponse } from '../../../common/api/generated/messages.ts';
+import { RangeRequest, RangeRequestSortTarget, RangeResponse } from '../../../common/wire/api/generated/messages.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
 import { orSelfEncoded } from '../../../common/wire/protobuf/self-encoded.ts';
 import { IndexedRange, readIndexed } from '../../../server/mvcc/indexed-range.ts';

@@ -2,7 +2,11 @@
 // tested with a model (test/server/model).
 
 import test from 'ava';
-import { RangeRequest, RangeRequestSortOrder, RangeRequestSortTarget } from '../../../common/api/generated/messages.ts';
+import {
+  RangeRequest,
+  RangeRequestSortOrder,
+  RangeRequestSortTarget,
+} from '../../../common/wire/api/generated/messages.ts';
 import { readRange } from '../../../server/mvcc/mvcc-reader.ts';
 import fc from '../../harness/fast-check.ts';
 import { prefixEnd, TestNode } from '../../harness/test-node.ts';

@@ -4,8 +4,12 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
 import { WebSocket } from 'ws';
-import { LeaseKeepAliveRequest, WatchCreateRequest, WatchRequest } from '../../../common/api/generated/messages.ts';
-import { methods } from '../../../common/api/generated/service.ts';
+import {
+  LeaseKeepAliveRequest,
+  WatchCreateRequest,
+  WatchRequest,
+} from '../../../common/wire/api/generated/messages.ts';
+import { methods } from '../../../common/wire/api/generated/service.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { grpcCalls } from '../../harness/grpc-calls.ts';

@@ -2,16 +2,16 @@
 // answers its clients.
 
 import test from 'ava';
-import { DeleteRangeRequest, PutRequest, PutResponse } from '../../../common/api/generated/messages.ts';
+import { DeleteRangeRequest, PutRequest, PutResponse } from '../../../common/wire/api/generated/messages.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
-import { emptyCommand } from '../../../server/apply/empty-command.ts';
+import { emptyCommand } from '../../../server/commands/empty-command.ts';
 import {
   type Command,
   CommandBatch,
   ForwardedResults,
   MemberRow,
   MembershipCommandKind,
-} from '../../../server/apply/generated/commands.ts';
+} from '../../../server/commands/generated/commands.ts';
 import type { PeerMessage } from '../../../server/peer/peer-message.ts';
 import type { MessageBody } from '../../../server/raft/message.ts';
 import { TestNode, type TestNodeOptions, testBootstrap, testCall } from '../../harness/test-node.ts';

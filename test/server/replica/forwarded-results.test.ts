@@ -1,15 +1,15 @@
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import {
   DeleteRangeRequest,
   DeleteRangeResponse,
   KeyValue,
   PutRequest,
   type PutResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
-import { emptyCommand } from '../../../server/apply/empty-command.ts';
-import { type Command, ForwardedResults } from '../../../server/apply/generated/commands.ts';
+import { emptyCommand } from '../../../server/commands/empty-command.ts';
+import { type Command, ForwardedResults } from '../../../server/commands/generated/commands.ts';
 import { defaultPeerLimits } from '../../../server/peer/limits.ts';
 import { encodeOutcome, ForwardedAnswers, inParts } from '../../../server/replica/forwarded-results.ts';
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { emptyCommand } from '../../../server/apply/empty-command.ts';
+import { emptyCommand } from '../../../server/commands/empty-command.ts';
 import { type Proposal, type ProposalLimits, ProposalQueue } from '../../../server/replica/proposal-queue.ts';
 
 const limits: ProposalLimits = { proposalsMax: 4, proposalBytesMax: 100, batchCommandsMax: 3, batchBytesMax: 50 };

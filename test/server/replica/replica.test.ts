@@ -1,7 +1,7 @@
 // The driver of the consensus core on a whole node: order of effects, limits, failures.
 
 import test from 'ava';
-import { PutRequest, RangeRequest } from '../../../common/api/generated/messages.ts';
+import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { MemoryStore } from '../../../server/storage/memory-store.ts';
 import { openLog } from '../../../server/storage/wal/open-log.ts';
 import { segmentsOf } from '../../../server/storage/wal/segment-file.ts';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { Call } from '../../../common/api/call.ts';
+import type { Call } from '../../../common/wire/api/call.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
@@ -9,7 +9,7 @@ import {
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { type ClientLimits, Clients, clientLimitDefaults, resources } from '../../../server/service/client-limits.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';

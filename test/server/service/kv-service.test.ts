@@ -7,7 +7,7 @@ import {
   RequestOp,
   StatusRequest,
   TxnRequest,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
 import { TestNode, testCall, toTheEnd } from '../../harness/test-node.ts';
 

@@ -2,8 +2,8 @@
 // memory together, do not delay small ones, and are read from disk once.
 
 import test from 'ava';
-import type { Call, MaybePromise } from '../../../common/api/call.ts';
-import { isApiError } from '../../../common/api/errors.ts';
+import type { Call, MaybePromise } from '../../../common/wire/api/call.ts';
+import { isApiError } from '../../../common/wire/api/errors.ts';
 import {
   LeaseLeasesRequest,
   PutRequest,
@@ -11,8 +11,8 @@ import {
   type RangeResponse,
   RequestOp,
   TxnRequest,
-} from '../../../common/api/generated/messages.ts';
-import { LargeAnswer, LargeAnswers } from '../../../common/api/large-answers.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import { LargeAnswer, LargeAnswers } from '../../../common/wire/api/large-answers.ts';
 import { prefixEnd, TestNode, testCall } from '../../harness/test-node.ts';
 
 const keys = 3_000;

@@ -1,7 +1,7 @@
 // Limits for the cost of a node's Maintenance calls.
 
 import test from 'ava';
-import { HashKVRequest, type HashKVResponse } from '../../../common/api/generated/messages.ts';
+import { HashKVRequest, type HashKVResponse } from '../../../common/wire/api/generated/messages.ts';
 import { TestNode, testCall } from '../../harness/test-node.ts';
 
 test('hashes are computed one after the other, and the number of waiting requests is limited', async (t) => {

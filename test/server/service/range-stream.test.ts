@@ -1,15 +1,15 @@
 // RangeStream on a whole node: the combined parts, their revision, and flow control.
 
 import test from 'ava';
-import { apiError } from '../../../common/api/errors.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import {
   RangeRequest,
   RangeRequestSortOrder,
   RangeRequestSortTarget,
   RangeResponse,
   type RangeStreamResponse,
-} from '../../../common/api/generated/messages.ts';
-import { ApiError, Status } from '../../../common/api/status.ts';
+} from '../../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../../common/wire/api/status.ts';
 import fc from '../../harness/fast-check.ts';
 import { prefixEnd, TestNode, testCall, toTheEnd } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';

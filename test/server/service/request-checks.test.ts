@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type ErrorKey, errorTable } from '../../../common/api/errors.ts';
+import { type ErrorKey, errorTable } from '../../../common/wire/api/errors.ts';
 import {
   Compare,
   DeleteRangeRequest,
@@ -7,7 +7,7 @@ import {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import {
   checkDeleteRange,
   checkPut,

@@ -1,14 +1,14 @@
 // The effect of the metadata `hasleader` on a member that loses its leader.
 
 import test from 'ava';
-import type { Call } from '../../../common/api/call.ts';
-import { apiError } from '../../../common/api/errors.ts';
+import type { Call } from '../../../common/wire/api/call.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import {
   RangeRequest,
   WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { noPeers } from '../../../server/replica/peers.ts';
 import { LeaderRequirement } from '../../../server/service/require-leader.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';

@@ -9,7 +9,7 @@ import {
   RangeRequestSortTarget,
   RequestOp,
   type TxnResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { type RangeResult, readRange } from '../../../server/mvcc/mvcc-reader.ts';
 import type { SlicedWork } from '../../../server/service/read-turns.ts';
 import { isSliceable, readSliced } from '../../../server/service/sliced-range.ts';

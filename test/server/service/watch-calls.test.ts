@@ -1,9 +1,9 @@
 // Watches whose client must be identified first.
 
 import test from 'ava';
-import type { Outbound } from '../../../common/api/call.ts';
-import { apiError } from '../../../common/api/errors.ts';
-import { WatchCreateRequest, WatchRequest, type WatchResponse } from '../../../common/api/generated/messages.ts';
+import type { Outbound } from '../../../common/wire/api/call.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
+import { WatchCreateRequest, WatchRequest, type WatchResponse } from '../../../common/wire/api/generated/messages.ts';
 import { WatchCalls, type WatchCallsOptions } from '../../../server/service/watch-calls.ts';
 import { testCall } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';

@@ -3,14 +3,14 @@
 // any number of rounds. Each file must be read, or rejected with one of the errors intended for
 // that.
 
-import { KeyValue } from '../../../common/api/generated/messages.ts';
-import { BoltDamaged, BoltReader } from '../../../common/bbolt/bolt-reader.ts';
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import { StartError } from '../../../common/runtime/role.ts';
+import { BoltDamaged, BoltReader } from '../../../common/snapshot/bbolt/bolt-reader.ts';
 import { encodeRevision, metaKeys } from '../../../common/snapshot/etcd-schema.ts';
 import { snapshotStatus } from '../../../common/snapshot/snapshot-status.ts';
+import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
-import { LeaseRow } from '../../../server/apply/generated/commands.ts';
+import { LeaseRow } from '../../../server/commands/generated/commands.ts';
 import { readSnapshotFile } from '../../../server/snapshot-file/read-snapshot-file.ts';
 import { boltFile } from '../../common/bbolt/bolt-file.ts';
 import { MemorySpool } from '../../harness/memory-spool.ts';

@@ -3,12 +3,12 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import { AlarmMember, KeyValue } from '../../../common/api/generated/messages.ts';
-import { BoltDamaged, BoltReader } from '../../../common/bbolt/bolt-reader.ts';
 import { StartError } from '../../../common/runtime/role.ts';
+import { BoltDamaged, BoltReader } from '../../../common/snapshot/bbolt/bolt-reader.ts';
 import { encodeRevision } from '../../../common/snapshot/etcd-schema.ts';
+import { AlarmMember, KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { encode } from '../../../common/wire/protobuf/codec.ts';
-import { LeaseRow } from '../../../server/apply/generated/commands.ts';
+import { LeaseRow } from '../../../server/commands/generated/commands.ts';
 import { type ReadSnapshot, readSnapshotFile } from '../../../server/snapshot-file/read-snapshot-file.ts';
 import { writeSnapshotFile } from '../../../server/snapshot-file/write-snapshot-file.ts';
 import type { KeyValueStore } from '../../../server/storage/key-value-store.ts';

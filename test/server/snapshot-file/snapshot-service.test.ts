@@ -3,10 +3,10 @@
 
 import { createHash } from 'node:crypto';
 import test from 'ava';
-import { SnapshotRequest, type SnapshotResponse } from '../../../common/api/generated/messages.ts';
-import { BoltReader } from '../../../common/bbolt/bolt-reader.ts';
+import { BoltReader } from '../../../common/snapshot/bbolt/bolt-reader.ts';
 import { checkHash, withoutHash } from '../../../common/snapshot/integrity-hash.ts';
 import { snapshotStatus } from '../../../common/snapshot/snapshot-status.ts';
+import { SnapshotRequest, type SnapshotResponse } from '../../../common/wire/api/generated/messages.ts';
 import { MemorySpool } from '../../harness/memory-spool.ts';
 import { TestNode, type TestNodeOptions } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';

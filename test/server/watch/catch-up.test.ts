@@ -2,8 +2,8 @@
 // other work gets its turn.
 
 import test from 'ava';
-import type { WatchRequest, WatchResponse } from '../../../common/api/generated/messages.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import type { WatchRequest, WatchResponse } from '../../../common/wire/api/generated/messages.ts';
 import { WatchHub } from '../../../server/watch/watch-hub.ts';
 import { prefixEnd, TestNode, toTheEnd, watchCreate } from '../../harness/test-node.ts';
 import { TestStream } from '../../harness/test-stream.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import { Event, KeyValue, WatchResponse } from '../../../common/api/generated/messages.ts';
+import { Event, KeyValue, WatchResponse } from '../../../common/wire/api/generated/messages.ts';
 import { splitEvents } from '../../../server/watch/fragment.ts';
 import fc from '../../harness/fast-check.ts';
 

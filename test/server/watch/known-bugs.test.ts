@@ -9,7 +9,7 @@ import {
   WatchProgressRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { prefixEnd, TestNode, toTheEnd } from '../../harness/test-node.ts';
 
 const progressRequest = WatchRequest.create({ progressRequest: WatchProgressRequest.create() });

@@ -2,7 +2,7 @@
 // share them.
 
 import test from 'ava';
-import { WatchCreateRequestFilterType } from '../../../common/api/generated/messages.ts';
+import { WatchCreateRequestFilterType } from '../../../common/wire/api/generated/messages.ts';
 import { TestNode } from '../../harness/test-node.ts';
 
 const noPut = [WatchCreateRequestFilterType.NOPUT];

@@ -13,7 +13,7 @@ import {
   WatchProgressRequest,
   WatchRequest,
   type WatchResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import fc from '../../harness/fast-check.ts';
 import { prefixEnd, TestNode } from '../../harness/test-node.ts';
 import type { TestStream } from '../../harness/test-stream.ts';

@@ -10,7 +10,7 @@ import {
   WatchProgressRequest,
   WatchRequest,
   WatchResponse,
-} from '../../../common/api/generated/messages.ts';
+} from '../../../common/wire/api/generated/messages.ts';
 import { prefixEnd, TestNode, toTheEnd, watchCreate } from '../../harness/test-node.ts';
 
 /**

@@ -1,7 +1,7 @@
 // A host of one site whose clients use services that may fail over to the other site. It checks, at
 // each change, that what they get follows from what it knows.
 
-import type { TxnRequest } from '../../../common/api/generated/messages.ts';
+import type { TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import type { Catalog } from '../../../registry/catalog/catalog.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import type { RemoteClient } from '../../../registry/follow/remote-link.ts';

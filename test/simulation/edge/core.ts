@@ -1,9 +1,9 @@
 // The core below the simulated edge: real members, which can be replaced by ones that start from a
 // backup. The rules of the core itself are checked by ../simulation.ts.
 
-import { CompactionRequest, type KeyValue, RangeRequest } from '../../../common/api/generated/messages.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import type { Random } from '../../../common/runtime/random.ts';
+import { CompactionRequest, type KeyValue, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { defaultPrefix, registryRange } from '../../../registry/model/key-layout.ts';
 import { memberId } from '../../../server/cluster/member-ids.ts';
 import { loadMeta } from '../../../server/mvcc/mvcc-loader.ts';

@@ -1,7 +1,7 @@
 // Which instances may leave the answers after their leases have expired, by the rules of
 // docs/holds.md. It excuses those; every other one that works must stay, in every reader.
 
-import type { KeyValue } from '../../../common/api/generated/messages.ts';
+import type { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { isServing } from '../../../registry/model/instance.ts';
 import { nodeKey, parseInstance } from '../../../registry/model/key-layout.ts';
 import type { RegistryChange } from '../../../registry/model/registry-change.ts';

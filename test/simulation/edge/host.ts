@@ -2,15 +2,15 @@
 // same three ids. The agent is driven only through open-agent.ts; offer.ts has what must follow.
 
 import type { Agent } from '../../../agent/agent.ts';
-import { Refusal } from '../../../agent/api/refusal.ts';
 import { probeResult } from '../../../agent/checks/probe.ts';
 import { ProbeGate } from '../../../agent/checks/probe-gate.ts';
+import { openDataDirectory } from '../../../agent/data-directory.ts';
 import { parseDefinitions } from '../../../agent/definitions/parse-definitions.ts';
 import type { ContainerService } from '../../../agent/docker/containers.ts';
 import { type OpenedAgent, openAgent } from '../../../agent/open-agent.ts';
-import { openDataDirectory } from '../../../agent/store/data-directory.ts';
-import { chosenAddress } from '../../../common/host/host-address.ts';
-import { MetricsRegistry } from '../../../common/operations/metrics.ts';
+import { Refusal } from '../../../agent/refusal.ts';
+import { chosenAddress } from '../../../common/client/host-address.ts';
+import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
 import { createKeeper } from '../../../registry/create-keeper.ts';
 import type { Keeper } from '../../../registry/keeper/keeper.ts';
 import { type Life, Machine, type Signal, type Site } from './machine.ts';

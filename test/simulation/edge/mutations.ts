@@ -1,8 +1,8 @@
 // Bugs that are planted on purpose, to show that each invariant of the edge can fail.
 
 import { DurableMap } from '../../../agent/store/durable-map.ts';
-import { DeleteRangeRequest, type Event, RequestOp } from '../../../common/api/generated/messages.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
+import { DeleteRangeRequest, type Event, RequestOp } from '../../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { DrainMarks } from '../../../registry/catalog/drain-marks.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';

@@ -1,11 +1,11 @@
 // The operator who drains instances and nodes, with the marks and the confirmations of
 // `service drain` and `node drain`.
 
-import * as m from '../../../common/api/generated/messages.ts';
-import type { Service } from '../../../common/api/generated/service.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
-import { drainProgress } from '../../../registry/catalog/drain-progress.ts';
+import * as m from '../../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { drainedNodesPrefix, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import { drainProgress } from '../../../registry/presence/drain-progress.ts';
 import type { SimHost } from './host.ts';
 import { type Life, Machine } from './machine.ts';
 import type { Subject } from './subject.ts';

@@ -1,10 +1,10 @@
 // A core that is too busy for one machine: it refuses calls, or they take long. Streams that are
 // open stay open, as on a real member, so leases may be renewed while every write fails.
 
-import type { Inbound } from '../../../common/api/call.ts';
-import { apiError, deadlineExceeded } from '../../../common/api/errors.ts';
-import type { Method } from '../../../common/api/method.ts';
 import type { Random } from '../../../common/runtime/random.ts';
+import type { Inbound } from '../../../common/wire/api/call.ts';
+import { apiError, deadlineExceeded } from '../../../common/wire/api/errors.ts';
+import type { Method } from '../../../common/wire/api/method.ts';
 import type { CallOptions, ClientStream } from '../../../common/wire/grpc/client.ts';
 import { Caller } from '../caller.ts';
 import type { SimProcess } from '../process.ts';

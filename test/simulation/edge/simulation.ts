@@ -2,8 +2,8 @@
 // for a while, then time to heal, then time in which nothing may happen. With two sites, each has
 // all that, and the first has a host whose services fail over to the second.
 
-import { EventEventType, PutRequest } from '../../../common/api/generated/messages.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { EventEventType, PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { call } from '../caller.ts';

@@ -1,9 +1,9 @@
 // The registry as the core has it at this instant, for the invariants. It watches every member from
 // inside, so no fault delays it, and it knows each revision before any reader or keeper does.
 
-import * as m from '../../../common/api/generated/messages.ts';
-import type { Service } from '../../../common/api/generated/service.ts';
 import { copyOfEvent } from '../../../common/client/event-copy.ts';
+import * as m from '../../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../../common/wire/api/generated/service.ts';
 import { keeperKey, progressKey } from '../../../registry/model/keeper-keys.ts';
 import { registryRange } from '../../../registry/model/key-layout.ts';
 import { progressOf } from '../../../registry/model/progress.ts';

@@ -4,9 +4,9 @@
 import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import test, { type ExecutionContext } from 'ava';
-import type { Call, Inbound, Outbound } from '../../../../common/api/call.ts';
-import { ApiError, Status } from '../../../../common/api/status.ts';
 import { realClock } from '../../../../common/runtime/real-clock.ts';
+import type { Call, Inbound, Outbound } from '../../../../common/wire/api/call.ts';
+import { ApiError, Status } from '../../../../common/wire/api/status.ts';
 import { createGrpcClient, type GrpcClient, type GrpcClientOptions } from '../../../../common/wire/grpc/client.ts';
 import { TransportError } from '../../../../common/wire/grpc/transport-error.ts';
 import { clientPreface, FrameType, Setting } from '../../../../common/wire/http2/frame.ts';

@@ -2,7 +2,7 @@
 // frames to a real server and records the responses. Time is a SimulatedClock.
 
 import { Duplex } from 'node:stream';
-import type { Method } from '../../../../common/api/method.ts';
+import type { Method } from '../../../../common/wire/api/method.ts';
 import {
   createGrpcServer,
   type GrpcServer,

@@ -4,8 +4,8 @@
 // nghttp2-client).
 
 import net from 'node:net';
-import type { Method } from '../../../../common/api/method.ts';
 import { realClock } from '../../../../common/runtime/real-clock.ts';
+import type { Method } from '../../../../common/wire/api/method.ts';
 import { createGrpcClient } from '../../../../common/wire/grpc/client.ts';
 import { createGrpcServer, type UnaryHandler } from '../../../../common/wire/grpc/server.ts';
 import { Cleanup } from '../../../bench/cleanup.ts';

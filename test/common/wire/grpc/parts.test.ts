@@ -1,7 +1,7 @@
 // The small pure parts of the gRPC layer.
 
 import test from 'ava';
-import { ApiError, Status } from '../../../../common/api/status.ts';
+import { ApiError, Status } from '../../../../common/wire/api/status.ts';
 import { ByteBudget } from '../../../../common/wire/byte-budget.ts';
 import { MessageReader } from '../../../../common/wire/grpc/message-reader.ts';
 import { readMetadata, writeMetadata } from '../../../../common/wire/grpc/metadata.ts';

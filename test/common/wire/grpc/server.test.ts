@@ -1,8 +1,8 @@
 import { gzipSync } from 'node:zlib';
 import test from 'ava';
-import type { Call, Inbound, Outbound } from '../../../../common/api/call.ts';
-import type { Method } from '../../../../common/api/method.ts';
-import { ApiError, Status } from '../../../../common/api/status.ts';
+import type { Call, Inbound, Outbound } from '../../../../common/wire/api/call.ts';
+import type { Method } from '../../../../common/wire/api/method.ts';
+import { ApiError, Status } from '../../../../common/wire/api/status.ts';
 import { overheadBytes } from '../../../../common/wire/grpc/server.ts';
 import { ErrorCode } from '../../../../common/wire/http2/error-code.ts';
 import { clientPreface } from '../../../../common/wire/http2/frame.ts';

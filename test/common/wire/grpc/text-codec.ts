@@ -2,7 +2,7 @@
 // malformed), and a real protobuf message with one string and one number field, sufficient to talk
 // to other servers.
 
-import type { Method } from '../../../../common/api/method.ts';
+import type { Method } from '../../../../common/wire/api/method.ts';
 import { type Codec, WireError } from '../../../../common/wire/protobuf/codec.ts';
 
 /** Text as UTF-8; decoding `malformed` fails. */

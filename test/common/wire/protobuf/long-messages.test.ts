@@ -7,8 +7,8 @@ import {
   ResponseHeader,
   ResponseOp,
   TxnResponse,
-} from '../../../../common/api/generated/messages.ts';
-import { jsonMapping } from '../../../../common/api/json.ts';
+} from '../../../../common/wire/api/generated/messages.ts';
+import { jsonMapping } from '../../../../common/wire/api/json.ts';
 import { decode, encode } from '../../../../common/wire/protobuf/codec.ts';
 import {
   inParts,

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import * as api from '../../../../common/api/generated/messages.ts';
+import * as api from '../../../../common/wire/api/generated/messages.ts';
 import { decode, encode, WireError } from '../../../../common/wire/protobuf/codec.ts';
 import type { MessageType } from '../../../../common/wire/protobuf/message-type.ts';
-import * as commands from '../../../../server/apply/generated/commands.ts';
+import * as commands from '../../../../server/commands/generated/commands.ts';
 import fc from '../../../harness/fast-check.ts';
-import { messageArbitrary } from '../../api/message-arbitrary.ts';
+import { messageArbitrary } from '../api/message-arbitrary.ts';
 
 const isMessageType = (value: unknown): value is MessageType<unknown> =>
   typeof value === 'object' && value !== null && 'fields' in value && 'read' in value;

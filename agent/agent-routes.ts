@@ -1,0 +1,193 @@
+// The routes of the local HTTP API: Consul's agent endpoints, and our own /health, /livez, /readyz
+// and /metrics. They translate requests to calls of AgentControl and its results to Consul's
+// format, and decide nothing about services.
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { posix } from 'node:path';
+import type { RouterContext } from '@koa/router';
+import type { Context } from 'koa';
+import type { Logger } from '../common/log.ts';
+import { createKoa } from '../common/port/gateway/create-koa.ts';
+import type { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
+import { Routes } from '../common/port/routes/routes.ts';
+import type { Clock } from '../common/runtime/clock.ts';
+import type { Declaration } from '../common/runtime/route-declaration.ts';
+import type { HostAcls } from '../registry/acl/host-acls.ts';
+import { toRead, toWrite } from '../registry/acl/rights.ts';
+import { reads, writes } from '../registry/acl/route-needs.ts';
+import type { ControlOptions } from './api/agent-control.ts';
+import type { ApiAccess } from './api/api-access.ts';
+import { apiGuards, takeToken } from './api/api-guards.ts';
+import { addCatalogRoutes, type RegistrySource } from './api/catalog-routes.ts';
+import { addCheckRoutes } from './api/check-routes.ts';
+import { compressAnswer } from './api/compressed-answers.ts';
+import { agentSelf } from './api/consul-shapes.ts';
+import { addEmptyLists } from './api/empty-lists.ts';
+import { addExternalRoutes, type ExternalRoutesOptions } from './api/external-routes.ts';
+import { type HotAnswer, HotAnswers } from './api/hot-answers.ts';
+import { addKvRoutes } from './api/kv-routes.ts';
+import { answerNotOffered } from './api/not-offered.ts';
+import { answerOtherMethods } from './api/other-methods.ts';
+import type { ReadUses } from './api/read-uses.ts';
+import { addRunRoutes } from './api/run-routes.ts';
+import { addServiceRoutes } from './api/service-routes.ts';
+import { addSessionRoutes, type SessionChecks } from './api/session-routes.ts';
+import { addStatusRoutes, type ClusterStatus } from './api/status-routes.ts';
+import { answerDone, answerText } from './api/text-answers.ts';
+import { addTxnRoutes, type TxnRoutesOptions } from './external/txn-routes.ts';
+import type { ConsulUpstream } from './forward/consul-upstream.ts';
+import { addForwardRoutes, refuseForwarded } from './forward/forward-routes.ts';
+import type { ConsulKv } from './kv/consul-kv.ts';
+import { asRefusal, Refusal } from './refusal.ts';
+
+export interface AgentRoutesOptions extends ControlOptions {
+  /** The datacenter of this agent. */
+  readonly datacenter: string;
+  /** Whether other parts of this host do not listen yet. */
+  readonly isStarting?: () => boolean;
+  /** When a repeated answer is sent. Default: at once. */
+  readonly scheduleHotAnswer?: (send: () => void) => void;
+  readonly registry: RegistrySource;
+  readonly uses?: ReadUses | undefined;
+  readonly cluster: ClusterStatus;
+  readonly external: ExternalRoutesOptions['external'];
+  readonly kv: ConsulKv;
+  /** Gets the requests for keys, transactions, sessions and events, in place of `kv`. */
+  readonly upstream?: ConsulUpstream | undefined;
+  readonly transactions: TxnRoutesOptions['transactions'];
+  readonly sessionChecks: SessionChecks;
+  readonly dashboard: { addRoutes(router: Routes): void };
+  readonly browsers: BrowserPolicy;
+  readonly access: ApiAccess;
+  readonly acls?: HostAcls | undefined;
+  /** Adds the routes that manage what the cluster stores for all hosts. */
+  readonly addManagement?: (router: Routes) => void;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export interface AgentRequestListener {
+  (request: IncomingMessage, response: ServerResponse): void;
+  readonly declarations: readonly Declaration[];
+}
+
+export function agentRequestListener(options: AgentRoutesOptions): AgentRequestListener {
+  const { access, browsers, log, scheduleHotAnswer = (send) => send(), upstream } = options;
+  const guards = apiGuards(access, options);
+  const router = new Routes(guards);
+  addServiceRoutes(router, options);
+  addCheckRoutes(router, options);
+  addRunRoutes(router, options);
+  addProcessRoutes(router, options);
+  const hot = new HotAnswers(() => options.registry.isCurrent);
+  const ownNode = (): string => options.control.self().node;
+  addCatalogRoutes(router, {
+    ...options,
+    ownNode,
+    polls: options.control.polls,
+    hot,
+    hasForeignIndexes: upstream !== undefined,
+  });
+  addExternalRoutes(router, options);
+  addStatusRoutes(router, options.cluster);
+  const { polls } = options.control;
+  addEmptyLists(router, polls);
+  options.addManagement?.(router);
+  const forwarded = new Routes(apiGuards(access));
+  if (upstream === undefined) {
+    addKvRoutes(router, { ...options, polls });
+    addTxnRoutes(router, options);
+    addSessionRoutes(router, { ...options, polls, checks: options.sessionChecks });
+  } else addForwardRoutes(forwarded, { ...options, polls, upstream });
+  options.dashboard.addRoutes(router);
+  // Where people who know Consul look for its page.
+  router.get('/', 'public', (context) => context.redirect('ui/'));
+  const app = createKoa(log);
+  app.use(async (context, next) => {
+    const refusal = browsers.judge(context.req, context.res);
+    if (refusal !== undefined) {
+      answerText(context, refusal.httpStatus, refusal.message);
+      return;
+    }
+    takeToken(context);
+    try {
+      refuseForwarded(context.req);
+      await next();
+      if (context.status === 404 && context.body == null && context.respond !== false) answerUnknownPath(context);
+    } catch (thrown) {
+      const error = asRefusal(thrown);
+      if (!(error instanceof Refusal)) throw error;
+      // RFC 9110 section 15.5.9: the server does not wait for the rest of the request.
+      if (error.status === 408) context.set('Connection', 'close');
+      answerText(context, error.status, error.message);
+    }
+  });
+  // Before all that would change an answer of Consul.
+  if (upstream !== undefined) app.use(forwarded.middleware());
+  app.use(compressAnswer);
+  app.use((context, next) => answerNotOffered(context, next, access.hasAcls));
+  app.use(answerOtherMethods);
+  app.use(router.middleware());
+  // Strangers do not learn which paths exist. A browser's preflight never has credentials.
+  app.use(async (context: RouterContext, next) => {
+    if (context.method !== 'OPTIONS')
+      await guards[['GET', 'HEAD'].includes(context.method) ? 'read' : 'write'](context, next, 'nothing');
+  });
+  const route = app.callback();
+  const isAllowed = (request: IncomingMessage, response: ServerResponse, { services }: HotAnswer): boolean =>
+    browsers.judge(request, response) === undefined &&
+    access.refusal('read', request) === undefined &&
+    (!access.hasAcls || access.callerOf(request, '').seesAll(services));
+  const listener = (request: IncomingMessage, response: ServerResponse): void => {
+    const answer = hot.find(request);
+    if (answer === undefined || !isAllowed(request, response, answer)) {
+      void route(request, response);
+      return;
+    }
+    answer.use?.count(request);
+    scheduleHotAnswer(() => answer.send(response));
+  };
+  return Object.assign(listener, { declarations: [...forwarded.declarations, ...router.declarations] });
+}
+
+/** As in Consul, a slash too many (`//v1/agent/self`) leads to the right path. */
+function answerUnknownPath(context: Context): void {
+  const clean = posix.normalize(context.path);
+  if (clean === context.path) {
+    answerText(context, 404, `no such path: ${context.path}`);
+    return;
+  }
+  context.status = 301;
+  context.set('Location', clean + context.search);
+  context.body = '';
+}
+
+function addProcessRoutes(router: Routes, { control, isStarting }: AgentRoutesOptions): void {
+  router.get(
+    '/v1/agent/self',
+    reads(() => [toRead('agent', control.self().node)]),
+    (context) => {
+      context.body = agentSelf(control.self(), control.services());
+    },
+  );
+  router.put(
+    '/v1/agent/reload',
+    writes(() => [toWrite('agent', control.self().node)]),
+    async (context) => {
+      await control.reload();
+      answerDone(context);
+    },
+  );
+  router.get('/metrics', 'public', async (context) => {
+    context.type = 'text/plain; version=0.0.4; charset=utf-8';
+    context.body = await control.metricsText();
+  });
+  router.get('/livez', 'public', (context) => answerText(context, 200, 'ok'));
+  for (const path of ['/health', '/readyz']) {
+    router.get(path, 'public', (context) => {
+      const reason = control.notReady() ?? (isStarting?.() ? 'other parts of this host are starting' : undefined);
+      context.status = reason === undefined ? 200 : 503;
+      context.body = reason === undefined ? { health: 'true', reason: '' } : { health: 'false', reason };
+    });
+  }
+}

@@ -1,0 +1,44 @@
+// The definition of one check, from any source: what it probes, and when.
+
+import type { CheckSchedule } from './check-runner.ts';
+import type { GrpcTarget } from './grpc-probe.ts';
+import type { HttpTarget } from './http-probe.ts';
+import type { SocketTarget } from './probe-socket.ts';
+
+/** Something else that is registered. */
+export interface AliasTarget {
+  /** Undefined for the node of this agent. */
+  readonly node: string | undefined;
+  /** Id of a service; undefined for the node itself. */
+  readonly service: string | undefined;
+}
+
+export type CheckTarget =
+  | ({ readonly kind: 'http' } & HttpTarget)
+  | ({ readonly kind: 'tcp' | 'udp' | 'h2ping' } & SocketTarget)
+  | ({ readonly kind: 'grpc' } & GrpcTarget)
+  /** A program and its arguments. */
+  | { readonly kind: 'script'; readonly command: readonly string[] }
+  | { readonly kind: 'os_service'; readonly name: string }
+  | ({ readonly kind: 'alias' } & AliasTarget)
+  /** The process reports its own status, and is critical after `ttlMs` without a report. */
+  | { readonly kind: 'ttl'; readonly ttlMs: number }
+  /** Only another version of the agent can run it. */
+  | { readonly kind: 'unknown' };
+
+export interface CheckDefinition {
+  /** Unique within the service. Default: `http`, `tcp`, `http-2` … */
+  readonly id: string;
+  /** A name for users. */
+  readonly name: string;
+  readonly notes: string;
+  /** A path instead of a URL, or a missing host, refers to the address of the service. */
+  readonly target: CheckTarget;
+  readonly schedule: CheckSchedule;
+  /** The service is removed once the check has been critical for this long; default: never. */
+  readonly deregisterAfterMs?: number;
+  /** The timeout was chosen and is not a default. */
+  readonly hasOwnTimeout?: true;
+  /** It was registered by itself, and not as a part of its service. Consul's clients see that. */
+  readonly isSeparate?: true;
+}

@@ -1,0 +1,178 @@
+// Consul's transactions: /v1/txn.
+
+import type { Context } from 'koa';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
+import { parseExactJson } from '../../common/wire/api/json-scanner.ts';
+import { type Need, toRead, toWrite } from '../../registry/acl/rights.ts';
+import { keyLabel, writes } from '../../registry/acl/route-needs.ts';
+import type { Reading } from '../../registry/kv/kv-reads.ts';
+import { callerOf } from '../api/caller.ts';
+import { clientText } from '../api/client-text.ts';
+import { readJsonBody } from '../api/json-body.ts';
+import { acceptedAge, answerJson, askedKv, clientSignal, setContact } from '../api/kv-answers.ts';
+import { consulEntry } from '../api/kv-shapes.ts';
+import { readQuery } from '../api/read-query.ts';
+import { ConsulFields } from '../definitions/consul-fields.ts';
+import type { ConsulKv } from '../kv/consul-kv.ts';
+import { isReadOperation, type KvOperation, kvVerbs } from '../kv/run-operations.ts';
+import { Refusal } from '../refusal.ts';
+import { type CatalogOperation, catalogKinds } from './catalog-draft.ts';
+import type { Transactions, TxnOutcome, TxnResult } from './transactions.ts';
+
+/** As in Consul. */
+const operationsMax = 128;
+
+interface TxnError {
+  readonly OpIndex: number;
+  readonly What: string;
+}
+
+export interface TxnRoutesOptions {
+  readonly transactions: Pick<Transactions, 'run'>;
+  readonly kv: Pick<ConsulKv, 'node' | 'staleReads'>;
+  readonly bodies: BodyReader;
+}
+
+export function addTxnRoutes(router: Routes, { transactions, kv, bodies }: TxnRoutesOptions): void {
+  router.put('/v1/txn', writes('per change'), async (context) => {
+    readQuery(context.query);
+    const given = await readJsonBody(bodies, context.req, parseExactJson);
+    const body = given === null ? [] : given;
+    if (!Array.isArray(body)) throw new Refusal(400, 'request body: expected a list of operations');
+    if (body.length > operationsMax) {
+      throw new Refusal(413, `Transaction contains too many operations (${body.length} > ${operationsMax})`);
+    }
+    const errors: TxnError[] = [];
+    // As in Consul, an empty operation does nothing.
+    const operations = body.flatMap((each, index) => readOperation(each, index, errors) ?? []);
+    const caller = callerOf(context);
+    await caller.whenKnown();
+    caller.permit();
+    for (const [OpIndex, operation] of operations.entries()) {
+      const What = caller.denial(...keyNeeds(operation));
+      if (What !== undefined) errors.push({ OpIndex, What });
+    }
+    const onlyReads = operations.every(isRead);
+    if (onlyReads) setContact(context);
+    if (errors.length > 0) {
+      answerErrors(context, errors);
+      return;
+    }
+    const run = (reading: Reading): Promise<TxnOutcome> =>
+      transactions.run(operations, { by: clientText(context), caller }, reading);
+    const { failures, results } = await askedKv(kv.node, async () => {
+      if (!onlyReads) return run({ signal: clientSignal(context) });
+      const { ageMs, answer } = await kv.staleReads.read(run, acceptedAge(context));
+      setContact(context, ageMs);
+      return answer;
+    });
+    if (failures.length > 0) {
+      answerErrors(
+        context,
+        failures.map(({ operation, problem }) => ({ OpIndex: operation, What: problem })),
+      );
+      return;
+    }
+    const entries = caller
+      .visible(context, results, toSee)
+      .map((result) =>
+        'kind' in result ? { [result.kind]: result.entry } : { KV: consulEntry(result.entry, result.hasValue) },
+      );
+    answerJson(context, { Results: entries, Errors: null });
+  });
+}
+
+/** What a `get` finds is filtered instead. Changes of the catalog are judged where its state is known. */
+function keyNeeds(operation: KvOperation | CatalogOperation): readonly Need[] {
+  if (!('verb' in operation) || operation.verb.startsWith('get')) return [];
+  const { key, verb } = operation;
+  if (verb === 'check-index' || verb === 'check-session') return [toRead('key', keyLabel(key))];
+  return [{ ...toWrite('key', keyLabel(key)), isTree: verb === 'delete-tree' }];
+}
+
+function toSee(result: TxnResult): Need {
+  if (!('kind' in result)) return toRead('key', keyLabel(result.entry.key));
+  const { entry, kind } = result;
+  const service = { Node: '', Service: entry.Service, Check: entry.ServiceName }[kind];
+  return service ? toRead('service', String(service)) : toRead('node', String(entry.Node));
+}
+
+function isRead(operation: KvOperation | CatalogOperation): boolean {
+  return 'verb' in operation ? isReadOperation(operation) : operation.fields.get('Verb') === 'get';
+}
+
+function answerErrors(context: Context, errors: readonly TxnError[]): void {
+  context.status = 409;
+  answerJson(context, { Results: null, Errors: errors });
+}
+
+/**
+ * Throws a Refusal if the form is wrong. As in Consul, an unknown verb and a missing key are errors
+ * of the transaction.
+ */
+export function readOperation(
+  value: unknown,
+  index: number,
+  errors: TxnError[],
+): KvOperation | CatalogOperation | undefined {
+  const fail = (what: string): Refusal => new Refusal(400, `request body: operation ${index}: ${what}`);
+  const members = fieldsOf(value);
+  const kv = members?.get('kv');
+  const kind = catalogKinds.find((each) => members?.has(each.toLowerCase()));
+  const unknown = [...(members?.keys() ?? [])].some((name) => !kinds.has(name));
+  if (members === undefined || unknown) throw fail('expected an object with KV, Node, Service or Check');
+  if (members.size === 0) return undefined;
+  if (kv === undefined && kind !== undefined) {
+    return { kind, fields: new ConsulFields(members.get(kind.toLowerCase())) };
+  }
+  const fields = fieldsOf(kv);
+  if (fields === undefined) throw fail('KV: expected an object');
+  const text = (name: string): string => {
+    const given = fields.get(name.toLowerCase()) ?? '';
+    if (typeof given !== 'string') throw fail(`KV.${name}: expected text`);
+    return given;
+  };
+  const number = (name: string): bigint => {
+    const given = fields.get(name.toLowerCase()) ?? 0;
+    const isWhole = typeof given === 'bigint' || Number.isInteger(given);
+    const whole = isWhole ? BigInt(given as number | bigint) : -1n;
+    if (whole < 0n || whole >= 2n ** 64n) throw fail(`KV.${name}: expected a whole number of 64 bits`);
+    return whole;
+  };
+  for (const name of fields.keys()) if (!known.has(name)) throw fail(`KV: unknown field ${JSON.stringify(name)}`);
+  const verb = kvVerbs.find((each) => each === text('Verb'));
+  const key = Buffer.from(text('Key')).toString('latin1');
+  if (verb === undefined) errors.push({ OpIndex: index, What: `unknown KV verb ${JSON.stringify(text('Verb'))}` });
+  else if (key === '' && verb !== 'delete-tree') errors.push({ OpIndex: index, What: 'Must provide key' });
+  const value64 = text('Value');
+  if (value64.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(value64)) throw fail('KV.Value: expected base64');
+  return {
+    verb: verb ?? 'get',
+    key,
+    value: Buffer.from(value64, 'base64'),
+    flags: number('Flags'),
+    index: number('Index'),
+    session: text('Session'),
+  };
+}
+
+const kinds: ReadonlySet<string> = new Set(['kv', ...catalogKinds.map((each) => each.toLowerCase())]);
+
+const known: ReadonlySet<string> = new Set([
+  'verb',
+  'key',
+  'value',
+  'flags',
+  'index',
+  'session',
+  'namespace',
+  'partition',
+]);
+
+/** By name in lower case, without those that are null. */
+function fieldsOf(value: unknown): ReadonlyMap<string, unknown> | undefined {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
+  const present = Object.entries(value).filter(([, each]) => each !== null);
+  return new Map(present.map(([name, each]) => [name.toLowerCase(), each]));
+}

@@ -1,0 +1,137 @@
+// The records that the cluster should have for this agent: one per instance and one for the node.
+// Pure: definitions and check statuses in, keys and values out.
+
+import { consulDetails } from '../../registry/model/consul-details.ts';
+import {
+  type CheckStatus,
+  formatInstance,
+  type Instance,
+  type InstanceCheck,
+  instanceBytesMax,
+} from '../../registry/model/instance.ts';
+import { instanceSlot } from '../../registry/model/instance-slot.ts';
+import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
+import { inheritedLocality, type Locality } from '../../registry/model/locality.ts';
+import { namedPorts } from '../../registry/model/named-ports.ts';
+import type { NodeDetails } from '../../registry/model/node.ts';
+import { formatNode } from '../../registry/model/node.ts';
+import type { DesiredRecord, DesiredRecords } from '../../registry/publish/desired-record.ts';
+import { worstStatus } from '../checks/check-status.ts';
+import { holdChecksOf } from '../checks/hold-checks.ts';
+import type { ServiceDefinition } from '../definitions/service-definition.ts';
+
+export interface CheckReport {
+  readonly id: string;
+  readonly name: string;
+  readonly type: string;
+  readonly status: CheckStatus;
+  /** Wall-clock ms at which it got this status. */
+  readonly since: number;
+  /** A single line. */
+  readonly summary: string;
+  readonly notes?: string;
+  readonly interval?: string;
+  readonly timeout?: string;
+  readonly ttlMs?: number;
+  /** It checks the node, and counts for every service there. */
+  readonly ofNode?: true;
+}
+
+export interface KeyedRecord {
+  readonly key: string;
+  readonly record: DesiredRecord;
+}
+
+export interface InstanceState {
+  readonly definition: ServiceDefinition;
+  /** The address of the service, or else of the host. */
+  readonly address: string;
+  readonly checks: readonly CheckReport[];
+  readonly node: string;
+  readonly ofNode?: Locality | undefined;
+  /** Wall-clock ms at which the instance got its status. */
+  readonly since: number;
+}
+
+/**
+ * The record of one instance, with the status of its worst check. Consul's clients may use a slash
+ * in the name of a service, which a key cannot have; DNS uses the same label either way.
+ */
+export function instanceRecord({ definition, address, checks, node, ofNode = {}, since }: InstanceState): KeyedRecord {
+  const service = definition.service.replaceAll('/', '-');
+  const { id, port, protocol, tags, meta, weight, priority } = definition;
+  const status = worstStatus(checks.map((check) => check.status));
+  const slot = instanceSlot({ node, id, address, port });
+  const instance: Instance = {
+    service,
+    id,
+    slot,
+    address,
+    port,
+    protocol,
+    tags,
+    meta,
+    weight,
+    priority,
+    status,
+    since,
+    node,
+    checks: checks.map(storedCheck),
+    ...consulDetails(definition),
+    ...namedPorts(definition),
+    ...(definition.address === '' ? { onHostAddress: true } : {}),
+    ...inheritedLocality({ zone: definition.zone, onHostAddress: definition.address === '' }, ofNode),
+    ...(definition.dropExpired
+      ? { dropExpired: true }
+      : { holdChecks: holdChecksOf(definition.checks, { address, port }) }),
+  };
+  const whole = formatInstance(instance);
+  // Nobody could read a larger one, and the output of checks is what can be left out.
+  const isTooLarge = Buffer.byteLength(whole) > instanceBytesMax;
+  const value = isTooLarge ? formatInstance({ ...instance, checks: instance.checks.map(withoutWording) }) : whole;
+  const hasWording = instance.checks.some(({ output }) => output !== '');
+  const essence = hasWording ? formatInstance({ ...instance, checks: instance.checks.map(withoutWording) }) : value;
+  const shared = definition.enableTagOverride ? { isShared: true as const } : {};
+  return { key: instanceKey(service, slot), record: { subject: `instance ${id}`, value, essence, ...shared } };
+}
+
+function storedCheck({ summary, ...check }: CheckReport): InstanceCheck {
+  return { ...check, output: summary };
+}
+
+/**
+ * The first output counts as a change, because an operator who looks up why an instance is critical
+ * must find the reason.
+ */
+function withoutWording(check: InstanceCheck): InstanceCheck {
+  return { ...check, output: check.output === '' ? '' : '…' };
+}
+
+/** Returns the records with a status that takes the instances out of the answers. */
+export function drainingRecords(records: DesiredRecords, wallMs: number): DesiredRecords {
+  const drained = (value: string): string =>
+    JSON.stringify({ ...(JSON.parse(value) as object), status: 'draining', since: wallMs });
+  return new Map(
+    [...records].map(([key, record]) => [
+      key,
+      { ...record, value: drained(record.value), essence: drained(record.essence) },
+    ]),
+  );
+}
+
+export interface NodeReport {
+  /** The checks of the node itself. */
+  readonly checks?: readonly CheckReport[];
+  readonly problems?: readonly string[];
+  readonly details?: NodeDetails | undefined;
+}
+
+export function nodeRecord(
+  name: string,
+  address: string,
+  { checks = [], problems = [], details }: NodeReport = {},
+): KeyedRecord {
+  const node = { name, address, meta: {}, ...details, checks: checks.map(storedCheck), problems };
+  const essence = formatNode({ ...node, checks: node.checks.map(withoutWording) });
+  return { key: nodeKey(name), record: { value: formatNode(node), essence } };
+}

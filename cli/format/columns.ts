@@ -1,0 +1,28 @@
+// Columns of text with headings, for people: the simple format of the `service` verbs.
+
+import { printableLine } from '../../common/printable-text.ts';
+
+/**
+ * Each column is as wide as its longest cell, with two spaces in between and none after the last.
+ */
+export function columns(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const lines = [header, ...rows.map((cells) => cells.map(printableLine))];
+  const widths = header.map((_, column) => Math.max(...lines.map((cells) => (cells[column] ?? '').length)));
+  return lines
+    .map(
+      (cells) =>
+        `${cells
+          .map((cell, column) => cell.padEnd(widths[column]!))
+          .join('  ')
+          .trimEnd()}\n`,
+    )
+    .join('');
+}
+
+/** More names in one sentence are only counted. */
+const listedMax = 10;
+
+export function listed(names: readonly string[]): string {
+  const more = names.length > listedMax ? ` and ${names.length - listedMax} more` : '';
+  return names.toSorted().slice(0, listedMax).join(', ') + more;
+}

@@ -1,0 +1,45 @@
+// Reads the nodes of the registry, with those that disappeared in the last day.
+
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { drainedNodesPrefix } from '../../registry/model/drained-instances.ts';
+import { failedNodesPrefix } from '../../registry/model/failed-records.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import type { JournalEntry } from '../../registry/model/journal-entry.ts';
+import { leasesPrefix } from '../../registry/model/keeper-keys.ts';
+import { nodesPrefix } from '../../registry/model/key-layout.ts';
+import { type LeaseRecord, parseLeaseRecord } from '../../registry/model/lease-record.ts';
+import { type Node, parseNodeValue } from '../../registry/model/node.ts';
+import type { Session } from '../session.ts';
+import { type ListedNode, nodeRows } from './node-rows.ts';
+import { readRows, readRowsIfAllowed } from './registry-read.ts';
+import { readSyncs } from './sync-read.ts';
+
+/** The records of nodes that can be read. */
+export async function recordedNodes(session: Session): Promise<readonly Node[]> {
+  return nodesIn((await readRows(session, nodesPrefix())).rows, nodesPrefix());
+}
+
+function nodesIn(rows: readonly KeyValue[], prefix: string): readonly Node[] {
+  return rows.flatMap(({ key, value }) => {
+    const parsed = parseNodeValue(value, key.toString().slice(prefix.length));
+    return 'node' in parsed ? [parsed.node] : [];
+  });
+}
+
+export async function recordedLeases(session: Session): Promise<readonly LeaseRecord[]> {
+  return (await readRows(session, leasesPrefix())).rows.flatMap(({ value }) => parseLeaseRecord(value) ?? []);
+}
+
+/** `instances`: those of all services. `entries`: the journal of the last day. */
+export async function readNodes(
+  session: Session,
+  { instances, entries }: { readonly instances: readonly Instance[]; readonly entries: readonly JournalEntry[] },
+): Promise<ListedNode[]> {
+  const nodes = await recordedNodes(session);
+  const leases = await recordedLeases(session);
+  const failed = nodesIn(await readRowsIfAllowed(session, failedNodesPrefix()), failedNodesPrefix());
+  const marks = await readRowsIfAllowed(session, drainedNodesPrefix());
+  const drained = new Set(marks.map(({ key }) => key.toString().slice(drainedNodesPrefix().length)));
+  const syncing = new Set((await readSyncs(session, leases)).flatMap(({ leader, node }) => (leader ? node : [])));
+  return nodeRows({ nodes, leases, instances, entries, failed, drained, syncing, nowMs: session.clock.wallMs() });
+}

@@ -1,0 +1,117 @@
+// Reads the registry: the instances of one service or of all, page by page at one revision, and the
+// entries that cannot be parsed. A catalog applies holds and drains, as it does on a host.
+
+import { isDenied } from '../../common/client/is-denied.ts';
+import { eachKey, type ReadPage } from '../../common/client/pages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { isUnchecked } from '../../dashboard/instance-state.ts';
+import { Catalog } from '../../registry/catalog/catalog.ts';
+import { drainedNodesPrefix, drainedPrefix } from '../../registry/model/drained-instances.ts';
+import { heldKey, heldPrefix } from '../../registry/model/held-record.ts';
+import type { Instance } from '../../registry/model/instance.ts';
+import {
+  instanceKey,
+  parseKey,
+  rollcallLayout,
+  servicePrefix,
+  servicesPrefix,
+} from '../../registry/model/key-layout.ts';
+import { policiesPrefix } from '../../registry/model/routing-keys.ts';
+import { asAnswered } from '../../registry/resolve/selector.ts';
+import { orExit } from '../exit-error.ts';
+import type { Session } from '../session.ts';
+
+const namePageKeys = 10_000;
+
+export interface ListedInstance {
+  /** If its lease has expired, but it is still returned: the key of the hold. */
+  readonly key: string;
+  readonly instance: Instance;
+  /** 0 if the key has no lease: it then stays until it is deleted. */
+  readonly lease: bigint;
+  /** Just registered, and its checks have no result yet. */
+  readonly isUnchecked: boolean;
+}
+
+export interface UnreadableInstance {
+  readonly key: string;
+  readonly problem: string;
+}
+
+export interface RegistryContent {
+  readonly instances: readonly ListedInstance[];
+  readonly unreadable: readonly UnreadableInstance[];
+}
+
+export interface Rows {
+  readonly rows: readonly KeyValue[];
+  readonly revision: number;
+}
+
+/** Reads all services, or one, in key order; held instances come last. */
+export async function readRegistry(session: Session, service?: string): Promise<RegistryContent> {
+  const layout = rollcallLayout();
+  const { rows, revision } = await readServiceRows(session, service);
+  const policies = await readRowsIfAllowed(session, policiesPrefix(), revision);
+  const catalog = new Catalog([layout]);
+  catalog.load(layout, [...rows, ...policies], revision);
+  const leases = new Map(rows.map(({ key, lease }) => [key.toString(), lease]));
+  const answered = [...catalog.services()].flatMap((entry) => [
+    ...asAnswered(entry, catalog.routing.policyOf(entry.label)).members(),
+  ]);
+  const instances = answered.map((entry): ListedInstance => {
+    const { instance } = entry;
+    const isHeld = instance.hold !== undefined;
+    const key = (isHeld ? heldKey : instanceKey)(instance.service, instance.slot);
+    return { key, instance, lease: isHeld ? 0n : leases.get(key)!, isUnchecked: !isHeld && isUnchecked(entry) };
+  });
+  const places = new Map([...leases.keys()].map((key, place) => [key, place]));
+  return {
+    instances: instances.sort((a, b) => places.get(a.key)! - places.get(b.key)!),
+    unreadable: [...catalog.unreadable()]
+      .filter(({ key }) => key.startsWith(servicesPrefix()))
+      .map(({ key, problem }) => ({ key, problem })),
+  };
+}
+
+/** What a catalog needs for all services or one, at one revision: instances, holds and drains. */
+export async function readServiceRows(session: Session, service?: string, atRevision = 0): Promise<Rows> {
+  const prefix = service === undefined ? servicesPrefix() : servicePrefix(service);
+  const { rows, revision } = await readRows(session, prefix, atRevision);
+  const [held, marks, nodeMarks] = await Promise.all([
+    readRows(session, heldPrefix(service), revision),
+    readRows(session, drainedPrefix(service), revision),
+    readRowsIfAllowed(session, drainedNodesPrefix(), revision),
+  ]);
+  return { rows: [...rows, ...held.rows, ...marks.rows, ...nodeMarks], revision };
+}
+
+/** Like `readRows`, for keys that a role for an earlier release may not cover. */
+export function readRowsIfAllowed(session: Session, prefix: string, atRevision = 0): Promise<readonly KeyValue[]> {
+  return readRows(session, prefix, atRevision).then(
+    ({ rows }) => rows,
+    (error: Error) => (isDenied(error.cause) ? [] : Promise.reject(error)),
+  );
+}
+
+/** Reads everything below a prefix, at one revision; default: the present one. */
+export async function readRows(session: Session, prefix: string, atRevision = 0): Promise<Rows> {
+  const rows: KeyValue[] = [];
+  const range = { ...prefixRange(prefix), revision: atRevision };
+  return { rows, revision: await eachKey(pagesOf(session), range, (kv) => rows.push(kv)) };
+}
+
+/** The names of all services. Reads only keys. */
+export async function readServiceNames(session: Session): Promise<string[]> {
+  const names = new Set<string>();
+  await eachKey(pagesOf(session), { ...prefixRange(servicesPrefix()), limit: namePageKeys, keysOnly: true }, (kv) => {
+    const parsed = parseKey(kv.key.toString());
+    if (parsed.kind === 'instance') names.add(parsed.service);
+  });
+  return [...names];
+}
+
+export function pagesOf(session: Session): ReadPage {
+  return (request) => orExit(session.client.range(request, session.call()));
+}

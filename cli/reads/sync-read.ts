@@ -1,0 +1,36 @@
+// Reads the syncs that have instances in the registry, and what they report.
+
+import { LeaseTimeToLiveRequest } from '../../common/wire/api/generated/messages.ts';
+import type { LeaseRecord } from '../../registry/model/lease-record.ts';
+import * as records from '../../registry/model/sync-records.ts';
+import { orExit } from '../exit-error.ts';
+import type { Session } from '../session.ts';
+import { readRowsIfAllowed } from './registry-read.ts';
+
+export interface ListedSync {
+  readonly node: string;
+  /** The name of the copy that is elected; undefined if none runs. */
+  readonly leader: string | undefined;
+  readonly status: records.SyncStatus | undefined;
+  /** How long the instances still stay; only without a leader. */
+  readonly leftSeconds: number | undefined;
+}
+
+export async function readSyncs(session: Session, leases: readonly LeaseRecord[]): Promise<readonly ListedSync[]> {
+  const nodes = new Set(leases.filter(({ holder }) => holder === records.syncHolder).map(({ node }) => node));
+  const stored = nodes.size === 0 ? [] : await readRowsIfAllowed(session, records.syncsPrefix);
+  const rows = new Map(stored.map((row) => [row.key.toString(), row]));
+  const secondsOf = async (id: bigint): Promise<number> =>
+    (await orExit(session.client.leaseTimeToLive(LeaseTimeToLiveRequest.create({ id }), session.call()))).ttl;
+  const syncs: ListedSync[] = [];
+  for (const node of nodes) {
+    const [leader, status] = [rows.get(records.syncLeaderKey(node)), rows.get(records.syncStatusKey(node))];
+    syncs.push({
+      node,
+      leader: leader && (/"name":"([^"\\]+)"/.exec(leader.value.toString())?.[1] ?? 'one copy'),
+      status: records.parseSyncStatus(status?.value),
+      leftSeconds: leader === undefined && status !== undefined ? await secondsOf(status.lease) : undefined,
+    });
+  }
+  return syncs;
+}

@@ -1,0 +1,199 @@
+// Follows the address of this host, which services without an address of their own use. It is known
+// once the cluster has answered, and changes when the host moves (DHCP, another network). While a
+// host has no address, the old one stays until there is a new one. find-address.ts decides which
+// address is right.
+
+import { type AddressFinding, findAddress, type MemberUrls } from '../host/find-address.ts';
+import type { HostNetwork } from '../host/host-network.ts';
+import type { Logger } from '../log.ts';
+import { type Backoff, createBackoff } from '../runtime/backoff.ts';
+import type { Clock, Timer } from '../runtime/clock.ts';
+import type { Random } from '../runtime/random.ts';
+import { MemberListRequest } from '../wire/api/generated/messages.ts';
+import { ApiError, Status } from '../wire/api/status.ts';
+import type { ClusterClient } from './cluster-client.ts';
+import type { OpenSockets } from './open-sockets.ts';
+import { outgoingCall } from './outgoing-call.ts';
+
+export interface HostAddress {
+  /**
+   * Undefined if the address is not known yet, or if there is none that other hosts can connect to.
+   */
+  readonly current: string | undefined;
+  /** Why there is no address; undefined if there is one or if that is not known yet. */
+  readonly problem: string | undefined;
+  /**
+   * Called when the address (or that there is none) is known for the first time, and whenever it
+   * changes.
+   */
+  onChange(listener: () => void): void;
+  close(): void;
+}
+
+/** An address that the user chose; it never changes. */
+export function chosenAddress(address: string): HostAddress {
+  return { current: address, problem: undefined, onChange: () => {}, close: () => {} };
+}
+
+/** Resolves when it is known whether there is an address, but after `waitMs` at the latest. */
+export function addressDecided(host: HostAddress, clock: Clock, waitMs: number): Promise<void> {
+  if (host.current !== undefined || host.problem !== undefined) return Promise.resolve();
+  return new Promise((resolve) => {
+    const patience = clock.after(waitMs, resolve);
+    host.onChange(() => {
+      patience.cancel();
+      resolve();
+    });
+  });
+}
+
+export interface HostAddressOptions {
+  readonly client: Pick<ClusterClient, 'endpointStatus' | 'memberList'>;
+  /**
+   * The client's sockets. Those that start at a lost address are closed, because they no longer
+   * receive anything.
+   */
+  readonly sockets?: OpenSockets;
+  readonly network: HostNetwork;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  /** The option to use if there is no address: `--advertise`. */
+  readonly flag: string;
+}
+
+/** How often to read the addresses of the interfaces; this is one system call. */
+const lookMs = 2_000;
+/** How often to read the member list, because a cluster may grow beyond this host. */
+const askMs = 60_000;
+const retry = { minMs: 200, maxMs: 10_000 } as const;
+const timeoutMs = 5_000;
+/** Limit for a name lookup. The system's resolver waits much longer for silent name servers. */
+const lookupMs = 2_000;
+
+export function followHostAddress(options: HostAddressOptions): HostAddress {
+  return new FollowedAddress(options);
+}
+
+class FollowedAddress implements HostAddress {
+  readonly #options: HostAddressOptions;
+  readonly #backoff: Backoff;
+  readonly #looking: Timer;
+  readonly #listeners: (() => void)[] = [];
+  #asking: Timer | undefined;
+  /** Undefined until the cluster has answered. */
+  #members: readonly MemberUrls[] | undefined;
+  /** The endpoints that answered last. */
+  #answering: readonly string[] = [];
+  #found: AddressFinding | undefined;
+  #addresses: string;
+  /** Makes decisions run one after another. */
+  #deciding: Promise<void> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(options: HostAddressOptions) {
+    this.#options = options;
+    this.#backoff = createBackoff({ ...retry, random: options.random });
+    this.#addresses = options.network.addresses().join();
+    this.#looking = options.clock.every(lookMs, () => this.#look());
+    void this.#ask();
+  }
+
+  get current(): string | undefined {
+    return this.#found?.address;
+  }
+
+  get problem(): string | undefined {
+    return this.#found === undefined || this.#found.address !== undefined ? undefined : this.#found.reason;
+  }
+
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#looking.cancel();
+    this.#asking?.cancel();
+  }
+
+  #look(): void {
+    const addresses = this.#options.network.addresses();
+    if (addresses.length === 0 || addresses.join() === this.#addresses) return;
+    this.#addresses = addresses.join();
+    this.#options.sockets?.closeUnlessFrom(new Set(addresses));
+    this.#decide();
+  }
+
+  async #ask(): Promise<void> {
+    const { client, clock } = this.#options;
+    let pauseMs = askMs;
+    try {
+      // Any member may answer, because this does not need the latest list.
+      const call = outgoingCall({ timeoutMs });
+      this.#members = (await client.memberList(MemberListRequest.create({ linearizable: false }), call)).members;
+      this.#backoff.reset();
+    } catch (error) {
+      pauseMs = this.#backoff.nextMs();
+      // A proxy may have no member list, but there is still a route to it.
+      if (isAnswer(error)) this.#members ??= [];
+    }
+    if (this.#isClosed) return;
+    const ready = client.endpointStatus().filter(({ state }) => state === 'ready');
+    if (ready.length > 0) this.#answering = ready.map(({ endpoint }) => endpoint);
+    this.#asking = clock.after(pauseMs, () => void this.#ask());
+    this.#decide();
+  }
+
+  #decide(): void {
+    this.#deciding = this.#deciding.then(async () => {
+      const { client, clock, network } = this.#options;
+      const members = this.#members;
+      if (members === undefined || this.#isClosed) return;
+      const address = this.current;
+      const known = client.endpointStatus().map(({ endpoint }) => endpoint);
+      const current = address === undefined ? undefined : { address, endpoints: known };
+      const finding = await findAddress({ endpoints: this.#answering, members, current }, withPatience(network, clock));
+      if (!this.#isClosed) this.#decided(finding);
+    });
+  }
+
+  #decided(finding: AddressFinding): void {
+    const { flag, log } = this.#options;
+    const before = this.#found;
+    const { address, reason } = finding;
+    if (before !== undefined && (before.address === address || address === undefined)) return;
+    this.#found = finding;
+    if (address === undefined) {
+      log.error(`found no address of this host for its services: ${reason}; set one with ${flag}`);
+    } else {
+      log.info('found the address of this host for its services', { address, reason });
+    }
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+function withPatience(network: HostNetwork, clock: Clock): HostNetwork {
+  return {
+    addresses: () => network.addresses(),
+    sourceTo: (destination) => network.sourceTo(destination),
+    lookup: (name) =>
+      new Promise((resolve) => {
+        const patience = clock.after(lookupMs, () => resolve([]));
+        void network.lookup(name).then((addresses) => {
+          patience.cancel();
+          resolve(addresses);
+        });
+      }),
+  };
+}
+
+/** Whether the server understood the call and refused it, rather than being unavailable. */
+function isAnswer(error: unknown): boolean {
+  return (
+    error instanceof ApiError &&
+    error.status !== Status.UNAVAILABLE &&
+    error.status !== Status.DEADLINE_EXCEEDED &&
+    error.status !== Status.CANCELLED
+  );
+}

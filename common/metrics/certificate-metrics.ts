@@ -1,0 +1,21 @@
+// The validity of every certificate and CA that this process uses, as metrics. `doctor` reads those
+// of the members.
+
+import { certificatesInUse } from '../tls/credentials.ts';
+import type { Validity } from '../tls/validity.ts';
+import type { MetricsRegistry } from './metrics.ts';
+
+export const certificateStartMetric = 'rollcall_certificate_start_timestamp_seconds';
+export const certificateEndMetric = 'rollcall_certificate_expiry_timestamp_seconds';
+
+export function registerCertificateMetrics(registry: MetricsRegistry): void {
+  const register = (name: string, help: string, field: keyof Validity): void =>
+    registry.readsSeries({
+      name,
+      help,
+      labels: ['option', 'file'],
+      read: () => certificatesInUse().map(({ flag, path, validity }) => [[flag, path], validity[field] / 1000]),
+    });
+  register(certificateStartMetric, 'When a certificate or CA in use became valid.', 'startMs');
+  register(certificateEndMetric, 'When a certificate or CA in use expires.', 'endMs');
+}

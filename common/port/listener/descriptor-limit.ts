@@ -1,0 +1,13 @@
+// Each connection uses a file descriptor. Without a free one, the system accepts new connections
+// only to close them, and the port cannot make room for them. So a port counts as full while some
+// are left, also for files and outgoing connections.
+
+import { openFilesMax } from '../../metrics/process-metrics.ts';
+
+/** The share of the process's file descriptors that the connections of one port may use. */
+const portShare = 0.75;
+
+export function withinDescriptors(connectionsMax: number): number {
+  const descriptors = openFilesMax();
+  return Number.isNaN(descriptors) ? connectionsMax : Math.min(connectionsMax, Math.floor(descriptors * portShare));
+}

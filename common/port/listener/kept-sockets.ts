@@ -1,0 +1,199 @@
+// Keeps the listening sockets of a role open while its unit restarts. systemd stores a copy of each
+// (FileDescriptorStoreMax= in the unit) and passes them to the next process. Until that listens,
+// connections and datagrams wait in the kernel instead of being refused. Sockets belong to the
+// whole process, so there is one collection for it; it is empty unless bin/ has called
+// `keepSockets`.
+
+import { closeSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { HostPort } from '../../config/host-port.ts';
+import type { Logger } from '../../log.ts';
+import { messageOf } from '../../runtime/error-text.ts';
+import { DeferredStore } from './deferred-store.ts';
+import { openSocketStore, type SocketStore } from './socket-store.ts';
+
+export interface SocketPlace extends HostPort {
+  /** `mark`: the mark of the TCP port at this place (port-marks.ts). */
+  readonly transport: 'tcp' | 'udp' | 'mark';
+}
+
+/** systemd passes descriptors from this number on (sd_listen_fds(3)). */
+const firstDescriptor = 3;
+/** systemd closes a socket some milliseconds after it was asked to. */
+const retriesMax = 20;
+const retryMs = 50;
+
+let kept: KeptSockets | undefined;
+let keepOnRequest: (() => Promise<void>) | undefined;
+
+/**
+ * Call this once, before the role starts. Resolves with undefined if systemd does not run this
+ * process.
+ */
+export async function keepSockets(
+  env: Readonly<Record<string, string | undefined>>,
+  log: Logger,
+): Promise<KeptSockets | undefined> {
+  const path = env.NOTIFY_SOCKET;
+  const store = path === undefined || path === '' ? undefined : await openSocketStore(path);
+  kept = store === undefined ? undefined : new KeptSockets(store, inheritedSockets(env, process.pid), log);
+  return kept;
+}
+
+/**
+ * Instead of `keepSockets`, for a role whose clients may have other processes to go to: the sockets
+ * are kept only if it calls `keepForNext`.
+ */
+export async function keepSocketsOnRequest(
+  env: Readonly<Record<string, string | undefined>>,
+  log: Logger,
+): Promise<KeptSockets | undefined> {
+  const path = env.NOTIFY_SOCKET;
+  if (path === undefined || path === '') return undefined;
+  const inherited = inheritedSockets(env, process.pid);
+  const store = new DeferredStore(path, inherited);
+  await store.takeOver(log);
+  keepOnRequest = () => store.keep(log);
+  kept = new KeptSockets(store, inherited, log);
+  return kept;
+}
+
+/** Call this before the ports close if their clients have no other process to go to. */
+export async function keepForNext(): Promise<void> {
+  await keepOnRequest?.();
+}
+
+/**
+ * Opens a listening socket, which the next process will inherit. `open` gets the descriptor that
+ * this process inherited for the place, if any, and resolves with that of the open socket.
+ */
+export async function openKept(
+  place: SocketPlace,
+  open: (inherited?: number) => Promise<number | undefined>,
+): Promise<void> {
+  // The system chooses another port 0 each time, and a Unix socket ends with its file.
+  if (kept === undefined || place.port === 0 || place.path !== undefined) await open();
+  else await kept.open(place, open);
+}
+
+/** Call this when a port closes while the role continues. */
+export function dropKept(place: SocketPlace): void {
+  kept?.drop(place);
+}
+
+/** Whether clients that connect between this process and the next one will wait. */
+export function isKept(place: SocketPlace): boolean {
+  return kept?.has(place) ?? false;
+}
+
+/** Whether an earlier process has left its sockets, so that clients may be waiting. */
+export function hasInherited(): boolean {
+  return kept?.hasInherited ?? false;
+}
+
+export class KeptSockets {
+  readonly #store: SocketStore;
+  readonly #log: Logger;
+  /** By name; those for which nobody has asked yet. */
+  readonly #inherited: Map<string, number>;
+  readonly #open = new Set<string>();
+  #isLeaving = false;
+  #hasFailed = false;
+  readonly hasInherited: boolean;
+
+  constructor(store: SocketStore, inherited: ReadonlyMap<string, number>, log: Logger) {
+    this.#store = store;
+    this.#log = log;
+    this.#inherited = new Map(inherited);
+    this.hasInherited = inherited.size > 0;
+  }
+
+  async open(place: SocketPlace, open: (inherited?: number) => Promise<number | undefined>): Promise<void> {
+    const name = nameOf(place);
+    const inherited = this.#inherited.get(name);
+    this.#inherited.delete(name);
+    const fd = inherited === undefined ? await this.#openNew(place, open) : await open(inherited);
+    if (inherited !== undefined || fd === undefined || this.#tell(() => this.#store.add(name, fd)))
+      this.#open.add(name);
+  }
+
+  /** From now on, a port that closes leaves its socket to the next process. */
+  leave(): void {
+    this.#isLeaving = true;
+  }
+
+  has(place: SocketPlace): boolean {
+    return this.#open.has(nameOf(place));
+  }
+
+  drop(place: SocketPlace): void {
+    const name = nameOf(place);
+    if (!this.#isLeaving && this.#open.delete(name)) this.#tell(() => this.#store.remove(name));
+  }
+
+  /** Closes the inherited sockets that this process does not use: its settings are others. */
+  dropUnused(): void {
+    for (const [name, fd] of this.#inherited) this.#discard(name, fd);
+  }
+
+  /** The role does not start, so nobody should wait for it. */
+  dropAll(): void {
+    this.dropUnused();
+    for (const name of this.#open) this.#tell(() => this.#store.remove(name));
+    this.#open.clear();
+  }
+
+  /** An inherited socket may be in the way: `0.0.0.0:53` of `127.0.0.1:53`. */
+  async #openNew({ port }: SocketPlace, open: () => Promise<number | undefined>): Promise<number | undefined> {
+    let isWaiting = false;
+    for (let retries = 0; ; retries++) {
+      try {
+        return await open();
+      } catch (error) {
+        for (const [name, fd] of this.#inherited) {
+          if (!name.endsWith(` ${port}`)) continue;
+          this.#discard(name, fd);
+          isWaiting = true;
+        }
+        if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE' || !isWaiting || retries === retriesMax) throw error;
+        await delay(retryMs);
+      }
+    }
+  }
+
+  #discard(name: string, fd: number): void {
+    this.#inherited.delete(name);
+    closeSync(fd);
+    this.#tell(() => this.#store.remove(name));
+  }
+
+  /** Returns whether systemd got the message. */
+  #tell(message: () => void): boolean {
+    try {
+      message();
+      return true;
+    } catch (error) {
+      if (!this.#hasFailed)
+        this.#log.warn('systemd does not keep the sockets of this service', { error: messageOf(error) });
+      this.#hasFailed = true;
+      return false;
+    }
+  }
+}
+
+/** Names may not contain colons. */
+function nameOf({ transport, host, port }: SocketPlace): string {
+  return `${transport} ${host.replaceAll(':', '_') || '*'} ${port}`;
+}
+
+/** The descriptors that systemd has passed to process `pid`, by name. */
+export function inheritedSockets(
+  { LISTEN_PID, LISTEN_FDS, LISTEN_FDNAMES = '' }: Readonly<Record<string, string | undefined>>,
+  pid: number,
+): ReadonlyMap<string, number> {
+  const sockets = new Map<string, number>();
+  if (Number(LISTEN_PID) !== pid) return sockets;
+  const names = LISTEN_FDNAMES.split(':').slice(0, Number(LISTEN_FDS));
+  for (const [index, name] of names.entries()) sockets.set(name, firstDescriptor + index);
+  return sockets;
+}

@@ -1,0 +1,214 @@
+// Serves a Service on the network: gRPC, JSON, WebSocket, health and metrics on one or more client
+// ports. The core node and the proxy both use it.
+
+import type { Logger } from '../../log.ts';
+import type { MetricsRegistry } from '../../metrics/metrics.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { Declaration } from '../../runtime/route-declaration.ts';
+import { apiError } from '../../wire/api/errors.ts';
+import { RangeResponse } from '../../wire/api/generated/messages.ts';
+import { type MethodName, methods, type Service } from '../../wire/api/generated/service.ts';
+import { LargeAnswers } from '../../wire/api/large-answers.ts';
+import type { Method } from '../../wire/api/method.ts';
+import { ApiError, Status } from '../../wire/api/status.ts';
+import { WatchResponseCodec } from '../../wire/api/watch-response-codec.ts';
+import type { MethodStats } from '../../wire/grpc/method-stats.ts';
+import { createGrpcServer, type StreamHandler, type UnaryHandler } from '../../wire/grpc/server.ts';
+import { serverLimits } from '../../wire/http2/limits.ts';
+import { orSelfEncoded } from '../../wire/protobuf/self-encoded.ts';
+import { createGateway, jsonBytesMax, maxRequestBytesDefault } from '../gateway/gateway.ts';
+import type { BindOptions } from '../listener/bind.ts';
+import { healthHandler, healthMethods } from '../operations/grpc-health.ts';
+import { registerGrpcMetrics } from '../operations/grpc-metrics.ts';
+import { reflectionMethods, serveReflection } from '../operations/grpc-reflection.ts';
+import {
+  addHealthRoutes,
+  addOperationsRoutes,
+  type HealthChecks,
+  Operations,
+  type Versions,
+} from '../operations/operations-routes.ts';
+import { BrowserPolicy, type BrowserRules } from '../routes/browser-policy.ts';
+import type { Guards, Routes } from '../routes/routes.ts';
+import { type ClientPort, type ListenAddress, listen } from './client-port.ts';
+import { HttpSide } from './http-side.ts';
+import { http2Side } from './http2-side.ts';
+import { type OperationsPort, openOperationsPort } from './operations-port.ts';
+import { smallSides } from './small-sides.ts';
+
+export interface ServeServiceOptions extends BrowserRules, Pick<BindOptions, 'mayBeInstance'> {
+  readonly service: Service;
+  /** The ports to open. If one fails, all are closed. */
+  readonly listen: readonly ListenAddress[];
+  /** The option that set them, for error messages: `--listen-client-urls`. */
+  readonly option: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly health: HealthChecks;
+  readonly versions: () => Versions;
+  /** Served at /metrics. Also counts calls and health checks. */
+  readonly metrics: MetricsRegistry;
+  /** Whether to measure how long calls take (etcd's `--metrics extensive`). Default true. */
+  readonly callTimes?: boolean;
+  /** etcd's --max-request-bytes. Default 1.5 MiB. */
+  readonly maxRequestBytes?: number;
+  /**
+   * How many calls one HTTP/2 connection may have open (etcd's --max-concurrent-streams), up to the
+   * engine's own limit.
+   */
+  readonly concurrentStreamsMax?: number;
+  /** For the role's routes that need the right to read or to write. */
+  readonly guards?: Guards;
+  /** Adds the role's routes to the HTTP side; `stats` returns the counters of a method. */
+  readonly routes?: (router: Routes, stats: (method: Method) => MethodStats) => void;
+  /**
+   * Routes for clients without an acceptable certificate, who then also get the health checks, and
+   * nothing else. Absent: they are refused.
+   */
+  readonly entranceRoutes?: Routes | undefined;
+  /** Additional ports for health and metrics only (etcd's --listen-metrics-urls). Default none. */
+  readonly listenMetrics?: readonly ListenAddress[];
+  /** Limit of open connections on each port. Default 10,000. */
+  readonly connectionsMax?: number;
+}
+
+export interface ServedService {
+  /** The listening addresses, in the order of `listen`, with the chosen port where it was 0. */
+  readonly addresses: readonly ListenAddress[];
+  /** The listening addresses of the metrics ports. */
+  readonly metricsAddresses: readonly ListenAddress[];
+  /** Besides the calls of the service, each of which the cluster decides on. */
+  readonly routes: readonly Declaration[];
+  readonly metricsRoutes: readonly Declaration[];
+  readonly connections: number;
+  /**
+   * Accepts no more calls, gives those in progress `graceMs` to finish, then closes every
+   * connection. Idempotent. With `farewell`, HTTP/1.1 clients have a moment for a last request, so
+   * the service must go on until this resolves.
+   */
+  close(graceMs: number, options?: { readonly farewell: boolean }): Promise<void>;
+  /**
+   * Has clients repeat elsewhere the calls that arrive from now on. Call it after `close`, which
+   * lets clients learn of the stop first.
+   */
+  refuseCalls(): void;
+  /** Ends the watches and keepalives of gRPC clients, which then open them elsewhere. */
+  endEndless(): void;
+}
+
+const needsCertificate = new ApiError(
+  Status.UNAUTHENTICATED,
+  'rollcall: a valid client certificate is required; on a core node, admin.env in its data directory names one',
+);
+
+/** Rejects with a StartError if any port cannot be opened; the others are then closed. */
+export async function serveService(options: ServeServiceOptions): Promise<ServedService> {
+  const stats = registerGrpcMetrics(options.metrics, options.clock, options.callTimes ?? true);
+  const operations = new Operations(options);
+  const browsers = new BrowserPolicy(options);
+  const largeAnswers = new LargeAnswers();
+  const gateway = createGateway({
+    ...options,
+    browsers,
+    largeAnswers,
+    stats,
+    routes: (router) => {
+      addOperationsRoutes(router, operations);
+      options.routes?.(router, stats);
+    },
+  });
+  const http2 = createGrpcServer({
+    stats,
+    largeAnswers,
+    methods: [...servedMethods(), ...Object.values(healthMethods), ...reflectionMethods],
+    implement: implementation(options),
+    refusal: (head) => browsers.callRefusal(head),
+    clock: options.clock,
+    ...(options.maxRequestBytes === undefined ? {} : { maxRequestBytes: options.maxRequestBytes }),
+    http2: {
+      concurrentStreamsMax: Math.min(options.concurrentStreamsMax ?? Infinity, serverLimits.concurrentStreamsMax),
+    },
+    handlerFailed: (error, path) =>
+      options.log.error('a call failed unexpectedly', {
+        where: path,
+        error: error instanceof Error ? error.stack : String(error),
+      }),
+    fallback: http2Side({
+      handle: (request, response) => gateway.handle(request, response),
+      clock: options.clock,
+      bodyBytesMax: jsonBytesMax(options.maxRequestBytes ?? maxRequestBytesDefault),
+    }),
+  });
+  const http = new HttpSide(gateway, options.clock, options.log);
+  const { entranceRoutes } = options;
+  if (entranceRoutes !== undefined) addHealthRoutes(entranceRoutes, operations);
+  const entrance = entranceRoutes && smallSides(entranceRoutes, { ...options, browsers, refusal: needsCertificate });
+  const ports: ClientPort[] = [];
+  let operationsPort: OperationsPort | undefined;
+  const close = async (graceMs: number, options = { farewell: false }): Promise<void> => {
+    http.dismiss();
+    const stopped = Promise.all(ports.map((port) => port.close(options)));
+    if (!options.farewell) await stopped;
+    const drained = http2.close(graceMs);
+    await stopped;
+    await Promise.all([drained, http.close(graceMs), operationsPort?.close(), entrance?.close()]);
+  };
+  try {
+    for (const address of options.listen) ports.push(await listen({ ...options, ...address, http2, http, entrance }));
+    const listenMetrics = options.listenMetrics ?? [];
+    operationsPort = await openOperationsPort({
+      ...options,
+      browsers,
+      operations,
+      listen: listenMetrics,
+      option: '--listen-metrics-urls',
+    });
+  } catch (error) {
+    await close(0);
+    throw error;
+  }
+  let closed: Promise<void> | undefined;
+  return {
+    addresses: ports.map((port) => port.address),
+    metricsAddresses: operationsPort.addresses,
+    routes: gateway.declarations,
+    metricsRoutes: operationsPort.routes,
+    get connections() {
+      return ports.reduce((sum, port) => sum + port.connections, 0);
+    },
+    close(graceMs, options) {
+      closed ??= close(graceMs, options);
+      return closed;
+    },
+    refuseCalls: () => http2.refuseCalls(),
+    endEndless: () => http2.endEndless(apiError('stopped')),
+  };
+}
+
+/**
+ * Every method of the service. Watch responses are encoded once for many watchers, and range
+ * responses may encode themselves.
+ */
+function servedMethods(): Method[] {
+  const range: Method = { ...methods.range, response: orSelfEncoded(RangeResponse) } as unknown as Method;
+  const watch: Method = { ...methods.watch, response: new WatchResponseCodec() } as unknown as Method;
+  return Object.values<Method>({ ...methods, range, watch });
+}
+
+function implementation({
+  service,
+  health,
+  clock,
+}: ServeServiceOptions): (method: Method) => UnaryHandler | StreamHandler | undefined {
+  // Reports that the server is serving only while there is a leader, so that probes move traffic
+  // away. etcd always reports it.
+  const ofHealth = healthHandler(() => health.hasLeader(), clock);
+  return (method) => {
+    const handler = ofHealth(method);
+    if (handler !== undefined) return handler;
+    if (reflectionMethods.includes(method)) return serveReflection;
+    // The table says which kind each method is, but its rows have lost their types.
+    const own: unknown = service[method.name as MethodName].bind(service);
+    return own as UnaryHandler | StreamHandler;
+  };
+}

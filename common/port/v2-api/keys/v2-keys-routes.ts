@@ -1,0 +1,163 @@
+// `/v2/keys/…`: the part of etcd's v2 keys API that `--discovery URL` of etcd up to 3.5 needs, on
+// top of any `Service`: create, set, get, list, delete, long poll. All keys have one prefix in the
+// v3 store, so any cluster can serve this API.
+
+import type { IncomingMessage } from 'node:http';
+import type { Context } from 'koa';
+import type { Logger } from '../../../log.ts';
+import type { Clock } from '../../../runtime/clock.ts';
+import type { ResponseHeader } from '../../../wire/api/generated/messages.ts';
+import type { Service } from '../../../wire/api/generated/service.ts';
+import type { Routes } from '../../routes/routes.ts';
+import { BodyRefused, readBoundedBody } from '../bounded-body.ts';
+import type { V2Caller } from '../v2-caller.ts';
+import { V2Credentials } from '../v2-credentials.ts';
+import { V2Error, v2Error } from './v2-error.ts';
+import type { V2Event } from './v2-node.ts';
+import { cleanPath, V2Keys } from './v2-path.ts';
+import { readParameters, type V2Parameters } from './v2-request.ts';
+import { type V2Answer, V2Store } from './v2-store.ts';
+import { startWait } from './v2-wait.ts';
+
+export interface V2KeysOptions {
+  readonly service: Service;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Prefix of the v3 keys; default `/rollcall/v2`. */
+  readonly prefix?: string;
+}
+
+const prefixDefault = '/rollcall/v2';
+const root = '/v2/keys';
+/** Size limit for a form. It has one value, and peer URLs are far shorter. */
+const formBytesMax = 1024 * 1024;
+const formMs = 30_000;
+/** Limit for concurrent long polls; a client that is refused retries later. */
+const waitsMax = 1_000;
+
+export function addV2KeysRoutes(router: Routes, options: V2KeysOptions): void {
+  const keys = new V2KeysApi(options);
+  router.all(root, 'cluster', (context) => keys.serve(context));
+  router.all(`${root}/{*path}`, 'cluster', (context) => keys.serve(context));
+}
+
+class V2KeysApi {
+  readonly #options: V2KeysOptions;
+  readonly #credentials: V2Credentials;
+  #waits = 0;
+
+  constructor(options: V2KeysOptions) {
+    this.#options = options;
+    this.#credentials = new V2Credentials(options.service);
+  }
+
+  async serve(context: Context): Promise<void> {
+    try {
+      if (!['GET', 'HEAD', 'PUT', 'DELETE'].includes(context.method)) {
+        context.status = 405;
+        context.set('Allow', 'GET, HEAD, PUT, DELETE');
+        context.body = 'Method Not Allowed\n';
+        return;
+      }
+      const path = cleanPath(context.path.slice(root.length));
+      const form = context.method === 'PUT' ? await readForm(context.req, this.#options.clock) : '';
+      const parameters = readParameters(context.querystring, form);
+      const as = <T>(work: (caller: V2Caller) => Promise<T>): Promise<T> => this.#credentials.as(context.req, work);
+      if (!parameters.wait) {
+        const answer = await as((caller) => this.#perform(caller, context.method, path, parameters));
+        this.#answer(context, answer, parameters);
+      } else if (context.method === 'GET') await as((caller) => this.#wait(caller, context, path, parameters));
+      else throw new V2Error('invalidField', '"wait" can only be used with GET requests');
+    } catch (error) {
+      this.#refuse(context, error);
+    }
+  }
+
+  #perform(caller: V2Caller, method: string, path: string, parameters: V2Parameters): Promise<V2Answer> {
+    const { value, dir, prevExist } = parameters;
+    const store = new V2Store(this.#options.service, this.#prefix, caller);
+    if (method === 'DELETE') return store.delete(path, parameters);
+    if (method !== 'PUT') return store.get(path, parameters);
+    return dir ? store.makeDirectory(path, prevExist) : store.put(path, value, prevExist);
+  }
+
+  get #prefix(): string {
+    return this.#options.prefix ?? prefixDefault;
+  }
+
+  #answer(context: Context, { event, header, isCreated }: V2Answer, { noValueOnSuccess }: V2Parameters): void {
+    context.status = isCreated ? 201 : 200;
+    context.set(headersOf(header));
+    const brief = noValueOnSuccess && ['set', 'create', 'update'].includes(event.action);
+    context.body = bodyOf(brief ? { action: event.action } : event);
+  }
+
+  #refuse(context: Context, error: unknown): void {
+    let refusal = v2Error(error);
+    if (refusal === undefined) {
+      this.#options.log.error('a v2 request failed unexpectedly', {
+        where: context.path,
+        error: error instanceof Error ? error.stack : String(error),
+      });
+      refusal = new V2Error('raftInternal', 'internal error');
+    }
+    context.status = refusal.status;
+    context.set({ 'Content-Type': 'application/json', 'X-Etcd-Index': String(refusal.index) });
+    context.body = refusal.body;
+  }
+
+  /** Resolves when the wait is over. Rejects with the error if nothing has been sent yet. */
+  #wait(caller: V2Caller, context: Context, path: string, { recursive, waitIndex }: V2Parameters): Promise<void> {
+    if (this.#waits >= waitsMax) throw new V2Error('raftInternal', `more than ${waitsMax} requests are waiting`);
+    this.#waits++;
+    const { res } = context;
+    return new Promise((resolve, reject) => {
+      const wait = startWait(
+        this.#options.service,
+        new V2Keys(this.#prefix),
+        { path, recursive, waitIndex, caller },
+        {
+          opened: (header) => {
+            context.respond = false;
+            res.writeHead(200, headersOf(header));
+            res.flushHeaders();
+          },
+          event: (event) => {
+            res.end(bodyOf(event));
+          },
+          ended: (error) => {
+            if (res.headersSent) res.end();
+            else reject(error ?? new V2Error('raftInternal', 'the watch ended'));
+          },
+        },
+      );
+      res.on('close', () => {
+        this.#waits--;
+        wait.cancel();
+        resolve();
+      });
+    });
+  }
+}
+
+function headersOf(header: ResponseHeader): Record<string, string> {
+  return {
+    'Content-Type': 'application/json',
+    'X-Etcd-Cluster-Id': header.clusterId.toString(16),
+    'X-Etcd-Index': String(header.revision),
+    'X-Raft-Term': String(header.raftTerm),
+  };
+}
+
+function bodyOf(event: Partial<V2Event>): string {
+  return `${JSON.stringify(event)}\n`;
+}
+
+async function readForm(request: IncomingMessage, clock: Clock): Promise<string> {
+  try {
+    const form = await readBoundedBody(request, clock, { what: 'form', bytesMax: formBytesMax, withinMs: formMs });
+    return form.toString('utf8');
+  } catch (error) {
+    throw error instanceof BodyRefused ? new V2Error('invalidForm', error.message) : error;
+  }
+}

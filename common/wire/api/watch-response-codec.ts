@@ -1,0 +1,114 @@
+// Encodes watch responses for a fan-out: thousands in a row that differ only in the watch id. The
+// header is encoded only when it changes. Events are encoded once and copied into every later
+// response that has the same array. The bytes are identical to those of the generated codec.
+
+import { type Codec, encode } from '../protobuf/codec.ts';
+import { delimitedSize, varintSize, writeVarint } from '../protobuf/wire.ts';
+import { Event, ResponseHeader, WatchResponse } from './generated/messages.ts';
+
+/** Field numbers and wire types of WatchResponse. */
+const tag = { header: 0x0a, watchId: 0x10, event: 0x5a };
+/** Larger events are encoded again each time, so that they are not kept in memory. */
+const keptBytesMax = 1024 * 1024;
+/**
+ * Number of encoded arrays to keep: watchers that are slightly behind get old and new events
+ * alternately.
+ */
+const keptMax = 4;
+
+/** The events of a response, and their position in encoded form once they have been written. */
+interface Encoded {
+  readonly events: readonly Event[];
+  readonly bytes: number;
+  written: Buffer | undefined;
+  writtenAt: number;
+}
+
+/** Bytes that `write` has written must not be modified afterwards: later calls copy from them. */
+export class WatchResponseCodec implements Codec<WatchResponse> {
+  readonly name = WatchResponse.name;
+  #header: ResponseHeader = ResponseHeader.create();
+  /** Includes its tag and length. */
+  #headerField = headerField(this.#header);
+  #current = unwritten([]);
+  readonly #kept: Encoded[] = [this.#current];
+  #keptNext = 0;
+
+  size(message: WatchResponse): number {
+    const { header, watchId, events } = message;
+    if (header === undefined || !carriesEventsOnly(message)) return WatchResponse.size(message);
+    if (!sameHeader(header, this.#header)) {
+      this.#header = header;
+      this.#headerField = headerField(header);
+    }
+    if (events !== this.#current.events) this.#current = this.#encodedOf(events);
+    return this.#headerField.length + (watchId === 0 ? 0 : 1 + varintSize(watchId)) + this.#current.bytes;
+  }
+
+  #encodedOf(events: readonly Event[]): Encoded {
+    for (const known of this.#kept) if (known.events === events) return known;
+    const encoded = unwritten(events);
+    this.#kept[this.#keptNext] = encoded;
+    this.#keptNext = (this.#keptNext + 1) % keptMax;
+    return encoded;
+  }
+
+  /** As for every codec, call this directly after `size` of the same message. */
+  write(message: WatchResponse, target: Buffer, offset: number): number {
+    if (message.header === undefined || !carriesEventsOnly(message))
+      return WatchResponse.write(message, target, offset);
+    const header = this.#headerField;
+    let at = offset;
+    for (let i = 0; i < header.length; i++) target[at++] = header[i]!;
+    if (message.watchId !== 0) {
+      target[at++] = tag.watchId;
+      at = writeVarint(target, at, message.watchId);
+    }
+    return this.#writeEvents(target, at);
+  }
+
+  #writeEvents(target: Buffer, offset: number): number {
+    const { events, bytes, written, writtenAt } = this.#current;
+    if (written !== undefined) {
+      written.copy(target, offset, writtenAt, writtenAt + bytes);
+      return offset + bytes;
+    }
+    let at = offset;
+    for (const event of events) {
+      target[at++] = tag.event;
+      at = Event.write(event, target, writeVarint(target, at, Event.size(event)));
+    }
+    if (bytes <= keptBytesMax) {
+      this.#current.written = target;
+      this.#current.writtenAt = offset;
+    }
+    return at;
+  }
+
+  read(source: Buffer, start: number, end: number): WatchResponse {
+    return WatchResponse.read(source, start, end);
+  }
+}
+
+function carriesEventsOnly(message: WatchResponse): boolean {
+  const { created, canceled, compactRevision, cancelReason, fragment, events } = message;
+  return events.length > 0 && !created && !canceled && !fragment && compactRevision === 0 && cancelReason === '';
+}
+
+function sameHeader(a: ResponseHeader, b: ResponseHeader): boolean {
+  return (
+    a.revision === b.revision && a.raftTerm === b.raftTerm && a.memberId === b.memberId && a.clusterId === b.clusterId
+  );
+}
+
+function headerField(header: ResponseHeader): Buffer {
+  const bytes = encode(ResponseHeader, header);
+  // Four numbers take less than 127 bytes, so the length takes one byte.
+  return Buffer.concat([Buffer.of(tag.header, bytes.length), bytes]);
+}
+
+function unwritten(events: readonly Event[]): Encoded {
+  let bytes = 0;
+  for (const event of events) bytes += 1 + delimitedSize(Event.size(event));
+  return { events, bytes, written: undefined, writtenAt: 0 };
+}

@@ -1,0 +1,136 @@
+// Who may still return an instance that was drained: the DNS responders and proxies whose answers
+// are older than the mark. When all have confirmed it, their clients may use older answers for one
+// more TTL, and proxies may still have requests and connections at the instance. Readers in
+// other datacenters write their records into their own clusters.
+
+import { isDenied } from '../../common/client/is-denied.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { drainedPrefix } from '../model/drained-instances.ts';
+import {
+  type OpenTraffic,
+  parseReaderRecord,
+  type ReaderRecord,
+  type ReadPosition,
+  readersPrefix,
+} from './reader-presence.ts';
+
+/** So many readers may confirm at the same time. */
+const promptReadersMax = 100;
+/** The others write 2,000 confirmations a second. */
+const msPerReader = 0.5;
+
+export interface DrainProgress {
+  /** How many have confirmed it. */
+  readonly confirmed: number;
+  /** The names of the others, such as `dns on host-a`. */
+  readonly missing: readonly string[];
+  /** How many readers in another datacenter are of a release that does not say what it uses here. */
+  readonly unable: number;
+  /** How long clients may go on using an answer. */
+  readonly ttlSeconds: number;
+  /** What each proxy has at each of the instances. */
+  readonly open: readonly (OpenTraffic & { readonly reader: string })[];
+}
+
+export interface Drain {
+  readonly instances: readonly Pick<OpenTraffic, 'service' | 'slot'>[];
+  /** From which on their marks are set. */
+  readonly revision: number;
+}
+
+/** Another datacenter whose readers may use the instances. */
+export interface RemoteReaders {
+  readonly name: string;
+  readonly service: Pick<Service, 'range'>;
+  /** The id of the cluster that has the instances, in hex. */
+  readonly clusterId: string;
+}
+
+type Reader = ReadPosition & Pick<ReaderRecord, 'name' | 'ttlSeconds'>;
+
+/** Over which time the readers of these instances should spread their confirmations of a drain. */
+export async function confirmationSpreadMs(
+  service: Pick<Service, 'range'>,
+  instances: Drain['instances'],
+  call: Call,
+): Promise<number> {
+  try {
+    const { kvs } = await service.range(RangeRequest.create(prefixRange(readersPrefix())), call);
+    const names = [...new Set(instances.map((instance) => instance.service))];
+    const readers = kvs
+      .flatMap(({ value }) => parseReaderRecord(value) ?? [])
+      .filter(({ follows }) => follows === undefined || names.some((name) => Object.hasOwn(follows, name)));
+    return Math.ceil(Math.max(0, readers.length - promptReadersMax) * msPerReader);
+  } catch (error) {
+    // A user who may set marks is not refused for that.
+    if (!isDenied(error)) throw error;
+    return 0;
+  }
+}
+
+/** How far the readers of our own cluster are, or those of `remote`. */
+export async function drainProgress(
+  service: Pick<Service, 'range'>,
+  { instances, revision }: Drain,
+  call: Call,
+  remote?: RemoteReaders,
+): Promise<DrainProgress> {
+  const { kvs } = await (remote?.service ?? service).range(RangeRequest.create(prefixRange(readersPrefix())), call);
+  const records = kvs.flatMap(({ value }) => parseReaderRecord(value) ?? []);
+  const names = [...new Set(instances.map((instance) => instance.service))];
+  const followedBy = ({ follows = {} }: Reader): string[] => names.filter((name) => Object.hasOwn(follows, name));
+  const readers = (remote === undefined ? records : records.flatMap((record) => readersOfUs(record, remote))).filter(
+    (reader: Reader) => reader.follows === undefined || followedBy(reader).length > 0,
+  );
+  const marked = new Map<string, number>();
+  for (const name of new Set(readers.flatMap(followedBy))) {
+    const marks = await service.range(
+      RangeRequest.create({ ...prefixRange(drainedPrefix(name)), keysOnly: true }),
+      call,
+    );
+    marked.set(
+      name,
+      marks.kvs.reduce(
+        (newest, { modRevision }) => (modRevision <= revision ? Math.max(newest, modRevision) : newest),
+        0,
+      ),
+    );
+  }
+  const isBehind = (reader: Reader): boolean =>
+    reader.follows === undefined
+      ? reader.revision < revision
+      : followedBy(reader).some((name) => reader.follows![name]! < marked.get(name)!);
+  const missing = readers.filter(isBehind).map(({ name }) => name);
+  const drained = new Set(instances.map(nameOf));
+  const open = readers.flatMap(({ name, open = [] }) => open.map((traffic) => ({ ...traffic, reader: name })));
+  return {
+    open: open.filter((traffic) => drained.has(nameOf(traffic))),
+    confirmed: readers.length - missing.length,
+    missing: missing.sort(),
+    unable: remote === undefined ? 0 : records.filter(({ remotes }) => remotes === undefined).length,
+    ttlSeconds: Math.max(0, ...readers.map(({ ttlSeconds }) => ttlSeconds)),
+  };
+}
+
+function readersOfUs({ name, remotes = [], ttlSeconds }: ReaderRecord, remote: RemoteReaders): readonly Reader[] {
+  const positions = remotes.filter(({ clusterId }) => clusterId === remote.clusterId);
+  return positions.map((position) => ({ ...position, name: `${name} in ${remote.name}`, ttlSeconds }));
+}
+
+/** The progress of all datacenters together. */
+export function combinedProgress(parts: readonly DrainProgress[]): DrainProgress {
+  return {
+    confirmed: parts.reduce((sum, { confirmed }) => sum + confirmed, 0),
+    unable: parts.reduce((sum, { unable }) => sum + unable, 0),
+    missing: parts.flatMap(({ missing }) => missing),
+    ttlSeconds: Math.max(0, ...parts.map(({ ttlSeconds }) => ttlSeconds)),
+    open: parts.flatMap(({ open }) => open),
+  };
+}
+
+function nameOf({ service, slot }: Drain['instances'][number]): string {
+  return `${service}/${slot}`;
+}
