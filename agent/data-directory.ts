@@ -45,10 +45,11 @@ const noHome: DataHome = { id: '', uptimeMs: () => 0 };
 export async function openDataDirectory(
   dataDir: string,
   { address = defaultAddress01(), node }: Identity,
-  { clock, disk, log, random }: RoleEnvironment & { readonly disk: Disk },
+  environment: RoleEnvironment & { readonly disk: Disk },
 ): Promise<DataDirectory> {
   if (dataDir === '') return { ...noDataDirectory, store: noRegistrationStore() };
-  const files = new DataFiles({ directory: dataDir, disk, clock, log });
+  const { clock, disk, log, random } = environment;
+  const files = new DataFiles({ ...environment, directory: dataDir });
   await files.create();
   const home = await disk.home(dataDir).catch(() => noHome);
   const store = await SavedEntries.open({ files, clock, random, home: home.id, address01: address });
@@ -56,7 +57,7 @@ export async function openDataDirectory(
     files,
     store,
     journal: await openLeaseJournal(files, { home, node }, log),
-    states: await openCheckStates({ files, home, clock, log, reported: reportsIn(store.all()) }),
+    states: await openCheckStates({ files, home, clock, log, random, reported: reportsIn(store.all()) }),
     memory: await openClusterMemory(files, log),
     fileVersions: await openFileVersions(files, log),
     deliveries: await openDeliveryStore(files, log),

@@ -161,6 +161,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     metrics,
     node,
     random,
+    tasks: setup.tasks,
     udpPorts,
     machine: { hostName: hostname(), process: ownProcess(), release: productVersion },
     isRunning,

@@ -3,8 +3,10 @@
 
 import { atMost } from '../common/runtime/at-most.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { agentHolder, type HolderPlace } from '../registry/model/lease-record.ts';
+import { taskProblems } from '../registry/model/task-problems.ts';
 import { deniedProblems } from '../registry/publish/denied-key.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import { Agent, type AgentOptions } from './agent.ts';
@@ -20,7 +22,9 @@ const handOverTimeoutMs = 2000;
 /** How long it waits for the disk. */
 const saveTimeoutMs = 1000;
 
-export interface OpenAgentOptions extends Omit<AgentOptions, 'store' | 'recall' | 'recallService' | 'onMemory'> {
+export interface OpenAgentOptions
+  extends Pick<TaskEnvironment, 'tasks'>,
+    Omit<AgentOptions, 'store' | 'recall' | 'recallService' | 'onMemory'> {
   readonly service: Service;
   readonly data: DataDirectory;
   readonly leaseTtlMs: number;
@@ -63,6 +67,7 @@ export function openAgent(options: OpenAgentOptions): OpenedAgent {
     onMemory: () => states.changed(),
   });
   const memory = new AgentMemory(options);
+  options.tasks?.onChange(() => agent.publisher.setProblems('tasks', taskProblems(options.tasks)));
   if (options.hasFiles) agent.files.recall(fileVersions.last);
   if (files !== undefined) {
     files.onProblems = () => agent.publisher.setProblems('disk', files.problems);

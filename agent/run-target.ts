@@ -16,7 +16,7 @@ import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import { readClientTls } from '../common/tls/client-tls.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
-import { keeperKey } from '../registry/model/keeper-keys.ts';
+import { keeperKey } from '../registry/model/key-kinds.ts';
 import type { AgentFacts } from './api/run-messages.ts';
 import { AgentPublication } from './exec/agent-publication.ts';
 import { chooseWay, type HostSecurity, type WayEvidence } from './exec/choose-way.ts';

@@ -6,6 +6,7 @@ import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions, type OptionTable, type OptionValues } from '../common/config/option.ts';
 import type { Logger } from '../common/log.ts';
 import type { RunningRole } from '../common/runtime/role.ts';
+import { TaskList } from '../common/runtime/task-list.ts';
 import { versionText } from '../common/version-text.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
 import { commandName } from './command-name.ts';
@@ -139,6 +140,7 @@ async function startAll(
     clock: context.clock,
     random: context.random,
     log,
+    tasks: new TaskList(),
     command,
     dns: { port: ports.dns, domain: values.domain },
   };
@@ -153,6 +155,7 @@ async function startAll(
     const [serverModule, hostModule] = [await loadRole('server'), await import('./host.ts')];
     const server = await serverModule.start(load(serverModule.options, argv.server), {
       ...environment,
+      tasks: new TaskList(),
       log: log.child({ role: 'server' }),
     });
     running.push(server);

@@ -11,7 +11,7 @@ import { readSettings } from '../dns/options.ts';
 import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
 import { JoinedHost } from '../registry/join/joined-host.ts';
-import { defaultPrefix } from '../registry/model/key-layout.ts';
+import { defaultPrefix } from '../registry/model/key-kinds.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';

@@ -11,6 +11,7 @@ import { ProxyInstead } from '../common/port/serve/proxy-mode.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
+import { TaskList } from '../common/runtime/task-list.ts';
 import { versionText } from '../common/version-text.ts';
 import { createLogger } from '../common/winston-log.ts';
 import { roleHelp } from './help.ts';
@@ -42,7 +43,7 @@ export async function runRole(name: ServingName, argv: readonly string[], contex
   if (text !== undefined) return shell.print(text);
   const log = loggerFor(loaded.values as unknown as LoggingValues, context.clock);
   for (const warning of loaded.warnings) log.warn(warning);
-  const environment: RoleEnvironment = { clock: context.clock, random: context.random, log };
+  const environment: RoleEnvironment = { clock: context.clock, random: context.random, log, tasks: new TaskList() };
   const sockets = await (name === 'server' ? keepSocketsOnRequest : keepSockets)(shell.env, log);
   shell.onStopSignal(() => sockets?.leave());
   if (earlySignal !== undefined) sockets?.leave();

@@ -7,6 +7,7 @@ import { findMachineSettings } from '../cli/own-machine.ts';
 import type { SessionEnvironment } from '../cli/session.ts';
 import { lookupSrv } from '../common/client/srv-lookup.ts';
 import { readUserText } from '../common/files/user-file.ts';
+import { fetchText } from '../common/http/send-request.ts';
 import { silentLogger } from '../common/log.ts';
 import type { RunContext } from './run-role.ts';
 
@@ -43,9 +44,9 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     readFile: readUserText,
     findMachine: findMachineSettings,
     fetchText: async (url, timeoutMs) => {
-      const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
-      if (!response.ok) throw new Error(`HTTP status ${response.status}`);
-      return await response.text();
+      const { status, text } = await fetchText({ url: new URL(url), timeoutMs, bytesMax: 64 * 1024 * 1024 });
+      if (status !== 200) throw new Error(`HTTP status ${status}`);
+      return text;
     },
     restoreSnapshot: async (request) => {
       const { restoreSnapshot } = await import('../server/snapshot-file/restore-snapshot.ts');

@@ -5,20 +5,16 @@
 import type { Call } from '../common/wire/api/call.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import {
-  Compare,
-  CompareCompareResult,
-  CompareCompareTarget,
-  DeleteRangeRequest,
   type KeyValue,
   LeaseGrantRequest,
-  PutRequest,
   RangeRequest,
-  RequestOp,
+  type RequestOp,
   TxnRequest,
   type TxnResponse,
 } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
+import { createdAt, isUnchanged, put, remove } from '../common/wire/api/txn.ts';
 import { noteOperation } from '../registry/model/change-note.ts';
 import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../registry/model/drained-instances.ts';
 import { formatInstance } from '../registry/model/instance.ts';
@@ -95,13 +91,7 @@ async function replace(
   operation: RequestOp,
 ): Promise<void> {
   const { key, createRevision, modRevision } = stored;
-  const unchanged = Compare.create({
-    key,
-    result: CompareCompareResult.EQUAL,
-    ...(action.verb === 'drain'
-      ? { target: CompareCompareTarget.CREATE, createRevision }
-      : { target: CompareCompareTarget.MOD, modRevision }),
-  });
+  const unchanged = action.verb === 'drain' ? createdAt(key, createRevision) : isUnchanged(key, modRevision);
   const note = noteOperation(action.writer, { by: action.by, why: `${pastOf[action.verb]} on the dashboard` });
   const change = (success: RequestOp[]): Promise<TxnResponse> =>
     (async () => service.txn(TxnRequest.create({ compare: [unchanged], success }), call()))();
@@ -114,7 +104,7 @@ async function replace(
 }
 
 function deletionOf({ key }: KeyValue): RequestOp {
-  return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) });
+  return remove(key);
 }
 
 /** As `rollcall service drain` sets it. */
@@ -122,7 +112,7 @@ async function markOf({ service, call }: ActionAccess, action: InstanceAction): 
   const key = Buffer.from(drainedKey(action.service, action.slot));
   const lease = (await service.leaseGrant(LeaseGrantRequest.create({ ttl: drainedTtlSeconds }), call())).id;
   const value = Buffer.from(formatDrainedMark(action.nowMs, await confirmationSpreadMs(service, [action], call())));
-  return RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) });
+  return put(key, value, lease);
 }
 
 /** `resume` is for records that were written as draining. */
@@ -132,5 +122,5 @@ function operationOf(stored: KeyValue, { verb, nowMs }: InstanceAction): Request
   const parsed = parseInstance(key, value);
   if ('problem' in parsed) throw new ApiError(Status.FAILED_PRECONDITION, `cannot read it: ${parsed.problem}`);
   const changed = formatInstance({ ...parsed.instance, status: 'passing', since: nowMs });
-  return RequestOp.create({ requestPut: PutRequest.create({ key, value: Buffer.from(changed) }) });
+  return put(key, changed);
 }

@@ -18,6 +18,7 @@ import {
 import { options as runOptions } from '../agent/run-options.ts';
 import { loadRole, roleNames, roles, roleTable, syncNames } from '../bin/roles.ts';
 import { markdownTable } from '../common/config/option-text.ts';
+import { keyKinds, prefixOf, restoreRule } from '../registry/model/key-kinds.ts';
 import { metricTables } from './metrics-reference.ts';
 
 export interface GeneratedFile {
@@ -44,7 +45,12 @@ export async function referencePages(): Promise<GeneratedFile[]> {
     ['tls keys', keyTable(tlsKeys)],
   ]);
   const run = new Map([['run flags', markdownTable({ command: 'rollcall run', table: runOptions, prefixes: [] })]]);
-  return [pageWith('docs/settings.md', settings), pageWith('docs/registration.md', keys), pageWith('docs/run.md', run)];
+  return [
+    pageWith('docs/settings.md', settings),
+    pageWith('docs/registration.md', keys),
+    pageWith('docs/run.md', run),
+    pageWith('docs/registry-keys.md', new Map([['kinds of keys', kindTable()]])),
+  ];
 }
 
 /** Apart from the other pages, because it starts a core node and a host. */
@@ -65,6 +71,14 @@ function pageWith(path: string, tables: ReadonlyMap<string, string>): GeneratedF
     text = `${text.slice(0, start)}\n${table}\n${text.slice(end)}`;
   }
   return { path, text };
+}
+
+function kindTable(): string {
+  const rows = keyKinds.map((kind) => {
+    const { content, encoding, lifetime, rest = '', writers } = kind;
+    return `| \`${prefixOf(kind)}${rest}\` | ${encoding} | ${writers.join(', ')} | ${lifetime} | ${restoreRule(kind)} | ${content} |\n`;
+  });
+  return `| key | value | written by | lifetime | restore | content |\n|---|---|---|---|---|---|\n${rows.sort().join('')}`;
 }
 
 function keyTable(keys: Readonly<Record<string, DefinitionKey>>): string {

@@ -5,7 +5,7 @@ import type { Clock, Timer } from '../common/runtime/clock.ts';
 import type { Holder, HostAcls } from '../registry/acl/host-acls.ts';
 import type { Need, Rights } from '../registry/acl/rights.ts';
 import { idOf, seesEverything, seesNothing } from '../registry/acl/sight.ts';
-import type { DnsLack } from '../registry/presence/reader-presence.ts';
+import type { DnsLack } from '../registry/model/reader-record.ts';
 
 /** Timers have 31 bits. */
 const waitMsMax = 86_400_000;

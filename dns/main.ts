@@ -83,8 +83,9 @@ export async function serve(
     isStarting,
   }: Omit<SharedParts, 'client' | 'upstream'> & { readonly client: Service },
   values: DnsValues,
-  { clock, random, log }: RoleEnvironment,
+  environment: RoleEnvironment,
 ): Promise<RunningDns> {
+  const { clock, log, random } = environment;
   const settings = readSettings(values);
   const { listen, zone, bootstrap: fixedMembers } = settings;
   const { resolver } = registry;
@@ -109,7 +110,7 @@ export async function serve(
   };
   const unfollow = registry.onChange(follow);
   follow();
-  const members = memberFeed({ service, bootstrap, clock, log, news });
+  const members = memberFeed({ ...environment, service, bootstrap, news });
   const rights =
     acls &&
     new DnsRights(acls, clock, (lack) => {

@@ -2,9 +2,7 @@
 
 import { MemberFollower } from '../common/client/member-follower.ts';
 import { type MemberNews, memberListText } from '../common/client/member-news.ts';
-import type { Logger } from '../common/log.ts';
-import type { Clock } from '../common/runtime/clock.ts';
-import { messageOf } from '../common/runtime/error-text.ts';
+import type { TaskEnvironment } from '../common/runtime/task.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { BootstrapNames } from './bootstrap.ts';
 
@@ -17,30 +15,21 @@ const announcedPeriodMs = 300_000;
  */
 const retryMs = 2_000;
 
-export interface MemberFeedOptions {
+export interface MemberFeedOptions extends TaskEnvironment {
   readonly service: Service;
   readonly bootstrap: BootstrapNames;
-  readonly clock: Clock;
-  readonly log: Logger;
   readonly news?: MemberNews | undefined;
 }
 
-export function memberFeed({ service, bootstrap, clock, log, news }: MemberFeedOptions): MemberFollower {
-  let problem = '';
+export function memberFeed({ bootstrap, news, ...options }: MemberFeedOptions): MemberFollower {
   const follower = new MemberFollower({
-    service,
-    clock,
+    ...options,
+    retry: { minMs: retryMs, maxMs: retryMs },
     linearizable: false,
     onList({ members }) {
       bootstrap.setMembers(members);
-      problem = '';
       if (members.some(({ clientUrls }) => clientUrls.length === 0)) return retryMs;
       return news?.text === memberListText(members) ? announcedPeriodMs : periodMs;
-    },
-    onFailure(error) {
-      if (messageOf(error) !== problem) log.warn('cannot read the member list', { error: messageOf(error) });
-      problem = messageOf(error);
-      return retryMs;
     },
   });
   news?.onChange(() => follower.readIn(periodMs));

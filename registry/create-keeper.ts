@@ -1,29 +1,29 @@
-// The keeper with all its tasks. Every agent, DNS node and proxy creates one and is a candidate.
+// The keeper with all its duties. Every agent, DNS node and proxy creates one and is a candidate.
 
-import { journalTask } from './journal/journal-task.ts';
+import { journalDuty } from './journal/journal-duty.ts';
+import type { Duty } from './keeper/duty.ts';
 import { FailedHosts } from './keeper/failed-hosts.ts';
 import { ForgetDrains } from './keeper/forget-drains.ts';
 import { ForgetUsage } from './keeper/forget-usage.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
-import type { KeeperTask } from './keeper/keeper-task.ts';
 import { ListAddresses } from './keeper/list-addresses.ts';
 import { ListLabels } from './keeper/list-labels.ts';
 import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { failsCheck } from './keeper/repeat-check.ts';
 import { tcpReach } from './keeper/tcp-reach.ts';
-import { defaultPrefix } from './model/key-layout.ts';
+import { defaultPrefix } from './model/key-kinds.ts';
 import { TroubleEntries } from './usage/trouble-entries.ts';
 import { TroubleFeed } from './usage/trouble-feed.ts';
 import { UsageCache } from './usage/usage-cache.ts';
 
 export function createKeeper(
-  options: Omit<KeeperOptions, 'tasks'>,
+  options: Omit<KeeperOptions, 'duties'>,
   probes: Probes = { reach: tcpReach, failsCheck: (address, check) => failsCheck(address, check, options.clock) },
 ): Keeper {
   const { prefix = defaultPrefix } = options;
-  const tasks: readonly KeeperTask[] = [
+  const duties: readonly Duty[] = [
     new HoldInstances({ ...options, ...probes, prefix }),
     new ForgetDrains({ ...options, prefix }),
     new FailedHosts({ ...options, prefix }),
@@ -31,7 +31,7 @@ export function createKeeper(
     new ListLabels({ ...options, prefix }),
     new ListAddresses({ ...options, prefix }),
     new ForgetUsage({ ...options, prefix }),
-    journalTask({
+    journalDuty({
       ...options,
       prefix,
       reach: probes.reach,
@@ -52,5 +52,5 @@ export function createKeeper(
       },
     }),
   ];
-  return new Keeper({ ...options, tasks });
+  return new Keeper({ ...options, duties });
 }

@@ -20,14 +20,11 @@ import type { RemoteLinkOptions } from './follow/remote-link.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import type { Complaint } from './model/proxy-reports.ts';
+import type { DnsLack, OpenTraffic, ReaderState } from './model/reader-record.ts';
+import { openField } from './model/reader-record.ts';
+import { taskProblems } from './model/task-problems.ts';
 import { reporterNamed } from './model/usage-keys.ts';
-import {
-  type DnsLack,
-  type OpenTraffic,
-  openField,
-  ReaderPresence,
-  type ReaderState,
-} from './presence/reader-presence.ts';
+import { ReaderPresence } from './presence/reader-presence.ts';
 import { Resolver } from './resolve/resolver.ts';
 import { remoteAccess } from './sites/remote-access.ts';
 import { homeOf } from './sites/site-options.ts';
@@ -77,6 +74,8 @@ export class HostRegistry {
   #toldKeeper: boolean | undefined;
   #toldPosition: { readonly followed: string; readonly marks: readonly number[] } = { followed: '0', marks: [0] };
   #isReading = false;
+  /** An agent shows the tasks that fail in the record of its node. */
+  #hasAgent = false;
   #dnsLack: DnsLack | undefined;
   #leaving: Promise<unknown> | undefined;
 
@@ -107,6 +106,7 @@ export class HostRegistry {
     const storage = options.values.dataDir === '' ? ({ lacksDataDir: true } as const) : {};
     this.#presence = new ReaderPresence({ ...options, prefix, state: () => ({ ...this.#readerState(), ...storage }) });
     const reporter = reporterNamed(options.name);
+    options.tasks?.onChange(() => this.#hasAgent || this.#presence.changed());
     this.#reporter = values.reportUsage
       ? new UsageReporter({ ...options, prefix, reporter, datacenter: name })
       : undefined;
@@ -180,6 +180,7 @@ export class HostRegistry {
 
   /** See `ReaderPresence.offerLease`. */
   offerLease(ttlMs: number): ((leaseId: bigint | undefined) => void) | undefined {
+    this.#hasAgent = true;
     return this.#presence.offerLease(ttlMs);
   }
 
@@ -259,8 +260,10 @@ export class HostRegistry {
     const open = this.#answering.flatMap(({ openTraffic }) => openTraffic?.() ?? []);
     const openIn = (name: string | undefined) => openField(open.filter(({ datacenter }) => datacenter === name));
     const complaints = this.#answering.flatMap((role) => role.complaints?.() ?? []);
+    const problems = this.#hasAgent ? [] : taskProblems(this.#options.tasks);
     return {
       ...this.home.position,
+      ...(problems.length > 0 && { problems }),
       ...(complaints.length > 0 && { complaints }),
       ...openIn(undefined),
       ...(this.#dnsLack && { [this.#dnsLack]: true }),

@@ -7,6 +7,7 @@ import { MemberNews } from '../common/client/member-news.ts';
 import { createRoleClient, type RoleClientValues } from '../common/client/role-client.ts';
 import { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { registerProcessMetrics } from '../common/metrics/process-metrics.ts';
+import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { Closers } from '../common/runtime/closers.ts';
 import { claimHostDirectory } from '../common/runtime/data-format.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
@@ -109,6 +110,7 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
     if (usesRegistry) registerRegistryMetrics(metrics, registry.home);
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     closers.add(registerProcessMetrics(metrics, clock));
+    registerTaskMetrics(metrics, options);
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
     const parts = {
       upstream,

@@ -3,6 +3,7 @@
 // peer-links.ts connects to the other members.
 
 import type { Logger } from '../common/log.ts';
+import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { keepForNext } from '../common/port/listener/kept-sockets.ts';
 import type { HealthChecks } from '../common/port/operations/operations-routes.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
@@ -85,6 +86,7 @@ export async function start(values: ServerValues, environment: RoleEnvironment):
   const signingKeys = config.authToken.kind === 'jwt' ? readSigningKeys(config.authToken) : undefined;
   const tls = await openListenerTls(config.clientTls, environment, entered && connections.objection);
   const metrics = new ServerMetrics(environment.clock);
+  registerTaskMetrics(metrics.registry, environment);
   let files: NodeFiles | undefined;
   let audit: OpenedAudit | undefined;
   try {

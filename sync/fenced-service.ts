@@ -7,6 +7,7 @@ import type { Clock } from '../common/runtime/clock.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import * as m from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
+import { createdAt, putWith } from '../common/wire/api/txn.ts';
 import { callsOf } from '../registry/keeper/term-writes.ts';
 
 export interface Fence {
@@ -25,17 +26,12 @@ interface WaitingPut {
 
 /** The puts of one turn share a transaction for each service, because a service is denied as a whole. */
 export function fenced(service: Service, { clock, key, revision }: Fence): Service {
-  const isElected = m.Compare.create({
-    key: Buffer.from(key),
-    target: m.CompareCompareTarget.CREATE,
-    result: m.CompareCompareResult.EQUAL,
-    createRevision: revision,
-  });
+  const isElected = createdAt(key, revision);
   /** By their keys up to the last slash. */
   const waiting = new Map<string, WaitingPut[]>();
   const send = async (puts: readonly WaitingPut[]): Promise<void> => {
     try {
-      const success = puts.map(({ request }) => m.RequestOp.create({ requestPut: request }));
+      const success = puts.map(({ request }) => putWith(request));
       const request = m.TxnRequest.create({ compare: [isElected], success });
       const { header, responses, succeeded } = await service.txn(request, puts[0]!.call);
       if (!succeeded) throw new Error('another copy has taken over');

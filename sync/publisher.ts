@@ -7,6 +7,7 @@ import type { Service } from '../common/wire/api/generated/service.ts';
 import { parseKey } from '../registry/model/key-layout.ts';
 import { copiedQueriesPrefix } from '../registry/model/routing-keys.ts';
 import { formatSyncStatus, syncHolder, syncStatusKey } from '../registry/model/sync-records.ts';
+import { taskProblems } from '../registry/model/task-problems.ts';
 import type { DesiredRecord } from '../registry/publish/desired-record.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
 import { noLeaseJournal } from '../registry/publish/retired-leases.ts';
@@ -51,6 +52,7 @@ export class Publisher {
   readonly #feed: Feed;
   /** The origins that have to be read again. */
   readonly #changed = new Set<string>();
+  readonly #endReports: (() => void) | undefined;
   #identity: string | undefined;
   #probeFailure: string | undefined;
   #isDue = false;
@@ -91,6 +93,7 @@ export class Publisher {
     };
     this.#feed = source.follow(listener, { service: options.service, node, counters });
     this.#registrar.setDesired(new Map([...this.#wanted.records(), ...lists.records(), this.#status()]));
+    this.#endReports = options.tasks?.onChange(() => this.#report());
   }
 
   get instanceCount(): number {
@@ -125,6 +128,7 @@ export class Publisher {
 
   #close(): void {
     this.#phase = 'closed';
+    this.#endReports?.();
     this.#feed.close();
   }
 
@@ -217,8 +221,8 @@ export class Publisher {
   }
 
   #status(): readonly [string, DesiredRecord] {
-    const { node, source, term } = this.#options;
-    const problems = this.#problems.all();
+    const { node, source, tasks, term } = this.#options;
+    const problems = [...taskProblems(tasks), ...this.#problems.all()];
     const status = { term, source: this.#identity, trouble: this.trouble, problems, problemCount: problems.length };
     const value = formatSyncStatus({ ...status, exports: source.exports || undefined });
     return [syncStatusKey(node), { value, essence: value }];

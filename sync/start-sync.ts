@@ -9,6 +9,7 @@ import { formatHostPort, parseHostPort } from '../common/config/host-port.ts';
 import { checkJoinValues, readJoinToken } from '../common/join/join-options.ts';
 import { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { registerProcessMetrics } from '../common/metrics/process-metrics.ts';
+import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { Operations } from '../common/port/operations/operations-routes.ts';
 import { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
 import type { ListenAddress } from '../common/port/serve/client-port.ts';
@@ -51,6 +52,7 @@ export async function startSync(
     const metrics = new MetricsRegistry();
     registerSyncMetrics(metrics, values.clusterName, () => copy);
     closers.add(registerProcessMetrics(metrics, clock));
+    registerTaskMetrics(metrics, environment);
     let joined: JoinedHost | undefined;
     const notReady = (): string | undefined => (copy ? (joined?.refusal ?? copy.notReady) : 'it has not joined yet');
     const operations = operationsOf(metrics, notReady, environment);

@@ -4,11 +4,11 @@
 // stays out.
 
 import { outgoingCall } from '../common/client/outgoing-call.ts';
-import { backoffMs } from '../common/runtime/backoff.ts';
-import type { Timer } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import { DeleteRangeRequest, RequestOp, TxnRequest } from '../common/wire/api/generated/messages.ts';
+import { Task, untilDone } from '../common/runtime/task.ts';
+import { DeleteRangeRequest, TxnRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
+import { remove } from '../common/wire/api/txn.ts';
 import { Election, type Term } from '../registry/keeper/election.ts';
 import { syncLeaderKey } from '../registry/model/sync-records.ts';
 import type { WriteCounters } from './additions-first.ts';
@@ -24,7 +24,7 @@ const probeEveryMs = 10_000;
 const replaceEveryMs = 300_000;
 const handOverMs = 4_000;
 const callTimeoutMs = 5_000;
-const inheritPauses = { minMs: 200, maxMs: 10_000 } as const;
+const probeRetry = { minMs: 2_000, maxMs: 2_000 } as const;
 
 export interface SyncCopyOptions
   extends Omit<PublisherOptions, 'term' | 'inherited' | 'counters' | 'onIdentity' | 'onState'> {
@@ -36,7 +36,7 @@ export class SyncCopy {
   readonly counters: WriteCounters = { writes: 0, failures: 0 };
   readonly #options: SyncCopyOptions;
   readonly #keys: SyncKeys;
-  readonly #stopping = new AbortController();
+  readonly #probing: Task;
   /** Undefined while this copy is no candidate. */
   #election: Election | undefined;
   #term: Term | undefined;
@@ -44,7 +44,6 @@ export class SyncCopy {
   /** What identifies the source that this copy reads. */
   #identity: string | undefined;
   #probe: { readonly failure?: string } | undefined;
-  #probeTimer: Timer | undefined;
   /** The term of the leader that was in trouble at the last probe that passed. */
   #troubledTerm: number | undefined;
   #replacedAtMs = Number.NEGATIVE_INFINITY;
@@ -53,7 +52,9 @@ export class SyncCopy {
   constructor(options: SyncCopyOptions) {
     this.#options = options;
     this.#keys = new SyncKeys({ ...options, onChange: () => this.#decide() });
-    void this.#probeSource();
+    const run = (): Promise<number> => this.#probeSource();
+    this.#probing = new Task(options, { name: 'reach the source', retry: probeRetry, isReported: () => true, run });
+    void this.#probing.runNow();
   }
 
   /** Undefined unless this copy is elected, and has read what is registered. */
@@ -75,8 +76,7 @@ export class SyncCopy {
 
   /** The instances stay for the next copy. */
   async stop(): Promise<void> {
-    this.#stopping.abort();
-    this.#probeTimer?.cancel();
+    void this.#probing.stop();
     this.#keys.close();
     await this.#publisher?.handOver(handOverMs);
     await this.#election?.close();
@@ -93,7 +93,7 @@ export class SyncCopy {
 
   #decide(): void {
     const { revision, term } = this.#keys;
-    if (this.#stopping.signal.aborted || revision === 0) return;
+    if (this.#probing.isStopped || revision === 0) return;
     if (this.#mismatch === undefined) {
       this.#election ??= this.#campaign();
       this.#election.see(term !== undefined);
@@ -129,15 +129,13 @@ export class SyncCopy {
     return election;
   }
 
-  async #lead(term: Term, failures = 0): Promise<void> {
-    const { clock, keepForSeconds, log, node, prepareRights, random } = this.#options;
-    const isOver = (): boolean => term.isOver || this.#stopping.signal.aborted;
-    if (isOver()) return;
+  async #lead(term: Term): Promise<void> {
+    const { keepForSeconds, node, prepareRights } = this.#options;
+    const isOver = (): boolean => term.isOver || this.#probing.isStopped;
     const service = this.#asLeader(term.revision);
-    const inherited = await readInheritance(service, { node, ttlSeconds: keepForSeconds }).catch((error: unknown) => {
-      if (failures === 0) log.warn('cannot read the registered instances; retrying', { error: messageOf(error) });
-      clock.after(backoffMs(failures, { ...inheritPauses, random }), () => void this.#lead(term, failures + 1));
-    });
+    const inherited = await untilDone(this.#options, { name: 'read the registered instances', isOver }, () =>
+      readInheritance(service, { node, ttlSeconds: keepForSeconds }),
+    );
     if (inherited === undefined) return;
     // A lease can only be renewed by a user who may write all its keys.
     await prepareRights(inherited.services);
@@ -163,20 +161,19 @@ export class SyncCopy {
     this.#decide();
   }
 
-  async #probeSource(): Promise<void> {
-    const { clock, source } = this.#options;
-    const { signal } = this.#stopping;
-    const { failure, identity } = await source.probe(signal).then(
-      (found) => ({ identity: found, failure: undefined }),
-      (error: unknown) => ({ identity: undefined, failure: messageOf(error) }),
-    );
-    if (signal.aborted) return;
-    this.#probe = failure === undefined ? {} : { failure };
-    this.#probeTimer = clock.after(
-      failure === undefined ? probeEveryMs : probeEveryMs / 5,
-      () => void this.#probeSource(),
-    );
-    this.#publisher?.probed(failure);
+  async #probeSource(): Promise<number> {
+    const identity = await this.#options.source.probe(this.#probing.signal).catch(async (error: unknown) => {
+      await this.#probed({ failure: messageOf(error) }, undefined);
+      throw error;
+    });
+    await this.#probed({}, identity);
+    return probeEveryMs;
+  }
+
+  async #probed(probe: { readonly failure?: string }, identity: string | undefined): Promise<void> {
+    if (this.#probing.isStopped) return;
+    this.#probe = probe;
+    this.#publisher?.probed(probe.failure);
     this.#identify(identity);
     this.#logTrouble();
     await this.#replaceTroubledLeader();
@@ -194,7 +191,7 @@ export class SyncCopy {
     this.#replacedAtMs = clock.monotonicMs();
     log.warn('replacing the leader, which cannot read the source', { reason: status?.trouble });
     const requestDeleteRange = DeleteRangeRequest.create({ key: Buffer.from(syncLeaderKey(node)) });
-    const request = TxnRequest.create({ success: [RequestOp.create({ requestDeleteRange })] });
+    const request = TxnRequest.create({ success: [remove(requestDeleteRange)] });
     try {
       await this.#asLeader(before).txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
     } catch (error) {

@@ -1,10 +1,10 @@
 // A copy's view of the two keys of its sync: who is elected, and what that copy reports.
 
-import { createMirror, type Mirror } from '../common/client/mirror.ts';
-import { silentLogger } from '../common/log.ts';
+import type { FollowedKeys } from '../common/client/follow-keys.ts';
+import { followKeys } from '../common/client/follow-keys.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
-import { EventEventType, type KeyValue } from '../common/wire/api/generated/messages.ts';
+import type { KeyValue } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import {
   parseSyncStatus,
@@ -24,29 +24,22 @@ export class SyncKeys {
   /** The revision at which the present leader was elected; undefined if there is none. */
   term: number | undefined;
   status: SyncStatus | undefined;
-  /** The view is that of this revision; 0 until the keys have been read. */
-  revision = 0;
   /** Why the view may be old. */
   trouble: string | undefined = 'the registry has not answered yet';
-  readonly #options: SyncKeysOptions;
-  readonly #mirror: Mirror;
+  readonly #keys: FollowedKeys<KeyValue>;
 
   constructor(options: SyncKeysOptions) {
-    const { clock, log, node, random, service } = options;
-    this.#options = options;
-    this.#mirror = createMirror(service, {
-      clock,
-      random,
-      log: silentLogger,
-      prefix: syncPrefix(node),
-      onSnapshot: (kvs, revision) => {
-        [this.term, this.status] = [undefined, undefined];
-        for (const kv of kvs) this.#see(kv, true);
-        this.#reach(revision);
-      },
-      onChange: (events, revision) => {
-        for (const { kv, type } of events) this.#see(kv!, type === EventEventType.PUT);
-        this.#reach(revision);
+    const { log, node, onChange } = options;
+    const prefix = syncPrefix(node);
+    const [leader, status] = [syncLeaderKey(node), syncStatusKey(node)].map((key) => key.slice(prefix.length));
+    this.#keys = followKeys({
+      ...options,
+      prefix,
+      parse: (kv, name) => (name === leader || name === status ? kv : undefined),
+      onChange: () => {
+        this.term = this.#keys.values.get(leader!)?.createRevision;
+        this.status = parseSyncStatus(this.#keys.values.get(status!)?.value);
+        onChange();
       },
       onConnection: (state, error) => {
         if (state === 'live') this.trouble = undefined;
@@ -58,18 +51,12 @@ export class SyncKeys {
     });
   }
 
+  /** The revision of this view; 0 until the keys have been read. */
+  get revision(): number {
+    return this.#keys.revision;
+  }
+
   close(): void {
-    this.#mirror.close();
-  }
-
-  #see({ createRevision, key, value }: KeyValue, exists: boolean): void {
-    const { node } = this.#options;
-    if (key.toString() === syncLeaderKey(node)) this.term = exists ? createRevision : undefined;
-    if (key.toString() === syncStatusKey(node)) this.status = exists ? parseSyncStatus(value) : undefined;
-  }
-
-  #reach(revision: number): void {
-    this.revision = revision;
-    this.#options.onChange();
+    this.#keys.close();
   }
 }

@@ -149,6 +149,15 @@ test('only one file imports the RocksDB binding', (t) => {
   );
 });
 
+test('one function makes HTTP requests; the proxy relays those of others', (t) => {
+  const client = /import \{[^}]*\b(request|get)\b[^}]*\} from 'node:https?'/;
+  const makers = product.filter(({ code, text }) => client.test(text) || /await fetch\(/.test(code));
+  t.deepEqual(
+    makers.map(({ path }) => path).filter((path) => !/^(ui\/|deploy\/|bin\/demo\.ts)/.test(path)),
+    ['common/http/send-request.ts', 'proxy/v2-forwarding.ts'],
+  );
+});
+
 test('properties get fast-check from the harness, which seeds it', (t) => {
   const importers = all.filter(({ imports }) => imports.includes('fast-check'));
   t.deepEqual(
@@ -172,7 +181,6 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/wire/protobuf/generate.ts', 'source files: a build tool'],
   ['common/snapshot/bbolt/file-access.ts', 'bbolt files'],
   ['common/client/dial.ts', 'connections to endpoints'],
-  ['common/client/server-facts.ts', 'connections to endpoints'],
   ['registry/keeper/tcp-reach.ts', 'connections to instances'],
   ['registry/keeper/repeat-check.ts', 'connections to instances'],
   ['registry/follow/registry-copy.ts', 'a file'],
@@ -193,10 +201,9 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['common/tls/tls-acceptor.ts', 'TLS on accepted connections'],
   ['common/port/gateway/gateway.ts', 'WebSocket upgrades'],
   ['common/port/serve/http-side.ts', 'HTTP/1.1'],
-  ['common/consul/consul-client.ts', 'requests to Consul'],
-  ['common/kubernetes/api-client.ts', 'requests to the API server'],
+  ['common/http/send-request.ts', 'HTTP requests'],
+  ['common/kubernetes/find-access.ts', 'kubeconfig files'],
   ['common/kubernetes/exec-plugin.ts', 'a child process'],
-  ['common/join/join-exchange.ts', 'requests to core nodes'],
   ['common/join/machine-files.ts', 'keys and certificates'],
   ['server/join/first-secrets.ts', 'the files of --init-dir'],
   ['server/join/own-ports.ts', 'listening sockets'],
@@ -206,7 +213,6 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['cli/own-machine.ts', 'the process table, and the files of a joined machine'],
   ['dashboard/page-files.ts', 'the files of the dashboard'],
   ['server/node-tls.ts', 'certificates that the node makes'],
-  ['server/bootstrap/node-http.ts', 'HTTP requests'],
   ['server/bootstrap/node-names.ts', 'name lookups'],
   ['server/audit/audit-files.ts', 'log files'],
   ['server/auth/password-thread.ts', 'the thread that hashes passwords'],
@@ -223,7 +229,6 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['server/storage/spool-file.ts', 'temporary files'],
   ['server/storage/wal/log-worker.ts', "the log's disk"],
   ['server/storage/wal/worker-log-disk.ts', "the log's disk"],
-  ['agent/forward/consul-upstream.ts', 'requests to Consul'],
   ['agent/checks/host-trust.ts', 'the trust store of the host'],
   ['agent/checks/probe-lookup.ts', 'name lookups'],
   ['agent/checks/h2-ping-probe.ts', 'probes'],
@@ -235,7 +240,6 @@ const adapters: ReadonlyMap<string, string> = new Map([
   ['agent/exec/child.ts', 'a child process'],
   ['agent/checks/end-orphans.ts', 'the process table'],
   ['agent/exec/listening-sockets.ts', 'the process table'],
-  ['agent/exec/local-agent.ts', 'requests to the agent'],
   ['agent/publish/udp-ports.ts', 'the table of sockets'],
   ['agent/checks/run-program.ts', 'a child process'],
   ['agent/exec/service-name.ts', 'package.json'],

@@ -7,7 +7,8 @@ import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { Reading } from '../../registry/kv/kv-reads.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
-import { nodeSessionsPrefix, sessionKey, sessionsPrefix } from '../../registry/model/kv-layout.ts';
+import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
+import { nodeSessionsPrefix, sessionKey } from '../../registry/model/kv-layout.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import type { Topic } from '../kv/kv-changes.ts';
 import {

@@ -2,7 +2,10 @@
 // its size and time, because the engine may be slow, broken, or not an engine at all.
 
 import { readFile } from 'node:fs/promises';
-import { type IncomingMessage, request } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { HttpError } from '../../common/http/http-error.ts';
+import type { HttpResponse } from '../../common/http/send-request.ts';
+import { sendRequest } from '../../common/http/send-request.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Engine, EventStream } from './engine.ts';
 import { imageOf, omitsImagePorts, saysGone, withImagePorts } from './podman.ts';
@@ -24,52 +27,31 @@ interface Answer {
   readonly value: unknown;
 }
 
-class StatusError extends Error {
-  readonly status: number;
-
-  constructor(status: number, body: string) {
-    super(`status ${status}: ${body.slice(0, 200)}`);
-    this.status = status;
-  }
-}
-
 export function engineAt(socketPath: string, clock: Clock): Engine {
   /** Resolves with the headers. Rejects on an error or after the timeout. */
-  const get = (path: string): Promise<IncomingMessage> =>
-    new Promise((resolve, reject) => {
-      const call = request({ socketPath, path, agent: false, headers: { host: 'docker' } });
-      const timer = clock.after(timeoutMs, () => call.destroy(new Error(`no response within ${timeoutMs} ms`)));
-      call.on('response', (response) => {
-        timer.cancel();
-        resolve(response);
-      });
-      call.on('error', (error) => {
-        timer.cancel();
-        reject(explainConnectFailure(error));
-      });
-      call.end();
-    });
+  const get = (path: string, bodyMs: number): Promise<HttpResponse> =>
+    sendRequest({
+      url: new URL('http://docker'),
+      target: path,
+      place: { path: socketPath },
+      timeoutMs,
+      bodyMs,
+      clock,
+    }).catch((error: Error) => Promise.reject(explainConnectFailure(error)));
   /** The value is undefined if there is no such thing. */
   const ask = async (path: string, bytesMax: number): Promise<Answer> => {
-    const response = await get(path);
-    const { headers, statusCode = 0 } = response;
-    const timer = clock.after(timeoutMs, () => response.destroy(new Error(`incomplete after ${timeoutMs} ms`)));
-    try {
-      const body = await bodyOf(response, bytesMax);
-      if (statusCode === 404 || saysGone(statusCode, body)) return { headers, value: undefined };
-      if (statusCode !== 200) throw new StatusError(statusCode, body);
-      return { headers, value: JSON.parse(body) };
-    } finally {
-      timer.cancel();
-      response.destroy();
-    }
+    const response = await get(path, timeoutMs);
+    const [{ headers, status }, body] = [response, await response.text(bytesMax)];
+    if (status === 404 || saysGone(status, body)) return { headers, value: undefined };
+    if (status !== 200) throw new HttpError(`status ${status}: ${body.slice(0, 200)}`, response);
+    return { headers, value: JSON.parse(body) };
   };
   const images = new Map<string, unknown>();
   /** An image never changes. Returns undefined if a proxy of the socket refuses the request. */
   const imageById = async (id: string): Promise<unknown> => {
     if (images.has(id)) return images.get(id);
     const { value } = await ask(`/images/${encodeURIComponent(id)}/json`, containerBytesMax).catch((error: unknown) => {
-      if (error instanceof StatusError && error.status === 403) return { value: undefined };
+      if (error instanceof HttpError && error.status === 403) return { value: undefined };
       throw error;
     });
     if (images.size >= imagesMax) images.clear();
@@ -84,7 +66,7 @@ export function engineAt(socketPath: string, clock: Clock): Engine {
       return image === undefined ? value : withImagePorts(value, await imageById(image));
     },
     async events(onEvent, onEnd) {
-      const response = await get(eventsPath);
+      const { body: response } = await get(eventsPath, Number.POSITIVE_INFINITY);
       if (response.statusCode !== 200) {
         response.destroy();
         throw new Error(`status ${response.statusCode} for the events`);
@@ -103,17 +85,6 @@ export function engineAt(socketPath: string, clock: Clock): Engine {
 export function explainConnectFailure(error: NodeJS.ErrnoException): Error {
   if (error.code !== 'EACCES') return error;
   return new Error(`${error.message}: the user of the agent needs the group of this socket (docs/containers.md)`);
-}
-
-async function bodyOf(response: IncomingMessage, bytesMax: number): Promise<string> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    length += chunk.length;
-    if (length > bytesMax) throw new Error(`the response is larger than ${bytesMax} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
 }
 
 interface EventListeners {

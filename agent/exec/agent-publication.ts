@@ -3,11 +3,10 @@
 // request runs at a time.
 
 import { withDeadline } from '../../common/runtime/at-most.ts';
-import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
-import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { AgentFacts, RunReport } from '../api/run-messages.ts';
 import type { DefinitionFields, ServiceDefinition } from '../definitions/service-definition.ts';
@@ -20,7 +19,7 @@ import type { Publication, PublicationParts } from './publication.ts';
 const reportPauseMsMax = 5_000;
 const reportsPerTtl = 3;
 /** While the instance is not registered. */
-const retryPauses = { minMs: 50, maxMs: 1_000 } as const;
+const retry = { minMs: 50, maxMs: 1_000 } as const;
 
 const homeless: Standing = { kind: 'pending', problem: 'the agent does not know the address of this host' };
 
@@ -36,22 +35,24 @@ export interface AgentPublicationOptions extends PublicationParts, RoleEnvironme
 export class AgentPublication implements Publication {
   readonly #options: AgentPublicationOptions;
   readonly #wrapper: string;
-  readonly #backoff: Backoff;
+  readonly #task: Task;
   #standing = notYetRegistered;
   /** The essence of the last report that was begun. */
   #sent: string | undefined;
-  #sending: Promise<void> | undefined;
-  #next: Timer | undefined;
   #onDrained: (() => void) | undefined;
   #wasAccepted = false;
   #isAgentSilent = false;
-  #isClosed = false;
 
   constructor(options: AgentPublicationOptions) {
-    const { random } = options;
+    const { random, ttlMs } = options;
     this.#options = options;
     this.#wrapper = randomMark(random) + randomMark(random);
-    this.#backoff = createBackoff({ ...retryPauses, random });
+    this.#task = new Task(options, {
+      name: 'report to the agent',
+      retry: { ...retry, maxMs: Math.min(retry.maxMs, ttlMs / reportsPerTtl) },
+      isReported: () => true,
+      run: () => this.#send(),
+    });
   }
 
   get standing(): Standing {
@@ -64,8 +65,8 @@ export class AgentPublication implements Publication {
 
   update(): void {
     if (!this.#isOutdated()) return;
-    this.#backoff.reset();
-    this.#send();
+    this.#task.resetPauses();
+    void this.#task.runNow();
   }
 
   drain(): Promise<void> {
@@ -77,11 +78,10 @@ export class AgentPublication implements Publication {
 
   async close(patienceMs: number): Promise<void> {
     const { agent, clock, log } = this.#options;
-    this.#isClosed = true;
-    this.#next?.cancel();
+    const sent = this.#task.stop();
     if (this.#sent === undefined) return;
     // A report that arrived after the removal would register the instance again.
-    const removed = Promise.resolve(this.#sending).then(() => agent.end(this.#wrapper));
+    const removed = sent.then(() => agent.end(this.#wrapper));
     await withDeadline(clock, patienceMs, removed).catch((error: unknown) => {
       if (!this.#wasAccepted) return;
       log.warn('could not deregister; the agent removes the instance by itself', { error: messageOf(error) });
@@ -104,25 +104,21 @@ export class AgentPublication implements Publication {
     return essenceOf(this.#report()) !== this.#sent;
   }
 
-  #send(): void {
-    const { clock, ttlMs } = this.#options;
+  /** Rejects unless the instance is registered. */
+  async #send(): Promise<number | undefined> {
     const report = this.#report();
-    if (report === undefined || this.#sending !== undefined || this.#isClosed) return;
-    this.#next?.cancel();
+    if (report === undefined) return undefined;
     if (this.#standing.kind === 'registered' && this.#isOutdated()) this.#standing = notYetRegistered;
     this.#sent = essenceOf(report);
-    this.#sending = this.#exchange({ ...report, isFirst: !this.#wasAccepted }).then(() => {
-      this.#sending = undefined;
-      if (this.#isClosed) return;
-      const isRegistered = this.standing.kind === 'registered';
-      if (isRegistered) this.#backoff.reset();
-      if (isRegistered) this.#onDrained?.();
-      const pauseMs = Math.min(ttlMs / reportsPerTtl, isRegistered ? reportPauseMsMax : this.#backoff.nextMs());
-      this.#next = clock.after(pauseMs, () => this.#send());
-      this.update();
-      // While an agent restarts, the cluster keeps its instances: nothing can be said about them.
-      if (!this.#isAgentSilent) this.#options.onChange();
-    });
+    await this.#exchange({ ...report, isFirst: !this.#wasAccepted });
+    if (this.#task.isStopped) return undefined;
+    const { standing } = this;
+    if (standing.kind === 'registered') this.#onDrained?.();
+    this.update();
+    // While an agent restarts, the cluster keeps its instances: nothing can be said about them.
+    if (!this.#isAgentSilent) this.#options.onChange();
+    if (standing.kind !== 'registered') throw new Error(standing.problem);
+    return Math.min(this.#options.ttlMs / reportsPerTtl, reportPauseMsMax);
   }
 
   /** Never rejects. */
@@ -144,7 +140,7 @@ export class AgentPublication implements Publication {
         this.#standing = { kind: 'refused', problem: error.message };
         return;
       }
-      if (!this.#isAgentSilent && !this.#isClosed) {
+      if (!this.#isAgentSilent && !this.#task.isStopped) {
         log.warn('the agent does not answer; retrying', { agent: agent.url, error: messageOf(error) });
       }
       this.#isAgentSilent = true;

@@ -1,10 +1,9 @@
-// Adapter: the requests of `rollcall run` to the agent of its host.
+// The requests of `rollcall run` to the agent of its host.
 
-import { request } from 'node:http';
-import { connect } from 'node:net';
 import type { EndpointAddress } from '../../common/client/endpoint-address.ts';
+import { fetchText } from '../../common/http/send-request.ts';
 import { printableLine } from '../../common/printable-text.ts';
-import { type ClientTls, connectTls } from '../../common/tls/client-tls.ts';
+import type { ClientTls } from '../../common/tls/client-tls.ts';
 import { type AgentFacts, type RunAnswer, type RunReport, runPath } from '../api/run-messages.ts';
 import { isMapping } from '../definitions/field-reader.ts';
 
@@ -31,11 +30,20 @@ export interface AgentPlace {
   readonly tls: ClientTls | undefined;
 }
 
-export function localAgent(place: AgentPlace): LocalAgent {
-  const { url } = place.address;
+export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
+  const { authority, path: socketPath, url } = address;
   const stranger = (): Error => new AgentRefusal(`${url} is not an agent of Rollcall, or one of an older release`);
-  const ask = async (question: Question): Promise<string> => {
-    const { status, text } = await exchange(place, question);
+  const ask = async ({ body, method, path }: Question): Promise<string> => {
+    const { status, text } = await fetchText({
+      url: new URL(`${tls === undefined ? 'http' : 'https'}://${authority}${path}`),
+      place: socketPath === undefined ? undefined : { path: socketPath },
+      headers: token === '' ? {} : { 'x-consul-token': token },
+      bytesMax: answerBytesMax,
+      method,
+      body,
+      tls,
+      timeoutMs,
+    });
     if (status === 200) return text;
     if (status === 404 || status === 405) throw stranger();
     const reason = printableLine(text.trim().slice(0, reasonCharsMax));
@@ -72,32 +80,4 @@ interface Question {
   readonly method: string;
   readonly path: string;
   readonly body?: string;
-}
-
-function exchange(
-  { address, tls, token }: AgentPlace,
-  { body, method, path }: Question,
-): Promise<{ readonly status: number; readonly text: string }> {
-  const { authority, host, port } = address;
-  const place = address.path === undefined ? { host, port } : { path: address.path };
-  return new Promise((resolve, reject) => {
-    const outgoing = request({
-      method,
-      path,
-      headers: { host: authority, ...(token === '' ? {} : { 'x-consul-token': token }) },
-      createConnection: () => (tls === undefined ? connect(place) : connectTls(place, host, tls, 'http/1.1')),
-    });
-    const timer = setTimeout(() => outgoing.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
-    outgoing.once('close', () => clearTimeout(timer)).on('error', reject);
-    outgoing.once('response', (response) => {
-      let text = '';
-      response.setEncoding('utf8').on('error', reject);
-      response.on('data', (chunk: string) => {
-        text += chunk;
-        if (text.length > answerBytesMax) outgoing.destroy(new Error('the answer is too long'));
-      });
-      response.once('end', () => resolve({ status: response.statusCode ?? 0, text }));
-    });
-    outgoing.end(body);
-  });
 }

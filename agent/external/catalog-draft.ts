@@ -2,9 +2,9 @@
 // writes the changes, together with those of keys. Each operation sees the changes of those before
 // it.
 
+import type { TxnParts } from '../../common/wire/api/txn.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import type { Revisions } from '../../registry/catalog/selection.ts';
-import type { TxnParts } from '../../registry/kv/txn-parts.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import type { Caller } from '../api/caller.ts';
 import { nodeChecks, nodeEntry, serviceChecks, serviceEntry } from '../api/catalog-shapes.ts';

@@ -2,11 +2,12 @@
 // catalog only says which keys there are: it has no leases, and shows drains and holds in place of
 // the stored records.
 
-import { PutRequest, RequestOp } from '../../common/wire/api/generated/messages.ts';
+import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import type { TxnParts } from '../../common/wire/api/txn.ts';
+import { isUnchanged, putWith, remove } from '../../common/wire/api/txn.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import type { InstanceEntry, Revisions } from '../../registry/catalog/selection.ts';
-import { isUnchanged, remove, type TxnParts } from '../../registry/kv/txn-parts.ts';
 import { heldKey } from '../../registry/model/held-record.ts';
 import { type Instance, instanceBytesMax } from '../../registry/model/instance.ts';
 import { instanceKey, nodeKey, parseInstance } from '../../registry/model/key-layout.ts';
@@ -78,21 +79,15 @@ export function changeOf(before: StoredNode, after: ExternalNode): TxnParts {
   // The record of an agent stays under its lease.
   const keepsLease = (key: string): boolean => hasAgent(after) && before.keys.has(key);
   return {
-    compare: compared.map((key) => isUnchanged(latin1(key), before.keys.get(key)?.modRevision ?? 0)),
+    compare: compared.map((key) => isUnchanged(key, before.keys.get(key)?.modRevision ?? 0)),
     success: [
       ...changed.map((key) => operation(key, wanted.get(key), keepsLease(key))),
-      ...released.map(({ service, slot }) => remove(latin1(heldKey(service, slot)))),
+      ...released.map(({ service, slot }) => remove(heldKey(service, slot))),
     ],
   };
 }
 
 function operation(key: string, value: string | undefined, ignoreLease: boolean): RequestOp {
-  if (value === undefined) return remove(latin1(key));
-  return RequestOp.create({
-    requestPut: PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value), ignoreLease }),
-  });
-}
-
-function latin1(key: string): string {
-  return Buffer.from(key).toString('latin1');
+  if (value === undefined) return remove(key);
+  return putWith({ key: Buffer.from(key), value: Buffer.from(value), ignoreLease });
 }

@@ -8,10 +8,10 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, readKeys, repeatableCall } from '../../registry/kv/kv-reads.ts';
-import { isUnchanged, put, remove } from '../../registry/kv/txn-parts.ts';
 import { type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, delayKey, sessionKey } from '../../registry/model/kv-layout.ts';
+import { dataKey, delayKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
 import { grantLease, revokeLease } from './lease-calls.ts';
 
 /** Other clients may write the key at the same time. */
@@ -48,10 +48,14 @@ export class EndedLocks {
     const entry = row === undefined ? undefined : entryOf(row);
     if (row === undefined || entry?.holder?.session !== session || rows.length === 2) return true;
     const { behavior, delayMs } = entry.holder;
-    const freed = behavior === 'delete' ? remove(row.key) : put(row.key, storedValue({ ...entry, holder: undefined }));
-    const delay = delayMs > 0 ? [put(delayKey(key), Buffer.from(session), await this.#delayOf(entry.holder))] : [];
+    const freed =
+      behavior === 'delete'
+        ? remove(keyBytes(row.key))
+        : put(keyBytes(row.key), storedValue({ ...entry, holder: undefined }));
+    const delay =
+      delayMs > 0 ? [put(keyBytes(delayKey(key)), Buffer.from(session), await this.#delayOf(entry.holder))] : [];
     const request = TxnRequest.create({
-      compare: [isUnchanged(row.key, row.modRevision)],
+      compare: [isUnchanged(keyBytes(row.key), row.modRevision)],
       success: [freed, ...delay],
     });
     try {

@@ -11,7 +11,8 @@ import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Event, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { dataKey, dataPrefix, kvPrefix, locksPrefix } from '../../registry/model/kv-layout.ts';
+import { dataPrefix, kvPrefix, locksPrefix } from '../../registry/model/key-kinds.ts';
+import { dataKey } from '../../registry/model/kv-layout.ts';
 import { RecentDeletions } from './recent-deletions.ts';
 import { StorePulse } from './store-pulse.ts';
 

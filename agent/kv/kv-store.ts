@@ -4,24 +4,17 @@
 // never has two holders.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { type Compare, type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import type { TxnParts } from '../../common/wire/api/txn.ts';
+import { isAbsent, isOlder, isUnchanged, noParts, put, remove } from '../../common/wire/api/txn.ts';
 import { callTimeoutMs, entryOf, type Reading, type Rows, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
-import {
-  hasNothingNewer,
-  isAbsent,
-  isUnchanged,
-  noParts,
-  put,
-  remove,
-  removeTree,
-  type TxnParts,
-} from '../../registry/kv/txn-parts.ts';
 import { type KvEntry, type LockHolder, storedValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, delayKey, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
+import { dataKey, delayKey, keyBytes, lockKey, sessionKey } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import type { RecentDeletions } from './recent-deletions.ts';
 import {
@@ -153,7 +146,7 @@ export class KvStore {
   async #deleteTree(prefix: string): Promise<KvOutcome> {
     // The deletion must not be repeated, so a read finds a member that answers.
     await readKeys(this.#options.service, [sessionKey('')]);
-    const request = TxnRequest.create({ success: [removeTree(dataKey(prefix))] });
+    const request = TxnRequest.create({ success: [remove(prefixRange(keyBytes(dataKey(prefix))))] });
     const { header, responses } = await this.#options.service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
     const deleted = responses[0]?.responseDeleteRange?.deleted ?? 0;
     if (deleted > 0) this.#options.deletions.tree(dataKey(prefix), header?.revision ?? 0);
@@ -219,18 +212,18 @@ export class KvStore {
     for (const prefix of new Set(emptied)) {
       // The cluster refuses ranges that overlap with others.
       if (!emptied.some((other) => other !== prefix && prefix.startsWith(other)))
-        success.push(removeTree(dataKey(prefix)));
+        success.push(remove(prefixRange(keyBytes(dataKey(prefix)))));
     }
     for (const [key, entry] of changes) {
       const before = state.entries.get(key)?.holder?.session;
       const holder = entry?.holder?.session;
-      if (entry !== undefined) success.push(put(dataKey(key), storedValue(entry)));
-      else if (!emptied.some((prefix) => key.startsWith(prefix))) success.push(remove(dataKey(key)));
-      if (before !== undefined && before !== holder) success.push(remove(lockKey(before, key)));
+      if (entry !== undefined) success.push(put(keyBytes(dataKey(key)), storedValue(entry)));
+      else if (!emptied.some((prefix) => key.startsWith(prefix))) success.push(remove(keyBytes(dataKey(key))));
+      if (before !== undefined && before !== holder) success.push(remove(keyBytes(lockKey(before, key))));
       if (holder === undefined || before === holder) continue;
       // Fails if the session has ended.
-      success.push(put(lockKey(holder, key), Buffer.alloc(0), state.leases.get(holder)));
-      compare.push(isAbsent(delayKey(key)));
+      success.push(put(keyBytes(lockKey(holder, key)), Buffer.alloc(0), state.leases.get(holder)));
+      compare.push(isAbsent(keyBytes(delayKey(key))));
     }
     if (compare.length > partsMax || success.length > partsMax) {
       throw new KvLimitError(
@@ -257,10 +250,10 @@ export class KvStore {
     const keys = new Set(operations.filter(({ verb }) => !isTree(verb)).map(({ key }) => key));
     for (const { verb, key: prefix } of operations) {
       if (verb !== 'get-tree') continue;
-      yield hasNothingNewer(dataKey(prefix), state.revision);
+      yield isOlder(prefixRange(keyBytes(dataKey(prefix))), state.revision + 1);
       for (const key of state.entries.keys()) if (key.startsWith(prefix)) keys.add(key);
     }
-    for (const key of keys) yield isUnchanged(dataKey(key), state.entries.get(key)?.modifyIndex ?? 0);
+    for (const key of keys) yield isUnchanged(keyBytes(dataKey(key)), state.entries.get(key)?.modifyIndex ?? 0);
   }
 
   /** Reads until no key is locked by a session that has ended. */

@@ -2,12 +2,12 @@
 // alive that no client renews, so they end some time after the agent does, but outlive its restart.
 // And it ends a session when one of its checks is critical or gone.
 
-import { createMirror, type Mirror } from '../../common/client/mirror.ts';
+import { followKeys } from '../../common/client/follow-keys.ts';
+import type { Mirror } from '../../common/client/mirror.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
@@ -24,7 +24,6 @@ const renewTimeoutMs = 5000;
 const settlingMs = 30_000;
 /** By default, an agent may not read sessions, and asks again after this time. */
 const deniedPauseMs = 300_000;
-const deleteEvent = 1;
 
 export interface SessionKeeperOptions {
   readonly service: Service;
@@ -40,12 +39,11 @@ export interface SessionKeeperOptions {
 export class SessionKeeper {
   readonly #options: SessionKeeperOptions;
   readonly #startedAtMs: number;
-  readonly #sessions = new Map<string, Session>();
+  #sessions: ReadonlyMap<string, Session> = new Map();
   readonly #ending = new Set<string>();
   /** Checks of sessions that were healthy since this agent started. */
   #healthy = new Set<string>();
   #mirror: Mirror;
-  #retry: Timer | undefined;
   readonly #timers: readonly Timer[];
 
   constructor(options: SessionKeeperOptions) {
@@ -99,59 +97,38 @@ export class SessionKeeper {
 
   /** Somebody has created a session through this agent, so it must have the permission by now. */
   lookAgain(): void {
-    if (this.#retry === undefined) return;
-    this.#retry.cancel();
-    this.#retry = undefined;
-    this.#mirror = this.#follow();
+    if (this.#mirror.state === 'lost') this.#followAgain();
   }
 
   close(): void {
     this.#mirror.close();
-    this.#retry?.cancel();
     for (const timer of this.#timers) timer.cancel();
   }
 
-  #follow(): Mirror {
-    const { clock, log, node, random, service } = this.#options;
-    let mayBeOutdated = false;
-    const mirror = createMirror(service, {
-      clock,
-      random,
-      log,
-      prefix: Buffer.from(nodeSessionsPrefix(node), 'latin1'),
-      onSnapshot: (kvs) => {
-        mayBeOutdated = false;
-        this.#sessions.clear();
-        for (const kv of kvs) this.#add(kv);
-        if (kvs.length > 0) void this.renew();
-        this.checksChanged();
-      },
-      onChange: (events) => {
-        for (const { type, kv } of events) {
-          if (kv === undefined) continue;
-          if (type === deleteEvent) this.#sessions.delete(kv.key.toString('latin1'));
-          else this.#add(kv);
-        }
-        this.checksChanged();
-      },
-      onConnection: (state, error) => {
-        // A restored cluster that has passed the last revision looks like the old one.
-        if (state === 'live' && mayBeOutdated) {
-          mirror.close();
-          this.#mirror = this.#follow();
-          return;
-        }
-        mayBeOutdated ||= state === 'lost';
-        if (error === undefined || !/permission denied/.test(error.message)) return;
-        mirror.close();
-        this.#retry = clock.after(deniedPauseMs, () => this.lookAgain());
-      },
-    });
-    return mirror;
+  #followAgain(): void {
+    this.#mirror.close();
+    this.#mirror = this.#follow();
   }
 
-  #add(kv: KeyValue): void {
-    const key = kv.key.toString('latin1');
-    this.#sessions.set(key, readSession({ ...kv, key }));
+  #follow(): Mirror {
+    let mayBeOutdated = false;
+    const followed = followKeys({
+      ...this.#options,
+      deniedPauseMs,
+      prefix: Buffer.from(nodeSessionsPrefix(this.#options.node), 'latin1'),
+      parse: (kv) => readSession({ ...kv, key: kv.key.toString('latin1') }),
+      onChange: (names) => {
+        this.#sessions = followed.values;
+        if (names === undefined) mayBeOutdated = false;
+        if (names === undefined && this.#sessions.size > 0) void this.renew();
+        this.checksChanged();
+      },
+      onConnection: (state) => {
+        // A restored cluster that has passed the last revision looks like the old one.
+        if (state === 'live' && mayBeOutdated) this.#followAgain();
+        mayBeOutdated ||= state === 'lost';
+      },
+    });
+    return followed;
   }
 }

@@ -8,9 +8,10 @@ import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { put } from '../../common/wire/api/txn.ts';
 import { countTree, type Reading, readKeys, readTree, repeatableCall } from '../../registry/kv/kv-reads.ts';
-import { put } from '../../registry/kv/txn-parts.ts';
-import { nodeSessionsPrefix, sessionKey, sessionLocksPrefix, sessionsPrefix } from '../../registry/model/kv-layout.ts';
+import { sessionsPrefix } from '../../registry/model/key-kinds.ts';
+import { keyBytes, nodeSessionsPrefix, sessionKey, sessionLocksPrefix } from '../../registry/model/kv-layout.ts';
 import type { EndedLocks } from './ended-locks.ts';
 import { grantLease, renewLease, revokeLease } from './lease-calls.ts';
 import { leaseTtlMs, readSession, type Session, type SessionSettings, storedSession } from './session.ts';
@@ -53,7 +54,7 @@ export class SessionStore {
     const id = newUuid(random);
     const lease = await grantLease(service, leaseTtlMs(settings));
     const value = storedSession(settings);
-    const success = [put(sessionKey(id), value, lease), put(ofNode + id, value, lease)];
+    const success = [put(keyBytes(sessionKey(id)), value, lease), put(keyBytes(ofNode + id), value, lease)];
     try {
       // Nobody knows the id yet, and a late repeat fails once the lease has ended.
       await service.txn(TxnRequest.create({ success }), outgoingCall(repeatableCall));

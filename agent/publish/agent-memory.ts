@@ -1,13 +1,11 @@
 // What an agent must remember and cannot keep on its disk, in a key of its own in the registry. The
 // key has no lease, because a host may be away for longer than that, for example to check its disk.
-// Most agents have none. Agents whose permissions are older than this key do without it.
+// Most agents have none.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { Logger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { DeleteRangeRequest, PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { agentMemoryKey } from '../../registry/model/keeper-keys.ts';
@@ -15,16 +13,12 @@ import { isMapping } from '../definitions/field-reader.ts';
 import { readUnsavedChanges, type UnsavedChanges, withinBytes } from '../store/unsaved-changes.ts';
 
 const callTimeoutMs = 3_000;
-const retryMs = 2_000;
 /** How long a client waits until the cluster knows what the disk does not. */
 const patienceMs = 1_000;
 /** etcd refuses requests of more than 1.5 MiB. */
 const unsavedBytesMax = 1024 * 1024;
 /** There may be another lease, and a restored snapshot or a namesake may have changed the key. */
 const rewriteMs = 15_000;
-
-/** No text that is written. */
-const unknown = 'unknown';
 
 export interface AgentFacts {
   readonly unsaved?: UnsavedChanges | undefined;
@@ -34,11 +28,9 @@ export interface AgentFacts {
   readonly owners?: Readonly<Record<string, string>> | undefined;
 }
 
-export interface AgentMemoryOptions {
+export interface AgentMemoryOptions extends TaskEnvironment {
   readonly service: Service;
   readonly node: string;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 export class AgentMemory {
@@ -48,14 +40,18 @@ export class AgentMemory {
   #collect: (() => AgentFacts) | undefined;
   /** The text in the registry, empty if there is none. */
   #stored = '';
-  #writing: Promise<void> | undefined;
-  /** The next attempt, or the next time to write the same again. */
-  #next: Timer | undefined;
-  #isClosed = false;
+  /** When it is written again, on the monotonic clock. */
+  #rewriteAtMs = Number.POSITIVE_INFINITY;
+  readonly #task: Task;
 
   constructor(options: AgentMemoryOptions) {
     this.#options = options;
     this.#key = Buffer.from(agentMemoryKey(options.node));
+    this.#task = new Task(options, {
+      name: 'note what the next agent must know',
+      fields: { consequence: 'a restart may undo what the disk has refused' },
+      run: () => this.#writeLatest(),
+    });
   }
 
   /** What the last agent of this node wrote. Rejects if the cluster does not answer. */
@@ -74,44 +70,26 @@ export class AgentMemory {
 
   /** The result of `collect` has changed. Resolves when the cluster has it, or after a moment. */
   async changed(): Promise<void> {
-    if (this.#collect === undefined || this.#isClosed) return;
-    this.#writing ??= this.#writeLatest().finally(() => {
-      this.#writing = undefined;
-    });
-    await atMost(this.#options.clock, patienceMs, this.#writing);
+    if (this.#collect !== undefined) await atMost(this.#options.clock, patienceMs, this.#task.runNow());
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#next?.cancel();
+    void this.#task.stop();
   }
 
-  async #writeLatest(): Promise<void> {
-    const { log, node } = this.#options;
-    this.#next?.cancel();
-    try {
-      for (let text = this.#latest(); text !== this.#stored; text = this.#latest()) {
-        await this.#write(text);
-        this.#stored = text;
-      }
-      if (this.#stored !== '') this.#again(rewriteMs, () => (this.#stored = unknown));
-    } catch (error) {
-      if (isApiError(error, 'permissionDenied')) {
-        const command = `rollcall auth setup --agent ${node}`;
-        log.warn(`a restart may undo what the disk has refused; to avoid that: ${command}`);
-      } else {
-        log.debug('cannot write what the next agent must know; retrying', { error: messageOf(error) });
-        this.#again(retryMs, () => {});
-      }
+  async #writeLatest(): Promise<number | undefined> {
+    const { clock } = this.#options;
+    const text = this.#latest();
+    if (text !== this.#stored || clock.monotonicMs() >= this.#rewriteAtMs) {
+      // A write that fails may have been applied.
+      this.#rewriteAtMs = 0;
+      await this.#write(text);
+      this.#stored = text;
+      this.#rewriteAtMs = Number.POSITIVE_INFINITY;
     }
-  }
-
-  #again(afterMs: number, prepare: () => void): void {
-    if (this.#isClosed) return;
-    this.#next = this.#options.clock.after(afterMs, () => {
-      prepare();
-      void this.changed();
-    });
+    if (text === '') return undefined;
+    this.#rewriteAtMs = Math.min(this.#rewriteAtMs, clock.monotonicMs() + rewriteMs);
+    return this.#rewriteAtMs - clock.monotonicMs();
   }
 
   #latest(): string {

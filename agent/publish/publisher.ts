@@ -18,7 +18,7 @@ import { notYetRegistered, type Standing } from './standing.ts';
  */
 const firstResultsWaitMs = 1000;
 
-export type ProblemSubject = 'clock' | 'containers' | 'disk' | 'files' | 'registrations' | 'rights';
+export type ProblemSubject = 'clock' | 'containers' | 'disk' | 'files' | 'registrations' | 'rights' | 'tasks';
 
 export interface PublisherOptions {
   readonly table: ServiceTable;

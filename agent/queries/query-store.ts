@@ -6,9 +6,9 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isOlder, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import type { QueryTable } from '../../registry/catalog/query-table.ts';
 import { callTimeoutMs } from '../../registry/kv/kv-reads.ts';
-import { hasNothingNewer, isUnchanged, put, remove } from '../../registry/kv/txn-parts.ts';
 import { ChangeQueue } from '../api/change-queue.ts';
 import { asked } from '../api/kv-answers.ts';
 import { Refusal } from '../refusal.ts';
@@ -80,7 +80,7 @@ export class QueryStore {
       const key = table.prefix + id;
       const request = m.TxnRequest.create({
         compare: [
-          hasNothingNewer(table.prefix, table.newestRevision),
+          isOlder(prefixRange(table.prefix), table.newestRevision + 1),
           isUnchanged(key, table.withId(id)?.modRevision ?? 0),
         ],
         success: [value === undefined ? remove(key) : put(key, Buffer.from(value), lease)],

@@ -8,8 +8,9 @@
 // checks that report every second cause about one save per second.
 
 import type { Logger } from '../../common/log.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { type DataHome, msSince, type SavedTime, timeToSave } from '../../common/runtime/data-home.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { checkStatuses } from '../../registry/model/instance.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import {
@@ -67,11 +68,9 @@ interface SavedStates extends SavedTime {
   readonly services?: readonly RememberedService[];
 }
 
-export interface CheckStatesOptions {
+export interface CheckStatesOptions extends TaskEnvironment {
   readonly files: DataFiles;
   readonly home: DataHome;
-  readonly clock: Clock;
-  readonly log: Logger;
   /** By `checkName`. */
   readonly reported?: ReadonlyMap<string, CheckMemory>;
 }
@@ -88,14 +87,11 @@ class StatesFile implements CheckStates {
   readonly #pastServices: Map<string, RememberedService>;
   readonly #absence: Absence;
   #collect: (() => RememberedStates) | undefined;
-  #dirty = false;
-  /** Set while the next save is scheduled. */
-  #pause: Timer | undefined;
-  #period: Timer | undefined;
-  #saving: Promise<void> | undefined;
+  readonly #task: Task;
 
   constructor(options: CheckStatesOptions, last: SavedStates | undefined) {
     this.#options = options;
+    this.#task = new Task(options, { name: 'collect the states of checks', run: () => this.#save() });
     this.#past = new Map((last?.checks ?? []).map(({ service, check, memory }) => [checkName(service, check), memory]));
     for (const [name, memory] of options.reported ?? []) {
       const { changes = 0 } = this.#past.get(name) ?? { changes: -1 };
@@ -124,22 +120,15 @@ class StatesFile implements CheckStates {
     this.#reported.clear();
     this.#pastServices.clear();
     this.#collect = collect;
-    this.#period = this.#options.clock.every(savePeriodMs, () => this.changed());
     this.changed();
   }
 
   changed(): void {
-    this.#dirty = true;
-    if (this.#pause === undefined && this.#saving === undefined && this.#collect !== undefined) this.#saveAfter(0);
+    this.#task.want();
   }
 
-  async close(): Promise<void> {
-    const collect = this.#collect;
-    this.#collect = undefined;
-    this.#pause?.cancel();
-    this.#period?.cancel();
-    await this.#saving;
-    if (collect !== undefined) await this.#write(collect());
+  close(): Promise<void> {
+    return this.#task.finish();
   }
 
   /** Only the file knows of later reports and of an expiry. Without it, a report counts from its own time. */
@@ -148,26 +137,15 @@ class StatesFile implements CheckStates {
     return { ms: Math.max(ms, Math.abs(this.#options.clock.wallMs() - since)), rebooted };
   }
 
-  #saveAfter(delayMs: number): void {
-    this.#pause = this.#options.clock.after(delayMs, () => {
-      this.#pause = undefined;
-      if (this.#collect === undefined || !this.#dirty) return;
-      this.#dirty = false;
-      this.#saving = this.#write(this.#collect()).then((bytes) => {
-        this.#saving = undefined;
-        if (this.#collect === undefined) return;
-        this.#saveAfter(Math.max(savePauseMinMs, (bytes / savedBytesPerSecond) * 1000));
-      });
-    });
-  }
-
-  /** Resolves with the size of the file. */
-  async #write({ checks, services }: RememberedStates): Promise<number> {
+  /** `files` repeats a write that fails. */
+  async #save(): Promise<number | undefined> {
     const { clock, files, home } = this.#options;
-    const states: SavedStates = { ...timeToSave(home, clock), checks, services };
-    const text = JSON.stringify(states);
+    if (this.#collect === undefined) return undefined;
+    const { checks, services } = this.#collect();
+    const text = JSON.stringify({ ...timeToSave(home, clock), checks, services } satisfies SavedStates);
     await files.write(fileName, text);
-    return text.length;
+    this.#task.rest(Math.max(savePauseMinMs, (text.length / savedBytesPerSecond) * 1000));
+    return savePeriodMs;
   }
 }
 

@@ -3,12 +3,12 @@
 // owner or a read-only file system removes no service.
 
 import { join } from 'node:path';
-import type { Logger } from '../../common/log.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 
-const retryMs = 10_000;
+const retry = { minMs: 2_000, maxMs: 10_000 } as const;
 
 type Access = 'read' | 'write';
 
@@ -16,14 +16,13 @@ interface Trouble {
   readonly access: Access;
   /** `ENOSPC: no space left on device`. */
   readonly reason: string;
+  readonly error: unknown;
 }
 
-export interface DataFilesOptions {
+export interface DataFilesOptions extends TaskEnvironment {
   /** Created if it does not exist. */
   readonly directory: string;
   readonly disk: Disk;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 export class DataFiles {
@@ -31,23 +30,20 @@ export class DataFiles {
   readonly disk: Disk;
   /** Called when `problems` has changed. */
   onProblems: () => void = () => {};
-  readonly #clock: Clock;
-  readonly #log: Logger;
+  readonly #options: DataFilesOptions;
   /** By file name, like everything below. */
   readonly #troubles = new Map<string, Trouble>();
-  readonly #retries = new Map<string, Timer>();
-  /** Texts that are not on disk yet. */
-  readonly #texts = new Map<string, string>();
-  readonly #writing = new Map<string, Promise<void>>();
+  readonly #tasks = new Map<string, Task>();
+  /** The step that brings the file up to date, until it has worked. */
+  readonly #steps = new Map<string, () => Promise<unknown>>();
   /** Why the directory does not exist. */
   #missing: unknown;
   #isClosed = false;
 
-  constructor({ clock, directory, disk, log }: DataFilesOptions) {
-    this.disk = disk;
-    this.directory = directory;
-    this.#clock = clock;
-    this.#log = log;
+  constructor(options: DataFilesOptions) {
+    this.#options = options;
+    this.disk = options.disk;
+    this.directory = options.directory;
   }
 
   pathOf(name: string): string {
@@ -92,54 +88,65 @@ export class DataFiles {
    * tried again until it succeeds.
    */
   write(name: string, text: string): Promise<void> {
-    this.#texts.set(name, text);
-    const running = this.#writing.get(name) ?? this.#writeLatest(name);
-    this.#writing.set(name, running);
-    return running;
+    const step = (): Promise<void> =>
+      this.disk.replace(this.pathOf(name), text).then(
+        () => this.#recovered(name),
+        (error: unknown) => this.failed(name, 'write', error),
+      );
+    if (this.#isClosed) return step();
+    this.#steps.set(name, step);
+    return this.#taskOf(name).runNow();
   }
 
-  async #writeLatest(name: string): Promise<void> {
-    try {
-      for (let text = this.#texts.get(name); text !== undefined; text = this.#texts.get(name)) {
-        await this.disk.replace(this.pathOf(name), text);
-        if (this.#texts.get(name) === text) this.#texts.delete(name);
-      }
-      this.worked(name);
-    } catch (error) {
-      this.failed(name, 'write', error, () => void this.write(name, this.#texts.get(name)!));
-    } finally {
-      this.#writing.delete(name);
-    }
-  }
-
-  /** Reports a failure. `retry` runs later, unless the file has worked by then. */
-  failed(name: string, access: Access, error: unknown, retry?: () => void): void {
+  /** Reports a failure. `again` is repeated until it, or anything else, calls `worked`. */
+  failed(name: string, access: Access, error: unknown, again?: () => Promise<unknown>): void {
     const before = this.#troubles.get(name);
     // The rest of Node's message has the path.
     const reason = messageOf(this.#missing ?? error).replace(/, \w+( '.*)?$/s, '');
-    this.#troubles.set(name, { access, reason });
+    this.#troubles.set(name, { access, reason, error });
     if (before?.reason !== reason || before.access !== access) {
       const fields = { path: this.pathOf(name), error: reason, consequence: consequences[access] };
-      this.#log.error(`cannot ${access} a file of --data-dir`, fields);
+      this.#options.log.error(`cannot ${access} a file of --data-dir`, fields);
       this.onProblems();
     }
-    if (retry === undefined || this.#isClosed) return;
-    this.#retries.get(name)?.cancel();
-    const again = (): void => void this.create().then(retry);
-    this.#retries.set(name, this.#clock.after(retryMs, again));
+    if (again === undefined || this.#isClosed) return;
+    const task = this.#taskOf(name);
+    this.#steps.set(name, again);
+    if (!task.isRunning) task.failed(error);
+    task.want(retry.minMs);
   }
 
   worked(name: string): void {
-    this.#retries.get(name)?.cancel();
-    if (!this.#troubles.delete(name)) return;
-    this.#log.info('a file of --data-dir works again', { path: this.pathOf(name) });
-    this.onProblems();
+    this.#steps.delete(name);
+    this.#tasks.get(name)?.worked();
+    this.#recovered(name);
   }
 
   /** Ends all retries. */
   close(): void {
     this.#isClosed = true;
-    for (const timer of this.#retries.values()) timer.cancel();
+    for (const task of this.#tasks.values()) void task.stop();
+  }
+
+  #taskOf(name: string): Task {
+    const run = async (): Promise<void> => {
+      const step = this.#steps.get(name);
+      if (step === undefined) return;
+      if (this.#troubles.has(name)) await this.create();
+      await step();
+      if (this.#troubles.has(name)) throw this.#troubles.get(name)!.error;
+      if (this.#steps.get(name) === step) this.#steps.delete(name);
+    };
+    const task =
+      this.#tasks.get(name) ?? new Task(this.#options, { name: `save ${name}`, retry, run, isReported: () => true });
+    this.#tasks.set(name, task);
+    return task;
+  }
+
+  #recovered(name: string): void {
+    if (!this.#troubles.delete(name)) return;
+    this.#options.log.info('a file of --data-dir works again', { path: this.pathOf(name) });
+    this.onProblems();
   }
 }
 

@@ -175,7 +175,7 @@ export class SavedEntries implements RegistrationStore {
     try {
       this.#map = await DurableMap.open({ path: files.pathOf(registrationsFile), disk: files.disk, random });
     } catch (error) {
-      files.failed(registrationsFile, 'read', error, () => void this.#read().then(() => this.#map && this.onChange()));
+      files.failed(registrationsFile, 'read', error, () => this.#read().then(() => this.#map && this.onChange()));
       return;
     }
     const map = this.#map;
@@ -186,7 +186,7 @@ export class SavedEntries implements RegistrationStore {
       else this.#changes.set(key, { ...change, state: 'changed' });
     }
     if (map.openError === undefined) await this.#saveAll();
-    else files.failed(registrationsFile, 'write', map.openError, () => void this.#saveAll());
+    else files.failed(registrationsFile, 'write', map.openError, () => this.#saveAll());
   }
 
   #saveAll(): Promise<boolean> {
@@ -207,7 +207,7 @@ export class SavedEntries implements RegistrationStore {
     const earlier = retried.flatMap(([key]) => (keys.includes(key) ? [] : key));
     const results = await Promise.allSettled([...earlier, ...keys].map((key) => this.#saveOne(map, key)));
     const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
-    if (failures.length > 0) files.failed(registrationsFile, 'write', failures[0], () => void this.#saveAll());
+    if (failures.length > 0) files.failed(registrationsFile, 'write', failures[0], () => this.#saveAll());
     else if (this.#refusedCount === 0) files.worked(registrationsFile);
     const isSaved = results.slice(earlier.length).every(({ status }) => status === 'fulfilled');
     if (isSaved && this.#refusedCount > 0) void this.onUnsaved();

@@ -2,11 +2,10 @@
 // changes of one instance are merged, so the queue is never longer than the registry.
 
 import { createHmac } from 'node:crypto';
-import type { Logger } from '../../common/log.ts';
-import { createBackoff } from '../../common/runtime/backoff.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
+import { HttpError } from '../../common/http/http-error.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { matchesWords } from '../../registry/journal/entry-words.ts';
 import { PendingEntries } from '../../registry/journal/pending-entries.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
@@ -14,12 +13,12 @@ import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 const entriesPerRequestMax = 100;
 /** With the pauses below, a receiver may be away for about six minutes. */
 const attemptsMax = 14;
-const retryPauses = { minMs: 1_000, maxMs: 60_000 } as const;
+const retry = { minMs: 1_000, maxMs: 60_000 } as const;
 
-/** Resolves with the HTTP status; rejects if there is no answer in time. */
+/** Resolves with the HTTP status; rejects if there is no answer in time, or it asks for a pause. */
 export type PostJson = (url: string, body: string, headers: Readonly<Record<string, string>>) => Promise<number>;
 
-export interface WebhookOptions {
+export interface WebhookOptions extends TaskEnvironment {
   readonly url: string;
   /** The events to deliver (entry-words.ts); all if empty. */
   readonly words: readonly string[];
@@ -28,9 +27,6 @@ export interface WebhookOptions {
   /** The sender, for the receiver. */
   readonly node: string;
   readonly post: PostJson;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** All entries up to this time have been delivered, or given up. */
   readonly onDone: (writtenMs: number) => void;
 }
@@ -41,79 +37,61 @@ export class Webhook {
   /** For logs: a URL may have a password or a token in its path. */
   readonly #place: string;
   #receivedMs = 0;
-  #isWorking = false;
-  #isClosed = false;
-  #endPause = (): void => {};
+  /** The entries that were taken from `#pending` and are not delivered yet, and up to when they reach. */
+  #taken: { entries: readonly JournalEntry[]; readonly upToMs: number } | undefined;
+  #attempts = 0;
+  readonly #task: Task;
 
   constructor(options: WebhookOptions) {
     this.#options = options;
     this.#place = new URL(options.url).host;
+    const fields = { host: this.#place };
+    this.#task = new Task(options, { name: 'deliver events to a webhook', retry, fields, run: () => this.#work() });
   }
 
   add(entries: readonly JournalEntry[], writtenMs: number): void {
     for (const entry of entries) if (matchesWords(entry, this.#options.words)) this.#pending.add(entry);
     this.#receivedMs = writtenMs;
-    if (!this.#isWorking) void this.#work();
+    if (this.#pending.size > 0) this.#task.want();
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#endPause();
+    void this.#task.stop();
   }
 
   async #work(): Promise<void> {
-    this.#isWorking = true;
-    while (this.#pending.size > 0 && !this.#isClosed) {
-      const entries = this.#pending.take();
-      const upToMs = this.#receivedMs;
-      for (let start = 0; start < entries.length && !this.#isClosed; start += entriesPerRequestMax) {
-        await this.#deliver(entries.slice(start, start + entriesPerRequestMax));
-      }
-      if (!this.#isClosed) this.#options.onDone(upToMs);
+    this.#taken ??= { entries: this.#pending.take(), upToMs: this.#receivedMs };
+    const taken = this.#taken;
+    while (taken.entries.length > 0) {
+      await this.#deliver(taken.entries.slice(0, entriesPerRequestMax));
+      if (this.#task.isStopped) return;
+      taken.entries = taken.entries.slice(entriesPerRequestMax);
+      this.#attempts = 0;
+      this.#task.resetPauses();
     }
-    this.#isWorking = false;
+    this.#taken = undefined;
+    this.#options.onDone(taken.upToMs);
+    if (this.#pending.size > 0) this.#task.want();
   }
 
+  /** Rejects if the request should be repeated. */
   async #deliver(entries: readonly JournalEntry[]): Promise<void> {
-    const { log, node, post, random, secret, url } = this.#options;
+    const { log, node, post, secret, url } = this.#options;
     const body = JSON.stringify({ node, entries });
     const signature = secret === undefined ? undefined : createHmac('sha256', secret).update(body).digest('hex');
     const headers = {
       'content-type': 'application/json',
       ...(signature === undefined ? {} : { 'x-rollcall-signature': `sha256=${signature}` }),
     };
-    const backoff = createBackoff({ ...retryPauses, random });
-    let problem = '';
-    for (let attempt = 1; attempt <= attemptsMax && !this.#isClosed; attempt++) {
-      try {
-        const status = await post(url, body, headers);
-        if (status >= 200 && status < 300) return;
-        problem = `HTTP status ${status}`;
-        if (!isTemporary(status)) break;
-      } catch (error) {
-        problem = messageOf(error);
-      }
-      if (attempt === 1) log.warn('a webhook failed; retrying', { host: this.#place, error: problem });
-      await this.#pause(backoff.nextMs());
+    let status: number | undefined;
+    try {
+      status = await post(url, body, headers);
+      if (status < 200 || status >= 300) throw new HttpError(`HTTP status ${status}`, { status });
+    } catch (error) {
+      if (++this.#attempts < attemptsMax && (status === undefined || isTemporary(status))) throw error;
+      const fields = { host: this.#place, error: messageOf(error), events: entries.length };
+      log.error('a webhook did not accept events; they are dropped', fields);
     }
-    if (!this.#isClosed) {
-      log.error('a webhook did not accept events; they are dropped', {
-        host: this.#place,
-        error: problem,
-        events: entries.length,
-      });
-    }
-  }
-
-  #pause(ms: number): Promise<void> {
-    if (this.#isClosed) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer = this.#options.clock.after(ms, resolve);
-      this.#endPause = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
   }
 }
 

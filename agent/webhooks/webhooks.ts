@@ -4,7 +4,8 @@
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { readSecretLine } from '../../common/files/user-file.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
+import { UsageError } from '../../common/runtime/role.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { entryWords, unknownWord } from '../../registry/journal/entry-words.ts';
 import { JournalFeed } from '../../registry/journal/journal-feed.ts';
@@ -66,7 +67,7 @@ function secretIn(path: string): string {
   return secret;
 }
 
-export interface WebhookParts extends Pick<RoleEnvironment, 'clock' | 'random' | 'log'> {
+export interface WebhookParts extends TaskEnvironment {
   readonly service: Service;
   readonly node: string;
   readonly store: DeliveryStore;

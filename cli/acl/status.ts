@@ -3,7 +3,8 @@
 import { printableLine } from '../../common/printable-text.ts';
 import { aclKey, aclLists, modeTexts } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
-import { type Denial, denialsPrefix, parseDenials } from '../../registry/acl/acl-use.ts';
+import { type Denial, parseDenials } from '../../registry/acl/acl-use.ts';
+import { denialsPrefix } from '../../registry/model/key-kinds.ts';
 import { columns } from '../format/columns.ts';
 import { timeText } from '../format/wall-time.ts';
 import { readRows } from '../reads/registry-read.ts';

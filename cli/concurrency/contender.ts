@@ -6,23 +6,19 @@
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import {
-  Compare,
-  DeleteRangeRequest,
   EventEventType,
   type KeyValue,
   RangeRequestSortOrder as Order,
-  PutRequest,
   RangeRequest,
   type RangeResponse,
-  RequestOp,
+  type RequestOp,
   type ResponseHeader,
-  CompareCompareResult as Result,
   RangeRequestSortTarget as SortTarget,
-  CompareCompareTarget as Target,
   TxnRequest,
   type TxnResponse,
   type WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
+import { createdAt, get, putWith, remove } from '../../common/wire/api/txn.ts';
 import { printableBytes } from '../format/byte-text.ts';
 import { hexId } from '../format/go-number.ts';
 import type { Session } from '../session.ts';
@@ -60,21 +56,17 @@ export interface Entry {
 export async function enter(session: Session, entry: Entry, also: readonly RequestOp[]): Promise<TxnResponse> {
   const request = TxnRequest.create({
     compare: [createdAt(entry.key, 0)],
-    success: [RequestOp.create({ requestPut: PutRequest.create(entry) }), ...also],
-    failure: [RequestOp.create({ requestRange: RangeRequest.create({ key: entry.key }) }), ...also],
+    success: [putWith(entry), ...also],
+    failure: [get(entry.key), ...also],
   });
   return await session.client.txn(request, session.call());
-}
-
-export function createdAt(key: Buffer, createRevision: number): Compare {
-  return Compare.create({ key, target: Target.CREATE, result: Result.EQUAL, createRevision });
 }
 
 /** Deletes the key if it is still the one that was put. */
 export async function leave(session: Session, key: Buffer, createRevision: number): Promise<void> {
   const request = TxnRequest.create({
     compare: [createdAt(key, createRevision)],
-    success: [RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })],
+    success: [remove(key)],
   });
   await session.client.txn(request, session.call());
 }

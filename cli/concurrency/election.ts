@@ -2,18 +2,12 @@
 // candidates' proposals as values.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import {
-  EventEventType,
-  PutRequest,
-  RangeResponse,
-  RequestOp,
-  TxnRequest,
-} from '../../common/wire/api/generated/messages.ts';
+import { EventEventType, RangeResponse, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { createdAt, put } from '../../common/wire/api/txn.ts';
 import type { Session } from '../session.ts';
 import {
   contenderKey,
   contenderPrefix,
-  createdAt,
   enter,
   firstCreated,
   keyFrom,
@@ -47,8 +41,8 @@ export async function campaign(session: Session, options: CampaignOptions): Prom
   const resign = (): Promise<void> => leave(session, key, createRevision);
   try {
     if (present !== undefined && !present.value.equals(proposal)) {
-      const put = RequestOp.create({ requestPut: PutRequest.create({ key, value: proposal, lease }) });
-      const request = TxnRequest.create({ compare: [createdAt(key, createRevision)], success: [put] });
+      const write = put(key, proposal, lease);
+      const request = TxnRequest.create({ compare: [createdAt(key, createRevision)], success: [write] });
       const { succeeded } = await session.client.txn(request, session.call());
       if (!succeeded) throw new Error('election: not leader');
     }

@@ -1,6 +1,7 @@
 // etcd's client-side lock (client/v3/concurrency/mutex.go).
 
-import { DeleteRangeRequest, RangeRequest, RequestOp } from '../../common/wire/api/generated/messages.ts';
+import { DeleteRangeRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { get } from '../../common/wire/api/txn.ts';
 import type { Session } from '../session.ts';
 import { contenderKey, contenderPrefix, enter, firstCreated, untilFirst } from './contender.ts';
 
@@ -26,7 +27,7 @@ export async function acquireLock(session: Session, { name, lease, signal }: Loc
     const { deleted } = await session.client.deleteRange(DeleteRangeRequest.create({ key }), session.call());
     return deleted > 0;
   };
-  const owner = RequestOp.create({ requestRange: firstCreated(prefix) });
+  const owner = get(firstCreated(prefix));
   const entered = await enter(session, { key, value: Buffer.alloc(0), lease }, [owner]);
   const [mine, holder] = entered.responses;
   const createRevision = mine?.responseRange?.kvs[0]?.createRevision ?? entered.header?.revision ?? 0;

@@ -1,7 +1,8 @@
 // The part of `sync consul --copy-keys` that makes Consul's prepared queries our own, so that they outlast the bridge.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
-import { hasNothingNewer, put } from '../../registry/kv/txn-parts.ts';
+import { isOlder, put } from '../../common/wire/api/txn.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { copiedQueries } from '../../registry/queries/consul-queries.ts';
 import { orExit } from '../exit-error.ts';
@@ -30,7 +31,7 @@ export async function copyQueries({ consul, session }: Bridge, overwrites: boole
   });
   let revision = table.newestRevision;
   for (let start = 0; start < puts.length; start += queriesPerCall) {
-    const compare = [hasNothingNewer(table.prefix, revision)];
+    const compare = [isOlder(prefixRange(table.prefix), revision + 1)];
     const request = TxnRequest.create({ compare, success: puts.slice(start, start + queriesPerCall) });
     const { header, succeeded } = await orExit(session.client.txn(request, session.call()));
     if (!succeeded) throw refusal(session, 'a prepared query has changed during the copy; run this again');

@@ -1,12 +1,13 @@
 // `sync consul --remove`: takes all that a stopped bridge has written out of both registries. The keys
 // of `--copy-keys` belong to their users, and stay.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { isAbsent, remove } from '../../common/wire/api/txn.ts';
 import { endLeases } from '../../registry/etcd-roles/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
-import { isAbsent, removeTree } from '../../registry/kv/txn-parts.ts';
 import { exportMeta, isBridgeSource, isExportOf } from '../../registry/model/consul-bridge.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts';
@@ -59,7 +60,7 @@ async function cleanRollcall(bridge: Bridge): Promise<void> {
   // Deleting the key of a copy that was elected meanwhile would let a second one in.
   const request = TxnRequest.create({
     compare: [isAbsent(syncLeaderKey(node))],
-    success: [removeTree(syncPrefix(node))],
+    success: [remove(prefixRange(syncPrefix(node)))],
   });
   if (!(await orExit(session.client.txn(request, session.call()))).succeeded) throw refusal(session, running);
   await orExit(forgetNode(session.client, node, () => session.call()));

@@ -1,14 +1,16 @@
 // Reads and writes Rollcall's side of a copy of Consul's keys. Each write fails if a client has written
 // any key since the read or the write before it.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
+import { isOlder, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
-import { hasNothingNewer, put, remove } from '../../registry/kv/txn-parts.ts';
 import { formatKeysRecord, keysCopiedKey, keysWrittenKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';
+import { dataPrefix } from '../../registry/model/key-kinds.ts';
 import { storedValue } from '../../registry/model/kv-entry.ts';
-import { dataKey, dataPrefix, sessionKey } from '../../registry/model/kv-layout.ts';
+import { dataKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
 import { batchesOf, type KeyChange, type StoredKeys } from './key-plan.ts';
 import type { Bridge } from './mode.ts';
 
@@ -53,7 +55,7 @@ export async function writeChanges(
     const after = batch.reduce((sum, { kind }) => sum + { add: 1, replace: 0, delete: -1 }[kind], keys);
     const record = formatKeysRecord({ at: session.clock.wallMs(), keys: after });
     const writes = batch.map(({ key, wanted }) =>
-      wanted ? put(dataKey(key), storedValue(wanted)) : remove(dataKey(key)),
+      wanted ? put(keyBytes(dataKey(key)), storedValue(wanted)) : remove(keyBytes(dataKey(key))),
     );
     try {
       revision = await commit(bridge, revision, [
@@ -77,7 +79,7 @@ export async function markCopied(bridge: Bridge, { entries, revision }: StoredRe
 }
 
 async function commit({ session }: Bridge, revision: number, success: RequestOp[]): Promise<number> {
-  const request = TxnRequest.create({ compare: [hasNothingNewer(dataPrefix, revision)], success });
+  const request = TxnRequest.create({ compare: [isOlder(prefixRange(dataPrefix), revision + 1)], success });
   const { header, succeeded } = await session.client.txn(request, session.call());
   if (!succeeded) throw new Error("a client has written Rollcall's keys during the copy; stop it, and run this again");
   return header!.revision;

@@ -134,7 +134,7 @@ function pathOf({ name, namespace }: Place): string {
 }
 
 function hasStatus(error: unknown, code: number): boolean {
-  return error instanceof KubernetesError && error.code === code;
+  return error instanceof KubernetesError && error.status === code;
 }
 
 function placeOf(what: string, text: string): Place {

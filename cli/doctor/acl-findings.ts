@@ -6,7 +6,7 @@ import type { AclTable } from '../../registry/acl/acl-table.ts';
 import type { StoredQuery } from '../../registry/catalog/query-table.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
-import type { ReaderRecord } from '../../registry/presence/reader-presence.ts';
+import type { ReaderRecord } from '../../registry/model/reader-record.ts';
 import { missedRules, missedRulesAdvice } from '../consul/exported-rights.ts';
 import { listed } from '../format/columns.ts';
 import type { AclState } from '../reads/acl-read.ts';

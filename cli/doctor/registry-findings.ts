@@ -3,6 +3,7 @@
 
 import type { Instance } from '../../registry/model/instance.ts';
 import { deniedServices, type Node } from '../../registry/model/node.ts';
+import { parseTaskProblem } from '../../registry/model/task-problems.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { placeOf } from '../service/place.ts';
 import { type PortProbes, refusalAdvice } from '../service/port-probes.ts';
@@ -48,11 +49,13 @@ export function agentClockFindings(instances: readonly Instance[], nowMs: number
 /** What agents say about themselves: broken definition files and containers, a full disk, … */
 export function agentFindings(nodes: readonly Node[]): Finding[] {
   const found = nodes.flatMap(({ name, problems = [] }) =>
-    problems.map((text) =>
-      text.includes(': has no effect: ')
-        ? warning('agents', `${name}: ${text}`, 'remove it on that host')
-        : problem('agents', `${name}: ${text}`, adviceFor(text, name)),
-    ),
+    problems
+      .filter((text) => parseTaskProblem(text) === undefined)
+      .map((text) =>
+        text.includes(': has no effect: ')
+          ? warning('agents', `${name}: ${text}`, 'remove it on that host')
+          : problem('agents', `${name}: ${text}`, adviceFor(text, name)),
+      ),
   );
   return found.length === 0 ? [ok('agents', 'no agent reports a problem')] : shortened(found);
 }

@@ -3,6 +3,7 @@
 
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { parseTaskProblem } from '../../registry/model/task-problems.ts';
 import type { ListedSync } from '../reads/sync-read.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 
@@ -24,7 +25,9 @@ export function syncFindings(syncs: readonly ListedSync[], instances: readonly I
             `${node}: ${trouble}`,
             `its instances stay as they are; see the log of the sync on ${leader}`,
           ),
-      ...problems.map((text) => warning('sync', `${node}: ${text}`, 'correct that where it comes from')),
+      ...problems
+        .filter((text) => parseTaskProblem(text) === undefined)
+        .map((text) => warning('sync', `${node}: ${text}`, 'correct that where it comes from')),
       ...more.map((text) => warning('sync', `${node}: ${text}`, `see the log of the sync on ${leader}`)),
     ];
   });

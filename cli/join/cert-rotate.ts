@@ -3,7 +3,8 @@
 
 import { digestOf } from '../../common/join/authority.ts';
 import { MemberListRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
-import * as records from '../../registry/model/join-records.ts';
+import type * as records from '../../registry/model/join-records.ts';
+import { coresPrefix, hostsPrefix, rotationKey } from '../../registry/model/key-kinds.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { recordedLeases } from '../reads/node-read.ts';
 import type { Session } from '../session.ts';
@@ -28,7 +29,7 @@ export const certRotate = defineVerb({
     const { clock, out } = session;
     const old = digestOf((await readAuthority(session)).lineage[0]!);
     await refuseUnjoined(session, force);
-    await orExit(session.client.put(PutRequest.create({ key: Buffer.from(records.rotationKey) }), session.call()));
+    await orExit(session.client.put(PutRequest.create({ key: Buffer.from(rotationKey) }), session.call()));
     const endMs = clock.monotonicMs() + patienceMs;
     for (let shown = ''; clock.monotonicMs() < endMs; ) {
       await new Promise<void>((resolve) => clock.after(lookEveryMs, resolve));
@@ -37,7 +38,7 @@ export const certRotate = defineVerb({
       if (newest === old) continue;
       const machines = [
         ...(await joinedMembers(session)).joined,
-        ...(await readRecords<records.HostRecord>(session, records.hostsPrefix)),
+        ...(await readRecords<records.HostRecord>(session, hostsPrefix)),
       ];
       // A core node and the host on it have the same name.
       const count = new Set(machines.map(([name]) => name)).size;
@@ -59,7 +60,7 @@ export const certRotate = defineVerb({
 
 async function joinedMembers(session: Session): Promise<{ joined: [string, records.CoreRecord][]; others: string[] }> {
   const { members } = await orExit(session.client.memberList(MemberListRequest.create(), session.call()));
-  const cores = [...(await readRecords<records.CoreRecord>(session, records.coresPrefix))];
+  const cores = [...(await readRecords<records.CoreRecord>(session, coresPrefix))];
   const ids = new Set(cores.map(([, { memberId }]) => memberId));
   return {
     joined: cores.filter(([, { memberId }]) => members.some(({ id }) => id.toString(16) === memberId)),
@@ -72,7 +73,7 @@ async function refuseUnjoined(session: Session, isForced: boolean): Promise<void
   const { others } = await joinedMembers(session);
   if (others.length > 0)
     throw new ExitError(exitCodes.error, `start these core nodes with --join first: ${listed(others)}`);
-  const hosts = await readRecords<records.HostRecord>(session, records.hostsPrefix);
+  const hosts = await readRecords<records.HostRecord>(session, hostsPrefix);
   const leased = new Set((await recordedLeases(session)).map(({ node }) => node));
   const byHand = [...leased].filter((name) => !hosts.has(name));
   if (byHand.length === 0 || isForced) return;

@@ -2,7 +2,8 @@
 
 import type { Authority } from '../../common/join/authority.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import { authorityKey, type JoinRecord, parseJoinRecord } from '../../registry/model/join-records.ts';
+import { type JoinRecord, parseJoinRecord } from '../../registry/model/join-records.ts';
+import { authorityKey } from '../../registry/model/key-kinds.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';

@@ -6,6 +6,7 @@ import { formatToken, parseToken, secretDigest, tokenIdOf } from '../../common/j
 import { newSecret } from '../../common/runtime/random.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import * as records from '../../registry/model/join-records.ts';
+import { coresPrefix, hostsPrefix, tokensPrefix } from '../../registry/model/key-kinds.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
 import { syncNameProblem, syncNode } from '../../registry/model/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
@@ -85,10 +86,10 @@ export const joinTokenList = defineVerb({
     if (args.length > 0) throw badArgs('join-token list takes no arguments');
     await readAuthority(session);
     const hosts = new Map<string, number>();
-    for (const { tokenId } of (await readRecords<records.HostRecord>(session, records.hostsPrefix)).values()) {
+    for (const { tokenId } of (await readRecords<records.HostRecord>(session, hostsPrefix)).values()) {
       hosts.set(tokenId, (hosts.get(tokenId) ?? 0) + 1);
     }
-    const tokens = [...(await readRecords<records.TokenRecord>(session, records.tokensPrefix))]
+    const tokens = [...(await readRecords<records.TokenRecord>(session, tokensPrefix))]
       .sort(([, a], [, b]) => a.createdMs - b.createdMs)
       .map(([id, token]) => {
         const { kind, kv, services, sync, expiresMs: expires, usedBy = [], usesMax } = token;
@@ -172,7 +173,7 @@ function patternsOf(services: readonly string[]): string[] {
 
 async function joinedEndpoints(session: Session): Promise<string[]> {
   const { members } = await orExit(session.client.memberList(m.MemberListRequest.create(), session.call()));
-  const cores = await readRecords<records.CoreRecord>(session, records.coresPrefix);
+  const cores = await readRecords<records.CoreRecord>(session, coresPrefix);
   const endpoints = records.joinedEndpoints(members, (id) =>
     [...cores.values()].some(({ memberId }) => memberId === id.toString(16)),
   );
@@ -181,7 +182,7 @@ async function joinedEndpoints(session: Session): Promise<string[]> {
 }
 
 async function dropDeadTokens(session: Session): Promise<void> {
-  const tokens = await readRecords<records.TokenRecord>(session, records.tokensPrefix);
+  const tokens = await readRecords<records.TokenRecord>(session, tokensPrefix);
   for (const [id, { expiresMs, revokedMs }] of tokens) {
     if ((revokedMs ?? expiresMs ?? Number.POSITIVE_INFINITY) > session.clock.wallMs() - deadKeptMs) continue;
     const request = m.DeleteRangeRequest.create({ key: Buffer.from(records.tokenRecordKey(id)) });

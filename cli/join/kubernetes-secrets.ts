@@ -26,7 +26,7 @@ export async function storeSecrets(
       lines.push(`${metadata.name}: created`);
       return data;
     } catch (error) {
-      if (!(error instanceof KubernetesError) || error.code !== 409) throw error;
+      if (!(error instanceof KubernetesError) || error.status !== 409) throw error;
       lines.push(`${metadata.name}: exists, and stays as it is`);
       return ((await api.get(`${path}/${metadata.name}`)) as { readonly data?: SecretData }).data ?? {};
     }

@@ -1,10 +1,10 @@
 // Reads what the cluster knows about its ACLs, and about the processes that must enforce them.
 
 import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
-import { aclPrefix } from '../../registry/acl/acl-records.ts';
 import { AclTable, aclRowOf } from '../../registry/acl/acl-table.ts';
-import { nodesPrefix } from '../../registry/model/key-layout.ts';
-import { parseReaderRecord, type ReaderRecord, readersPrefix } from '../../registry/presence/reader-presence.ts';
+import { aclPrefix, nodesPrefix, readersPrefix } from '../../registry/model/key-kinds.ts';
+import type { ReaderRecord } from '../../registry/model/reader-record.ts';
+import { parseReaderRecord } from '../../registry/model/reader-record.ts';
 import type { Session } from '../session.ts';
 import { readRowsIfAllowed } from './registry-read.ts';
 

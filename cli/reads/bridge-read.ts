@@ -2,7 +2,7 @@
 
 import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
 import { type KeysRecord, keysCopiedKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';
-import { locksPrefix } from '../../registry/model/kv-layout.ts';
+import { locksPrefix } from '../../registry/model/key-kinds.ts';
 import { copiedNodes, syncListPrefix, syncPrefix } from '../../registry/model/sync-records.ts';
 import type { Session } from '../session.ts';
 import { readRowsIfAllowed } from './registry-read.ts';

@@ -1,12 +1,9 @@
 // Reads the nodes of the registry, with those that disappeared in the last day.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { drainedNodesPrefix } from '../../registry/model/drained-instances.ts';
-import { failedNodesPrefix } from '../../registry/model/failed-records.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
-import { leasesPrefix } from '../../registry/model/keeper-keys.ts';
-import { nodesPrefix } from '../../registry/model/key-layout.ts';
+import { drainedNodesPrefix, failedNodesPrefix, leasesPrefix, nodesPrefix } from '../../registry/model/key-kinds.ts';
 import { type LeaseRecord, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import type { Session } from '../session.ts';

@@ -7,17 +7,11 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { isUnchecked } from '../../dashboard/instance-state.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
-import { drainedNodesPrefix, drainedPrefix } from '../../registry/model/drained-instances.ts';
+import { drainedPrefix } from '../../registry/model/drained-instances.ts';
 import { heldKey, heldPrefix } from '../../registry/model/held-record.ts';
 import type { Instance } from '../../registry/model/instance.ts';
-import {
-  instanceKey,
-  parseKey,
-  rollcallLayout,
-  servicePrefix,
-  servicesPrefix,
-} from '../../registry/model/key-layout.ts';
-import { policiesPrefix } from '../../registry/model/routing-keys.ts';
+import { drainedNodesPrefix, policiesPrefix, servicesPrefix } from '../../registry/model/key-kinds.ts';
+import { instanceKey, parseKey, rollcallLayout, servicePrefix } from '../../registry/model/key-layout.ts';
 import { asAnswered } from '../../registry/resolve/selector.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';

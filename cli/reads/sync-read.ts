@@ -1,6 +1,7 @@
 // Reads the syncs that have instances in the registry, and what they report.
 
 import { LeaseTimeToLiveRequest } from '../../common/wire/api/generated/messages.ts';
+import { syncsPrefix } from '../../registry/model/key-kinds.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
 import * as records from '../../registry/model/sync-records.ts';
 import { orExit } from '../exit-error.ts';
@@ -18,7 +19,7 @@ export interface ListedSync {
 
 export async function readSyncs(session: Session, leases: readonly LeaseRecord[]): Promise<readonly ListedSync[]> {
   const nodes = new Set(leases.filter(({ holder }) => holder === records.syncHolder).map(({ node }) => node));
-  const stored = nodes.size === 0 ? [] : await readRowsIfAllowed(session, records.syncsPrefix);
+  const stored = nodes.size === 0 ? [] : await readRowsIfAllowed(session, syncsPrefix);
   const rows = new Map(stored.map((row) => [row.key.toString(), row]));
   const secondsOf = async (id: bigint): Promise<number> =>
     (await orExit(session.client.leaseTimeToLive(LeaseTimeToLiveRequest.create({ id }), session.call()))).ttl;

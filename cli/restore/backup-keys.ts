@@ -10,9 +10,8 @@ import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
 import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { decode } from '../../common/wire/protobuf/codec.ts';
-import { aclPrefix } from '../../registry/acl/acl-records.ts';
-import { hostsPrefix } from '../../registry/model/join-records.ts';
-import { formatKey, formatRefusal } from '../../registry/model/key-format.ts';
+import { formatRefusal } from '../../registry/model/key-format.ts';
+import { aclPrefix, formatKey, hostsPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyBudget } from './key-budget.ts';
 import { digestOf, isRestored, type Saved, savedState } from './key-rules.ts';
 

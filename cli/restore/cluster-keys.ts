@@ -5,9 +5,10 @@
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import { type KeyValue, RangeRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { type KeyValue, RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
+import { get } from '../../common/wire/api/txn.ts';
 import type { Session } from '../session.ts';
 
 /** etcd 3.4 visits the whole rest of the range for each page, so pages are large. */
@@ -43,9 +44,7 @@ export class ClusterKeys {
 
   /** The row of each key, or undefined if it is absent. */
   async read(keys: readonly string[]): Promise<(KeyValue | undefined)[]> {
-    const success = keys.map((key) =>
-      RequestOp.create({ requestRange: RangeRequest.create({ key: Buffer.from(key, 'latin1') }) }),
-    );
+    const success = keys.map((key) => get(Buffer.from(key, 'latin1')));
     try {
       const request = TxnRequest.create({ success });
       const { responses } = await this.#repeat(async () => this.#service.txn(request, this.#session.call()));

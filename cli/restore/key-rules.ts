@@ -3,31 +3,17 @@
 
 import { createHash } from 'node:crypto';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { aclModeKey, aclPrefix, aclVersionKey } from '../../registry/acl/acl-records.ts';
-import { aclUsePrefix } from '../../registry/acl/acl-use.ts';
-import { journalPrefix } from '../../registry/journal/journal-batch.ts';
-import { hostsPrefix, joinPrefix } from '../../registry/model/join-records.ts';
-import { registryPrefix } from '../../registry/model/keeper-keys.ts';
-import { type KeyLayout, nodesPrefix, servicesPrefix } from '../../registry/model/key-layout.ts';
+import {
+  areaOf,
+  dataPrefix,
+  hostsPrefix,
+  keyKinds,
+  kindOf,
+  prefixOf,
+  restoreRule,
+} from '../../registry/model/key-kinds.ts';
+import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import { readStoredValue, storedValue } from '../../registry/model/kv-entry.ts';
-import { dataPrefix, kvPrefix } from '../../registry/model/kv-layout.ts';
-import { usagePrefix } from '../../registry/model/usage-keys.ts';
-import { readersPrefix } from '../../registry/presence/reader-presence.ts';
-
-/** Old records of join tokens would undo revocations, and an old mode could turn ACLs off. */
-const coordinationPrefixes: readonly string[] = [
-  registryPrefix(),
-  journalPrefix(),
-  readersPrefix(),
-  joinPrefix,
-  aclModeKey,
-  aclVersionKey,
-  aclUsePrefix,
-  usagePrefix(),
-];
-
-/** Old ACLs bring back deleted tokens, and old records of hosts let removed ones in, so a restore must name these. */
-const guardedPrefixes: readonly string[] = [aclPrefix, hostsPrefix];
 
 /**
  * Consul's clients give these flags to the keys of a semaphore (`SemaphoreFlagValue`). One of them
@@ -58,11 +44,16 @@ export interface KeyStates {
   readonly isRegistration: boolean;
 }
 
-/** Whether the key describes the running cluster, so that an older value would be false. */
+/** These areas describe the running cluster, so an older value of an unknown kind would be false too. */
+const coordinationAreas = [...new Set(keyKinds.filter((kind) => restoreRule(kind) === 'never').map(areaOf))];
+
 function isCoordination(key: string): boolean {
-  if (key.startsWith(kvPrefix)) return !key.startsWith(dataPrefix);
-  return !key.startsWith(hostsPrefix) && coordinationPrefixes.some((prefix) => key.startsWith(prefix));
+  if (!coordinationAreas.some((area) => key.startsWith(area))) return false;
+  const kind = kindOf(key);
+  return kind === undefined || restoreRule(kind) === 'never';
 }
+
+const guardedPrefixes = keyKinds.filter((kind) => restoreRule(kind) === 'named').map((kind) => prefixOf(kind));
 
 /** Whether a restore of this prefix may write or delete the key. */
 export function isRestored(key: string, prefix: string): boolean {
@@ -72,12 +63,16 @@ export function isRestored(key: string, prefix: string): boolean {
 
 /** Whether all keys with this prefix are for coordination. */
 export function hasOnlyCoordination(prefix: string): boolean {
-  return isCoordination(prefix) && !dataPrefix.startsWith(prefix);
+  return (
+    isCoordination(prefix) &&
+    !keyKinds.some((kind) => restoreRule(kind) === 'always' && prefixOf(kind).startsWith(prefix))
+  );
 }
 
 /** The prefixes of instances and nodes, in our layout and in those of other systems. */
 export function registrationPrefixes(foreign: readonly KeyLayout[]): readonly string[] {
-  return [servicesPrefix(), nodesPrefix(), ...foreign.map(({ prefix }) => Buffer.from(prefix).toString('latin1'))];
+  const own = keyKinds.filter((kind) => restoreRule(kind) === 'registration').map((kind) => prefixOf(kind));
+  return [...own, ...foreign.map(({ prefix }) => Buffer.from(prefix).toString('latin1'))];
 }
 
 export function savedState(key: string, { value, lease }: Row): Saved {

@@ -7,7 +7,7 @@ import { openFileAccess } from '../../common/snapshot/bbolt/file-access.ts';
 import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
-import { hostsPrefix } from '../../registry/model/join-records.ts';
+import { hostsPrefix } from '../../registry/model/key-kinds.ts';
 import { badArgs, ExitError, exitCodes } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import { goQuote } from '../format/go-quote.ts';

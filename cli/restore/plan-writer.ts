@@ -2,16 +2,8 @@
 // seen, so a key that a client has changed or locked since then stays as it is, and is reported.
 // Deletions come last: a restore that is interrupted early has removed nothing.
 
-import {
-  Compare,
-  CompareCompareResult,
-  CompareCompareTarget,
-  DeleteRangeRequest,
-  type KeyValue,
-  PutRequest,
-  RequestOp,
-  TxnRequest,
-} from '../../common/wire/api/generated/messages.ts';
+import { type Compare, type KeyValue, type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import type { BackupKeys } from './backup-keys.ts';
 import { batches } from './batches.ts';
 import { type ClusterKeys, halves, isTooLarge } from './cluster-keys.ts';
@@ -106,17 +98,10 @@ function isResultOf({ value }: Step, row: KeyValue | undefined): boolean {
 }
 
 function comparisonOf({ write }: Step): Compare {
-  return Compare.create({
-    key: Buffer.from(write.key, 'latin1'),
-    target: CompareCompareTarget.MOD,
-    result: CompareCompareResult.EQUAL,
-    modRevision: write.modRevision,
-  });
+  return isUnchanged(Buffer.from(write.key, 'latin1'), write.modRevision);
 }
 
 function operationOf({ write, value }: Step): RequestOp {
   const key = Buffer.from(write.key, 'latin1');
-  return value === undefined
-    ? RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })
-    : RequestOp.create({ requestPut: PutRequest.create({ key, value }) });
+  return value === undefined ? remove(key) : put(key, value);
 }

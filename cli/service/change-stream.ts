@@ -3,11 +3,13 @@
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
-import { RangeRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { get } from '../../common/wire/api/txn.ts';
 import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
-import { journalPrefix, parseBatch } from '../../registry/journal/journal-batch.ts';
+import { parseBatch } from '../../registry/journal/journal-batch.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { registryPrefix } from '../../registry/model/keeper-keys.ts';
+import { journalPrefix } from '../../registry/model/key-kinds.ts';
 import { registryRange } from '../../registry/model/key-layout.ts';
 import { orExit } from '../exit-error.ts';
 import type { Session } from '../session.ts';
@@ -25,9 +27,7 @@ export async function followChanges(
   let watcher: Watcher;
   /** After this revision; 0: from now on. */
   const follow = async (revision: number): Promise<void> => {
-    const success = withoutLists(prefixRange(registryPrefix())).map((range) =>
-      RequestOp.create({ requestRange: RangeRequest.create({ ...range, revision }) }),
-    );
+    const success = withoutLists(prefixRange(registryPrefix())).map((range) => get({ ...range, revision }));
     const { header, responses } = await orExit(client.txn(TxnRequest.create({ success }), session.call()));
     const kvs = responses.flatMap(({ responseRange }) => responseRange?.kvs ?? []);
     const reader = new ChangeReader(undefined, kvs);

@@ -1,7 +1,8 @@
 // `service deregister`: removes one instance from the registry. Several hosts may use the same id;
 // then the last part of the key (`host-a~web-1~3s06d1go`) identifies the instance.
 
-import { DeleteRangeRequest, RangeRequest, RequestOp } from '../../common/wire/api/generated/messages.ts';
+import { DeleteRangeRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { remove } from '../../common/wire/api/txn.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
 import { syncHolder } from '../../registry/model/sync-records.ts';
@@ -25,7 +26,7 @@ export const serviceDeregister = defineVerb({
     }
     const { key, slot, instances } = await findInstance(session, service, id);
     const requestDeleteRange = DeleteRangeRequest.create({ key: Buffer.from(key) });
-    await changeWithNote(session, [RequestOp.create({ requestDeleteRange })], 'rollcall service deregister');
+    await changeWithNote(session, [remove(requestDeleteRange)], 'rollcall service deregister');
     session.out.write(`deregistered ${service}/${id}\n`);
     const holder = await holderOf(
       session,

@@ -1,18 +1,9 @@
 // Sets the marks of drained instances and nodes, or takes them back.
 
-import {
-  DeleteRangeRequest,
-  LeaseGrantRequest,
-  PutRequest,
-  RangeRequest,
-  RequestOp,
-} from '../../common/wire/api/generated/messages.ts';
-import {
-  drainedKey,
-  drainedNodesPrefix,
-  drainedTtlSeconds,
-  formatDrainedMark,
-} from '../../registry/model/drained-instances.ts';
+import { LeaseGrantRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { put, remove } from '../../common/wire/api/txn.ts';
+import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../../registry/model/drained-instances.ts';
+import { drainedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { confirmationSpreadMs } from '../../registry/presence/drain-progress.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
@@ -45,9 +36,7 @@ export async function markDrained(
   const lease = isDrained ? (await orExit(client.leaseGrant(grant, session.call()))).id : 0n;
   const operations = instances.map(({ service, slot }) => {
     const key = Buffer.from(drainedKey(service, slot));
-    return isDrained
-      ? RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) })
-      : RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) });
+    return isDrained ? put(key, value, lease) : remove(key);
   });
   for (let start = 0; start < operations.length; start += marksPerCall) {
     await changeWithNote(session, operations.slice(start, start + marksPerCall), command);
@@ -62,8 +51,6 @@ export async function markDrained(
 export async function markNode(session: Session, node: string, { isDrained, command }: MarkChange): Promise<void> {
   const key = Buffer.from(drainedNodesPrefix() + node);
   const value = Buffer.from(formatDrainedMark(session.clock.wallMs()));
-  const operation = isDrained
-    ? RequestOp.create({ requestPut: PutRequest.create({ key, value }) })
-    : RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) });
+  const operation = isDrained ? put(key, value) : remove(key);
   await changeWithNote(session, [operation], command);
 }

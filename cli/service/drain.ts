@@ -3,9 +3,10 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import { drainedNodesPrefix, drainedPrefix } from '../../registry/model/drained-instances.ts';
+import { drainedPrefix } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
+import { drainedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readNodes } from '../reads/node-read.ts';
 import { readRegistry, readRows } from '../reads/registry-read.ts';

@@ -39,8 +39,9 @@ export const nodeForget = defineVerb({
     if (!node || more.length > 0) throw usageError('node forget needs one argument, the name of the node');
     const hasEnded = await (isSyncNode(node) ? endSync(session, node) : endAccess(session, node));
     if (!hasEnded) await refuseUnlessFailed(session, node);
-    await orExit(forgetNode(session.client, node, () => session.call()));
+    const kept = await orExit(forgetNode(session.client, node, () => session.call()));
     session.out.write(`forgot ${node}\n`);
+    if (kept.length > 0) session.out.complain(`Warning: this user may not delete its records below ${kept.join(', ')}`);
     await warnOfHolds(session, node);
     return 0;
   },

@@ -15,7 +15,7 @@ import {
   formatDatacenter,
   parseRemoteUrls,
 } from '../../registry/model/datacenter-record.ts';
-import { datacentersPrefix } from '../../registry/model/routing-keys.ts';
+import { datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';

@@ -3,7 +3,8 @@
 import type { OptionValues } from '../../common/config/option.ts';
 import { formatDuration } from '../../common/runtime/units.ts';
 import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
-import { everyService, policiesPrefix, policyName } from '../../registry/model/routing-keys.ts';
+import { policiesPrefix } from '../../registry/model/key-kinds.ts';
+import { everyService, policyName } from '../../registry/model/routing-keys.ts';
 import {
   formatPolicy,
   policyDefaults,

@@ -5,10 +5,9 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { Catalog, type CatalogOptions } from '../../registry/catalog/catalog.ts';
 import type { Freshness, Obstacle, Source } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import { keeperKey } from '../../registry/model/keeper-keys.ts';
+import { keeperKey, namesPrefix } from '../../registry/model/key-kinds.ts';
 import { type KeyLayout, rollcallLayout } from '../../registry/model/key-layout.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
-import { namesPrefix } from '../../registry/model/service-names.ts';
 import { readRows, readRowsIfAllowed, readServiceNames, readServiceRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 

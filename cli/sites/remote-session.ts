@@ -5,7 +5,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { DatacenterRecord } from '../../registry/model/datacenter-record.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
-import { keeperKey } from '../../registry/model/keeper-keys.ts';
+import { keeperKey } from '../../registry/model/key-kinds.ts';
 import { remoteAccess } from '../../registry/sites/remote-access.ts';
 import type { Session } from '../session.ts';
 

@@ -5,7 +5,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { RoutingTable } from '../../registry/catalog/routing-table.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
-import { defaultPrefix, nodesPrefix } from '../../registry/model/key-layout.ts';
+import { defaultPrefix, nodesPrefix } from '../../registry/model/key-kinds.ts';
 import { type Node, parseNodeValue } from '../../registry/model/node.ts';
 import { routingPrefix } from '../../registry/model/routing-keys.ts';
 import { orExit } from '../exit-error.ts';

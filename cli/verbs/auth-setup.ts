@@ -24,7 +24,8 @@ import {
 } from '../../registry/etcd-roles/wanted-access.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import type { SharedRights } from '../../registry/model/join-records.ts';
-import { defaultPrefix, parseKey } from '../../registry/model/key-layout.ts';
+import { defaultPrefix } from '../../registry/model/key-kinds.ts';
+import { parseKey } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';

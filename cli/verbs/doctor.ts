@@ -21,7 +21,8 @@ import { type AskedMember, isRefusal } from '../../dashboard/cluster-facts.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { keeperKey } from '../../registry/model/keeper-keys.ts';
+import { keeperKey, readersPrefix } from '../../registry/model/key-kinds.ts';
+import { parseReaderRecord } from '../../registry/model/reader-record.ts';
 import { aclFindings } from '../doctor/acl-findings.ts';
 import {
   type AskedEndpoint,
@@ -48,6 +49,7 @@ import {
 } from '../doctor/registry-findings.ts';
 import { siteFindings } from '../doctor/site-findings.ts';
 import { syncFindings } from '../doctor/sync-findings.ts';
+import { memberTaskFindings, taskFindings } from '../doctor/task-findings.ts';
 import { trafficFindings } from '../doctor/traffic-findings.ts';
 import {
   backupFindings,
@@ -59,7 +61,7 @@ import { exitCodes } from '../exit-error.ts';
 import { readAclState } from '../reads/acl-read.ts';
 import { countLocks, readBridges } from '../reads/bridge-read.ts';
 import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';
-import { type ListedInstance, readRegistry } from '../reads/registry-read.ts';
+import { type ListedInstance, readRegistry, readRowsIfAllowed } from '../reads/registry-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
 import { hostReleases, type RunningRelease } from '../releases.ts';
 import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
@@ -136,6 +138,7 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
       ...memberCertificateFindings(reports, nowMs),
       ...memberFindings(statuses, nowMs),
       ...loadFindings(reports),
+      ...memberTaskFindings(reports, nowMs),
       ...backupFindings(reports, nowMs),
       ...etcdVersionFindings(versions),
       ...(versions.length === 0 ? [] : await historyFindings(session, client)),
@@ -220,6 +223,9 @@ async function registryFindings(
     const nodes = await recordedNodes(session).catch(() => []);
     const leases = await recordedLeases(session).catch(() => []);
     const syncs = await readSyncs(session, leases);
+    const readers = (await readRowsIfAllowed(session, readersPrefix())).flatMap(
+      ({ value }) => parseReaderRecord(value) ?? [],
+    );
     const bridges = await readBridges(session, syncs);
     const locks = bridges.length === 0 ? 0 : await countLocks(session);
     const { queries } = (await readRoutingIfAllowed(session)).table;
@@ -231,6 +237,10 @@ async function registryFindings(
       ...trafficFindings(await readTroubles(session, all)),
       ...agentClockFindings(all, clock.wallMs()),
       ...agentFindings(nodes),
+      ...taskFindings(
+        [...nodes, ...readers, ...syncs.map(({ node, status }) => ({ ...status, name: node }))],
+        clock.wallMs(),
+      ),
       ...syncFindings(syncs, all),
       ...consulFindings({ bridges, nodes, instances: all, locks, hiddenQueries, nowMs: clock.wallMs() }),
       ...aclFindings({

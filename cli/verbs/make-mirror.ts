@@ -8,14 +8,14 @@ import { readCredentials } from '../../common/client/read-credentials.ts';
 import type { OptionValues } from '../../common/config/option.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import {
-  DeleteRangeRequest,
   EventEventType,
   PutRequest,
   RangeRequest,
-  RequestOp,
+  type RequestOp,
   TxnRequest,
   type WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
+import { put, remove } from '../../common/wire/api/txn.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { bytesOf } from '../format/byte-text.ts';
 import type { OtherCluster, Session } from '../session.ts';
@@ -156,11 +156,7 @@ class Mirror {
       }
       batchRevision = kv.modRevision;
       const key = this.#destinationKey(kv.key);
-      batch.push(
-        type === EventEventType.DELETE
-          ? RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) })
-          : RequestOp.create({ requestPut: PutRequest.create({ key, value: kv.value }) }),
-      );
+      batch.push(type === EventEventType.DELETE ? remove(key) : put(key, kv.value));
       this.total++;
     }
     if (batch.length > 0) await this.#commit(batch);

@@ -3,6 +3,7 @@
 // cluster after every member named in its settings was replaced.
 
 import type { Logger } from '../log.ts';
+import { silentLogger } from '../log.ts';
 import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import { messageOf } from '../runtime/error-text.ts';
@@ -16,7 +17,7 @@ import type { EndpointPool } from './endpoint-pool.ts';
 import { memberEndpoints } from './member-endpoints.ts';
 import { MemberFollower } from './member-follower.ts';
 import type { MemberNews } from './member-news.ts';
-import { memberPace, soonMs } from './member-pace.ts';
+import { memberPace, pausesAfterFailure, soonMs } from './member-pace.ts';
 
 /** Pauses between lookups while no endpoint answers. */
 const lookupMinMs = 1_000;
@@ -107,7 +108,15 @@ export class ClusterTracker {
       if (delayMs !== undefined) this.#follower.readIn(delayMs);
     });
     // A member that was cut off from the others must not report members that were removed long ago.
-    this.#follower = new MemberFollower({ service, clock, linearizable: true, onList, onFailure: pace.afterFailure });
+    this.#follower = new MemberFollower({
+      service,
+      clock,
+      random,
+      log: silentLogger,
+      linearizable: true,
+      onList,
+      retry: pausesAfterFailure,
+    });
     this.#remember();
     if (options.discovery !== undefined && options.configured.length === 0) void this.#lookUp(options.discovery);
   }

@@ -6,9 +6,9 @@
 import { type AddressFinding, findAddress, type MemberUrls } from '../host/find-address.ts';
 import type { HostNetwork } from '../host/host-network.ts';
 import type { Logger } from '../log.ts';
-import { type Backoff, createBackoff } from '../runtime/backoff.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
+import { Task } from '../runtime/task.ts';
 import { MemberListRequest } from '../wire/api/generated/messages.ts';
 import { ApiError, Status } from '../wire/api/status.ts';
 import type { ClusterClient } from './cluster-client.ts';
@@ -66,7 +66,6 @@ export interface HostAddressOptions {
 const lookMs = 2_000;
 /** How often to read the member list, because a cluster may grow beyond this host. */
 const askMs = 60_000;
-const retry = { minMs: 200, maxMs: 10_000 } as const;
 const timeoutMs = 5_000;
 /** Limit for a name lookup. The system's resolver waits much longer for silent name servers. */
 const lookupMs = 2_000;
@@ -77,26 +76,25 @@ export function followHostAddress(options: HostAddressOptions): HostAddress {
 
 class FollowedAddress implements HostAddress {
   readonly #options: HostAddressOptions;
-  readonly #backoff: Backoff;
+  readonly #asking: Task;
+  readonly #deciding: Task;
   readonly #looking: Timer;
   readonly #listeners: (() => void)[] = [];
-  #asking: Timer | undefined;
   /** Undefined until the cluster has answered. */
   #members: readonly MemberUrls[] | undefined;
   /** The endpoints that answered last. */
   #answering: readonly string[] = [];
   #found: AddressFinding | undefined;
   #addresses: string;
-  /** Makes decisions run one after another. */
-  #deciding: Promise<void> = Promise.resolve();
-  #isClosed = false;
 
   constructor(options: HostAddressOptions) {
     this.#options = options;
-    this.#backoff = createBackoff({ ...retry, random: options.random });
+    // The client reports that the cluster is away, and a proxy may have no member list.
+    this.#asking = new Task(options, { name: 'read the member list', isReported: () => true, run: () => this.#ask() });
+    this.#deciding = new Task(options, { name: 'find the address of this host', run: () => this.#decide() });
     this.#addresses = options.network.addresses().join();
     this.#looking = options.clock.every(lookMs, () => this.#look());
-    void this.#ask();
+    void this.#asking.runNow();
   }
 
   get current(): string | undefined {
@@ -112,9 +110,9 @@ class FollowedAddress implements HostAddress {
   }
 
   close(): void {
-    this.#isClosed = true;
     this.#looking.cancel();
-    this.#asking?.cancel();
+    void this.#asking.stop();
+    void this.#deciding.stop();
   }
 
   #look(): void {
@@ -122,40 +120,36 @@ class FollowedAddress implements HostAddress {
     if (addresses.length === 0 || addresses.join() === this.#addresses) return;
     this.#addresses = addresses.join();
     this.#options.sockets?.closeUnlessFrom(new Set(addresses));
-    this.#decide();
+    void this.#deciding.runNow();
   }
 
-  async #ask(): Promise<void> {
-    const { client, clock } = this.#options;
-    let pauseMs = askMs;
+  async #ask(): Promise<number> {
+    const { client } = this.#options;
     try {
       // Any member may answer, because this does not need the latest list.
       const call = outgoingCall({ timeoutMs });
       this.#members = (await client.memberList(MemberListRequest.create({ linearizable: false }), call)).members;
-      this.#backoff.reset();
+      return askMs;
     } catch (error) {
-      pauseMs = this.#backoff.nextMs();
       // A proxy may have no member list, but there is still a route to it.
       if (isAnswer(error)) this.#members ??= [];
+      throw error;
+    } finally {
+      const ready = client.endpointStatus().filter(({ state }) => state === 'ready');
+      if (ready.length > 0) this.#answering = ready.map(({ endpoint }) => endpoint);
+      void this.#deciding.runNow();
     }
-    if (this.#isClosed) return;
-    const ready = client.endpointStatus().filter(({ state }) => state === 'ready');
-    if (ready.length > 0) this.#answering = ready.map(({ endpoint }) => endpoint);
-    this.#asking = clock.after(pauseMs, () => void this.#ask());
-    this.#decide();
   }
 
-  #decide(): void {
-    this.#deciding = this.#deciding.then(async () => {
-      const { client, clock, network } = this.#options;
-      const members = this.#members;
-      if (members === undefined || this.#isClosed) return;
-      const address = this.current;
-      const known = client.endpointStatus().map(({ endpoint }) => endpoint);
-      const current = address === undefined ? undefined : { address, endpoints: known };
-      const finding = await findAddress({ endpoints: this.#answering, members, current }, withPatience(network, clock));
-      if (!this.#isClosed) this.#decided(finding);
-    });
+  async #decide(): Promise<void> {
+    const { client, clock, network } = this.#options;
+    const members = this.#members;
+    if (members === undefined) return;
+    const address = this.current;
+    const known = client.endpointStatus().map(({ endpoint }) => endpoint);
+    const current = address === undefined ? undefined : { address, endpoints: known };
+    const finding = await findAddress({ endpoints: this.#answering, members, current }, withPatience(network, clock));
+    if (!this.#deciding.isStopped) this.#decided(finding);
   }
 
   #decided(finding: AddressFinding): void {

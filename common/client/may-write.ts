@@ -2,15 +2,16 @@
 
 import type { Call } from '../wire/api/call.ts';
 import { isApiError } from '../wire/api/errors.ts';
-import { PutRequest, RequestOp, TxnRequest } from '../wire/api/generated/messages.ts';
+import { PutRequest, TxnRequest } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
+import { putWith } from '../wire/api/txn.ts';
 
 /** Rejects if the cluster does not answer, or does not know the caller. */
 export async function mayWrite(cluster: Pick<Service, 'txn'>, key: string, call: Call): Promise<boolean> {
   // Permissions are checked for both branches, and only the empty one is carried out.
   const requestPut = PutRequest.create({ key: Buffer.from(key) });
   try {
-    await cluster.txn(TxnRequest.create({ failure: [RequestOp.create({ requestPut })] }), call);
+    await cluster.txn(TxnRequest.create({ failure: [putWith(requestPut)] }), call);
     return true;
   } catch (error) {
     if (isApiError(error, 'permissionDenied')) return false;

@@ -1,7 +1,8 @@
 // Reads the cluster's member list again and again, because etcd's API has no watch for it. The
 // owner decides how long each pause is.
 
-import type { Clock, Timer } from '../runtime/clock.ts';
+import type { TaskEnvironment, TaskOptions } from '../runtime/task.ts';
+import { Task } from '../runtime/task.ts';
 import type { MaybePromise } from '../wire/api/call.ts';
 import { MemberListRequest, type MemberListResponse } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
@@ -9,63 +10,37 @@ import { outgoingCall } from './outgoing-call.ts';
 
 const timeoutMs = 5_000;
 
-/** Both callbacks return the pause before the next read, in ms. Neither is called after `close`. */
-export interface MemberFollowerOptions {
+export interface MemberFollowerOptions extends TaskEnvironment, Pick<TaskOptions, 'retry' | 'isReported'> {
   readonly service: Pick<Service, 'memberList'>;
-  readonly clock: Clock;
   /** Otherwise any member answers, also without a leader, but its list may be old. */
   readonly linearizable: boolean;
+  /** Returns the pause before the next read, in ms. It is not called after `close`. */
   readonly onList: (response: MemberListResponse) => MaybePromise<number>;
-  /** The read has failed, or `onList` has. */
-  readonly onFailure: (error: unknown) => number;
 }
 
 export class MemberFollower {
-  readonly #options: MemberFollowerOptions;
-  #timer: Timer | undefined;
-  #dueMs = Number.POSITIVE_INFINITY;
-  #isReading = false;
-  #isClosed = false;
+  readonly #task: Task;
 
-  constructor(options: MemberFollowerOptions) {
-    this.#options = options;
+  constructor({ linearizable, onList, service, ...options }: MemberFollowerOptions) {
+    const run = async (): Promise<number | undefined> => {
+      const request = MemberListRequest.create({ linearizable });
+      const response = await service.memberList(request, outgoingCall({ timeoutMs }));
+      return this.#task.isStopped ? undefined : onList(response);
+    };
+    this.#task = new Task(options, { ...options, name: 'read the member list', run });
   }
 
   /** Starts reading and returns at once. */
   start(): void {
-    void this.#read();
+    void this.#task.runNow();
   }
 
-  /** Schedules a read, unless an earlier one is already scheduled. */
+  /** Schedules a read, unless one is in progress or comes earlier. */
   readIn(delayMs: number): void {
-    const { clock } = this.#options;
-    const dueMs = clock.monotonicMs() + delayMs;
-    if (this.#isClosed || this.#isReading || this.#dueMs <= dueMs) return;
-    this.#timer?.cancel();
-    this.#dueMs = dueMs;
-    this.#timer = clock.after(delayMs, () => void this.#read());
+    if (!this.#task.isRunning) this.#task.hurry(delayMs);
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
-  }
-
-  async #read(): Promise<void> {
-    const { linearizable, onFailure, onList, service } = this.#options;
-    this.#dueMs = Number.POSITIVE_INFINITY;
-    this.#isReading = true;
-    let pauseMs = 0;
-    try {
-      const response = await service.memberList(
-        MemberListRequest.create({ linearizable }),
-        outgoingCall({ timeoutMs }),
-      );
-      if (!this.#isClosed) pauseMs = await onList(response);
-    } catch (error) {
-      if (!this.#isClosed) pauseMs = onFailure(error);
-    }
-    this.#isReading = false;
-    this.readIn(pauseMs);
+    void this.#task.stop();
   }
 }

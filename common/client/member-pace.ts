@@ -1,7 +1,6 @@
 // How often a client reads the member list. It must see a new member before the last old one is
 // gone, and a large fleet must not cause more load than its lease keepalives.
 
-import { createBackoff } from '../runtime/backoff.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
 import type { MemberListResponse } from '../wire/api/generated/messages.ts';
@@ -19,16 +18,14 @@ const announcedPeriodDefaultMs = 60_000;
 const fewMembers = 2;
 /** After an announcement, reads spread over this time. With few members, it is a sixth of it. */
 const newsMs = 3_000;
-const failurePeriodMaxMs = 60_000;
+export const pausesAfterFailure = { minMs: periodMs, maxMs: 60_000 } as const;
 /** After a member has returned, all its clients read the list; they spread over this period. */
 export const soonMs = 1_000;
 
 /** The pauses, in ms. */
 export function memberPace(clock: Clock, random: Random, announcedPeriodMs = announcedPeriodDefaultMs) {
-  const backoff = createBackoff({ minMs: periodMs, maxMs: failurePeriodMaxMs, random });
   let known = { text: '', count: 0, sinceMs: 0 };
   return {
-    afterFailure: (): number => backoff.nextMs(),
     /** Undefined if the last list was the announced one. */
     afterNews(announced: string | undefined): number | undefined {
       if (announced === known.text) return undefined;
@@ -36,7 +33,6 @@ export function memberPace(clock: Clock, random: Random, announcedPeriodMs = ann
     },
     /** `announced`: see `MemberNews`. */
     after({ members }: MemberListResponse, announced?: string): number {
-      backoff.reset();
       const nowMs = clock.monotonicMs();
       const text = memberListText(members);
       if (text !== known.text) known = { text, count: members.length, sinceMs: nowMs };

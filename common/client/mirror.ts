@@ -3,7 +3,7 @@
 // keeps no copy of the data; the receiver builds what it needs (a DNS catalog, a set of instances).
 
 import type { Logger } from '../log.ts';
-import { type Backoff, createBackoff } from '../runtime/backoff.ts';
+import { type Backoff, backoffMs, createBackoff } from '../runtime/backoff.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
 import type { Random } from '../runtime/random.ts';
 import {
@@ -18,6 +18,7 @@ import type { Service } from '../wire/api/generated/service.ts';
 import { CatchUpWait } from './catch-up-wait.ts';
 import { copyOfEvent, copyOfKeyValue } from './event-copy.ts';
 import { advanceMark, type HistoryMark, historyIsBroken, judgeHeader } from './history-check.ts';
+import { isDenied } from './is-denied.ts';
 import { type OutgoingCall, outgoingCall } from './outgoing-call.ts';
 import type { Pace } from './pace.ts';
 import { type KeyRange, prefixRange } from './prefix-range.ts';
@@ -56,6 +57,8 @@ export interface MirrorOptions {
   readonly stream?: WatchStream | undefined;
   /** Each load, and the return after an outage, waits until the cluster has room. */
   readonly pace?: Pace | undefined;
+  /** For keys that a user may well lack the right to read: the longest pause after a denial. */
+  readonly deniedPauseMs?: number;
   /** Somebody waits for the first snapshot, so the first load ignores `pace`. */
   readonly isAwaited?: boolean;
   /**
@@ -330,7 +333,10 @@ class PrefixMirror implements Mirror {
   /** Always waits first: endpoints that belong to two clusters would otherwise make it spin. */
   #reloadLater(error?: Error): void {
     this.#stop();
-    this.#timer = this.#options.clock.after(this.#backoff.nextMs(), () => this.load());
+    const { clock, deniedPauseMs: maxMs, random } = this.#options;
+    const isSlow = maxMs !== undefined && isDenied(error);
+    const pauseMs = isSlow ? backoffMs(0, { minMs: maxMs, maxMs, random }) : this.#backoff.nextMs();
+    this.#timer = clock.after(pauseMs, () => this.load());
     this.#become(error === undefined ? 'loading' : 'lost', error);
   }
 

@@ -1,6 +1,8 @@
 // What the bridge and the commands of a move ask of a Consul, and how they know that they may believe
 // it. Consul answers a reader without rights as if there were nothing to read.
 
+import { HttpError } from '../http/http-error.ts';
+
 /** Our hosts send it with `status/leader`, so that nothing takes one of them for Consul. */
 export const rollcallHeader = 'X-Rollcall-Version';
 export const anonymousAccessor = '00000000-0000-0000-0000-000000000002';
@@ -35,15 +37,16 @@ export interface ConsulApi {
   request(request: ConsulRequest): Promise<ConsulAnswer>;
 }
 
-export class ConsulError extends Error {
+export class ConsulError extends HttpError {
   override readonly name = 'ConsulError';
-  readonly status: number;
   /** A 404 may only mean that the token may not see it. */
   readonly isFiltered: boolean;
 
-  constructor(status: number, text: string, isFiltered = false) {
-    super(`${text.slice(0, messageCharsMax).replace(/\s+/g, ' ').trim() || 'the request failed'} (${status})`);
-    this.status = status;
+  constructor(status: number, text: string, isFiltered = false, retryAfterMs = 0) {
+    super(`${text.slice(0, messageCharsMax).replace(/\s+/g, ' ').trim() || 'the request failed'} (${status})`, {
+      status,
+      retryAfterMs,
+    });
     this.isFiltered = isFiltered;
   }
 }

@@ -1,9 +1,12 @@
 // The settings with which a command names a Consul, and the access that they describe.
 
+import { isIP } from 'node:net';
 import { defineOptions, type OptionValues } from '../config/option.ts';
 import { readSecretLine, readUserText } from '../files/user-file.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
+import type { ClientTls } from '../tls/client-tls.ts';
+import { pemTls } from '../tls/client-tls.ts';
 
 const section = 'Consul';
 const file = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
@@ -12,6 +15,11 @@ export const consulTlsOptions = defineOptions({
   'consul-cacert': { ...file, help: "CA for the certificate of Consul's https address (PEM); default: public CAs" },
   'consul-cert': { ...file, help: 'client certificate for Consul (PEM)' },
   'consul-key': { ...file, help: 'key of that certificate (PEM)' },
+  'consul-tls-server-name': {
+    ...file,
+    placeholder: 'NAME',
+    help: "name in Consul's certificate, such as server.dc1.consul; default: the host of its address",
+  },
 });
 
 /** The address has no default, because Consul's is also that of our own hosts. */
@@ -30,15 +38,9 @@ export const consulOptions = defineOptions({
 export type ConsulTlsValues = OptionValues<typeof consulTlsOptions>;
 export type ConsulValues = OptionValues<typeof consulOptions>;
 
-export interface ConsulTls {
-  readonly ca?: string;
-  readonly cert?: string;
-  readonly key?: string;
-}
-
 export interface ConsulAccess {
   readonly url: URL;
-  readonly tls: ConsulTls;
+  readonly tls: ClientTls;
   /** Reads the file, so that a token can be replaced without a restart. Throws if it has none. */
   token(): string | undefined;
 }
@@ -54,13 +56,26 @@ export function consulUrl(text: string, flag: string): URL {
 }
 
 /** Throws a UsageError. */
-export function consulTls({ consulCacert, consulCert, consulKey }: ConsulTlsValues): ConsulTls {
+export function consulTls(values: ConsulTlsValues): ClientTls {
+  const { consulCacert, consulCert, consulKey, consulTlsServerName: serverName } = values;
+  const flags = { cacert: '--consul-cacert', cert: '--consul-cert', key: '--consul-key' };
   if ((consulCert === '') !== (consulKey === '')) throw new UsageError('--consul-cert and --consul-key go together');
-  return {
-    ...(consulCacert === '' ? {} : { ca: fromFile('--consul-cacert', consulCacert, readUserText) }),
-    ...(consulCert === '' ? {} : { cert: fromFile('--consul-cert', consulCert, readUserText) }),
-    ...(consulKey === '' ? {} : { key: fromFile('--consul-key', consulKey, readUserText) }),
+  if (serverName && isIP(serverName) === 0 && !/^[\w.-]+$/.test(serverName)) {
+    throw new UsageError('--consul-tls-server-name: expected a name without a port, such as server.dc1.consul');
+  }
+  const read = (flag: string, path: string) => (path === '' ? undefined : fromFile(flag, path, readUserText));
+  const pems = {
+    ca: read(flags.cacert, consulCacert),
+    cert: read(flags.cert, consulCert),
+    key: read(flags.key, consulKey),
   };
+  const tls = pemTls(pems, { flags, ...(serverName && { serverName }) });
+  try {
+    if (consulCert !== '') tls.context();
+  } catch (error) {
+    throw new UsageError(`--consul-cert and --consul-key: expected a certificate and its key: ${messageOf(error)}`);
+  }
+  return tls;
 }
 
 /** Throws a UsageError. */

@@ -2,12 +2,13 @@
 // counts as a final refusal. A secret goes only to a server that has proved the token's CA.
 
 import type { KeyObject } from 'node:crypto';
+import { HttpTimeout } from '../http/http-error.ts';
 import { createBackoff } from '../runtime/backoff.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { type RoleEnvironment, StartError } from '../runtime/role.ts';
 import { formatDuration } from '../runtime/units.ts';
 import { digestOf } from './authority.ts';
-import { exchange, type Reply, TooSlow } from './join-exchange.ts';
+import { exchange, type Reply } from './join-exchange.ts';
 import {
   type AuthoritiesAnswer,
   JoinDelayed,
@@ -69,11 +70,11 @@ export async function askCluster<Answer>(question: Question, environment: RoleEn
     throw new JoinRefused(reasons.join('; '));
   const isUnreached = typeof question.trust !== 'string' && errors.every(isWithoutServer);
   if (isUnreached) reasons.push('if these core nodes have been replaced, create a new token');
-  throw new (errors.every((error) => error instanceof TooSlow) ? NoAnswer : JoinDelayed)(reasons.join('; '));
+  throw new (errors.every((error) => error instanceof HttpTimeout) ? NoAnswer : JoinDelayed)(reasons.join('; '));
 }
 
 function isWithoutServer(error: unknown): boolean {
-  return error instanceof TooSlow || !(error instanceof JoinDelayed || error instanceof JoinRefused);
+  return error instanceof HttpTimeout || !(error instanceof JoinDelayed || error instanceof JoinRefused);
 }
 
 /** For a first start: repeats the question while that may help. Rejects with a StartError. */

@@ -1,9 +1,10 @@
-// Adapter: one HTTPS request to the join routes of one core node.
+// One HTTPS request to the join routes of one core node.
 
 import type { KeyObject } from 'node:crypto';
-import { request } from 'node:https';
 import { parseHostPort } from '../config/host-port.ts';
-import { protocolOptions } from '../tls/protocol.ts';
+import { fetchText } from '../http/send-request.ts';
+import type { ClientTls } from '../tls/client-tls.ts';
+import { pemTls, publicTls } from '../tls/client-tls.ts';
 import { issueCertificate } from '../x509/issue-certificate.ts';
 
 export interface Exchange {
@@ -27,50 +28,31 @@ export interface Reply {
   readonly body: object | undefined;
 }
 
-export class TooSlow extends Error {}
-
 const answerMs = 20_000;
 const replyBytesMax = 256 * 1024;
 
 /** Rejects if there is no reply. The body is sent only after the server has been verified. */
-export function exchange({ connectMs, endpoint, path, post }: Exchange): Promise<Reply> {
-  return new Promise((resolve, reject) => {
-    const { host, port } = parseHostPort(endpoint) ?? {};
-    if (host === undefined) throw new Error('it is not host:port');
-    const tls = post === undefined ? { rejectUnauthorized: false } : provingOptions(post.key, post.trusted);
-    const method = post === undefined ? 'GET' : 'POST';
-    const options = { ...protocolOptions, ...tls, ALPNProtocols: ['http/1.1'], host, port, path, method, agent: false };
-    const sent = request(options, (response) => {
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      response.on('error', reject);
-      response.on('data', (chunk: Buffer) => {
-        bytes += chunk.length;
-        if (bytes > replyBytesMax) sent.destroy(new Error('its answer is too large'));
-        else chunks.push(chunk);
-      });
-      response.on('end', () => resolve({ status: response.statusCode ?? 0, body: objectIn(Buffer.concat(chunks)) }));
-    });
-    const giveUpAfter = (ms: number): NodeJS.Timeout =>
-      setTimeout(() => sent.destroy(new TooSlow(`no answer within ${ms / 1000} s`)), ms);
-    const [connecting, answering] = [giveUpAfter(connectMs), giveUpAfter(connectMs + answerMs)];
-    sent.once('socket', (socket) => socket.once('secureConnect', () => clearTimeout(connecting)));
-    sent.once('close', () => [connecting, answering].forEach(clearTimeout));
-    sent.on('error', reject);
-    sent.end(post === undefined ? undefined : JSON.stringify(post.body));
+export async function exchange({ connectMs, endpoint, path, post }: Exchange): Promise<Reply> {
+  if (parseHostPort(endpoint) === undefined) throw new Error('it is not host:port');
+  const { status, text } = await fetchText({
+    url: new URL(`https://${endpoint}${path}`),
+    method: post === undefined ? 'GET' : 'POST',
+    body: JSON.stringify(post?.body),
+    tls: post === undefined ? { ...publicTls, verify: false } : provingTls(post.key, post.trusted),
+    timeoutMs: answerMs,
+    bytesMax: replyBytesMax,
+    connectMs,
   });
+  return { status, body: objectIn(text) };
 }
 
 /** Nobody looks at the dates or the name of this certificate. */
-function provingOptions(
-  key: KeyObject,
-  ca: string,
-): { cert: string; key: string; ca: string; rejectUnauthorized: true } {
+function provingTls(key: KeyObject, ca: string): ClientTls {
   const proof = issueCertificate({ commonName: 'joining', names: [], usages: ['client'], fromMs: 0, toMs: 0, key });
-  return { cert: proof.certificate, key: proof.key, ca, rejectUnauthorized: true };
+  return pemTls({ cert: proof.certificate, key: proof.key, ca });
 }
 
-export function objectIn(bytes: Buffer): object | undefined {
+export function objectIn(bytes: Buffer | string): object | undefined {
   try {
     const parsed: unknown = JSON.parse(bytes.toString());
     return typeof parsed === 'object' && parsed !== null ? parsed : undefined;

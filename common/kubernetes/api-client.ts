@@ -1,28 +1,27 @@
-// Adapter: requests to the API server of Kubernetes. Each has a connection of its own, a deadline and
-// a limit on its size. Nothing is retried here.
+// Requests to the API server of Kubernetes, each on a connection of its own. Nothing is retried here.
 
-import { type IncomingMessage, request as plainRequest } from 'node:http';
-import { type RequestOptions, request as tlsRequest } from 'node:https';
 import { readUserText } from '../files/user-file.ts';
+import { HttpError } from '../http/http-error.ts';
+import type { HttpResponse } from '../http/send-request.ts';
+import { sendRequest } from '../http/send-request.ts';
 import type { Clock } from '../runtime/clock.ts';
+import type { ClientTls } from '../tls/client-tls.ts';
+import { pemTls } from '../tls/client-tls.ts';
 import { productVersion } from '../version.ts';
 import { PluginCredentials } from './exec-plugin.ts';
 import type { ApiAccess, Material } from './kubeconfig.ts';
 
 const answerTimeoutMs = 30_000;
 /** For a page of a list, or for one event. */
-const textCharsMax = 64 * 1024 * 1024;
+const textBytesMax = 64 * 1024 * 1024;
 const messageCharsMax = 300;
 
 /** A `Status` of the API server that reports a failure. */
-export class KubernetesError extends Error {
+export class KubernetesError extends HttpError {
   override readonly name = 'KubernetesError';
-  /** The HTTP status. */
-  readonly code: number;
 
-  constructor(code: number, message: string) {
-    super(`${message.trim().slice(0, messageCharsMax)} (${code})`);
-    this.code = code;
+  constructor(status: number, message: string, retryAfterMs = 0) {
+    super(`${message.trim().slice(0, messageCharsMax)} (${status})`, { status, retryAfterMs });
   }
 }
 
@@ -63,76 +62,68 @@ export class ApiClient implements KubernetesApi {
   }
 
   get(path: string, signal?: AbortSignal): Promise<unknown> {
-    return this.#exchange({ path, signal }, async (response) => parsed(await textOf(response)));
+    return this.#ask({ path, signal });
   }
 
   create(path: string, body: object): Promise<unknown> {
-    return this.#exchange({ path, body }, async (response) => parsed(await textOf(response)));
+    return this.#ask({ path, body });
   }
 
   /** Server-side apply: creates the object, or sets these of its fields. */
   apply(path: string, body: object): Promise<unknown> {
-    const exchange = { path: `${path}?fieldManager=rollcall&force=true`, body, isApply: true };
-    return this.#exchange(exchange, async (response) => parsed(await textOf(response)));
+    return this.#ask({ path: `${path}?fieldManager=rollcall&force=true`, body, isApply: true });
   }
 
-  watch(path: string, { onEvent, onOpen, ...limits }: WatchRequest): Promise<void> {
-    return this.#exchange({ path, ...limits }, async (response) => {
-      onOpen();
-      let rest = '';
-      for await (const chunk of response as AsyncIterable<string>) {
-        const lines = chunk.split('\n');
-        lines[0] = bounded(rest + lines[0]);
-        rest = lines.pop()!;
-        for (const line of lines) if (line !== '') onEvent(parsed(line));
-      }
-    });
+  async watch(path: string, { onEvent, onOpen, ...limits }: WatchRequest): Promise<void> {
+    const response = await this.#send({ path, ...limits });
+    onOpen();
+    for await (const line of response.lines(textBytesMax)) if (line !== '') onEvent(parsed(line));
   }
 
-  async #exchange<T>(exchange: Exchange, read: (response: IncomingMessage) => Promise<T>): Promise<T> {
-    const { body, isApply, path, signal, timeoutMs = answerTimeoutMs } = exchange;
+  async #ask(exchange: Exchange): Promise<unknown> {
+    return parsed(await (await this.#send(exchange)).text(textBytesMax));
+  }
+
+  async #send({ body, isApply, path, signal, timeoutMs = answerTimeoutMs }: Exchange): Promise<HttpResponse> {
     const access = this.#access();
-    const url = `${access.server.href.replace(/\/$/, '')}${path}`;
     // As with kubectl, credentials are never sent without TLS.
-    const isSecure = access.server.protocol === 'https:';
-    const { token, ...tls } = isSecure ? await this.#security(access) : { token: undefined };
-    const headers = {
-      accept: 'application/json',
-      'user-agent': `rollcall/${productVersion}`,
-      ...(token ? { authorization: `Bearer ${token}` } : {}),
-      ...(body === undefined ? {} : { 'content-type': isApply ? 'application/apply-patch+yaml' : 'application/json' }),
-    };
-    const method = body === undefined ? 'GET' : isApply ? 'PATCH' : 'POST';
-    const request = (isSecure ? tlsRequest : plainRequest)(url, { ...tls, method, headers, signal, agent: false });
-    let silence: Error | undefined;
-    const timer = this.#clock.after(timeoutMs, () => {
-      silence = new Error(`${access.server.host} has not answered within ${Math.round(timeoutMs / 1000)}s`);
-      request.destroy(silence);
+    const { tls, token } = access.server.protocol === 'https:' ? await this.#security(access) : {};
+    const response = await sendRequest({
+      url: new URL(`${access.server.href.replace(/\/$/, '')}${path}`),
+      method: body === undefined ? 'GET' : isApply ? 'PATCH' : 'POST',
+      headers: {
+        accept: 'application/json',
+        'user-agent': `rollcall/${productVersion}`,
+        ...(token && { authorization: `Bearer ${token}` }),
+        ...(body && { 'content-type': isApply ? 'application/apply-patch+yaml' : 'application/json' }),
+      },
+      body: JSON.stringify(body),
+      clock: this.#clock,
+      tls,
+      signal,
+      timeoutMs,
     });
-    try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        request.on('response', resolve).on('error', reject).end(JSON.stringify(body));
-      });
-      const { statusCode = 0 } = response.setEncoding('utf8');
-      if (statusCode === 401) this.#plugin.forget();
-      if (statusCode >= 300) throw new KubernetesError(statusCode, messageIn(await textOf(response)));
-      return await read(response);
-    } catch (error) {
-      throw silence ?? error;
-    } finally {
-      timer.cancel();
-      request.destroy();
-    }
+    const { retryAfterMs, status } = response;
+    if (status === 401) this.#plugin.forget();
+    if (status >= 300) throw new KubernetesError(status, messageIn(await response.text(textBytesMax)), retryAfterMs);
+    return response;
   }
 
-  async #security(access: ApiAccess): Promise<RequestOptions & { readonly token: string | undefined }> {
-    const issued = access.plugin && (await this.#plugin.get(access.plugin));
+  async #security(access: ApiAccess): Promise<{ readonly tls?: ClientTls; readonly token?: string | undefined }> {
+    const { authority, certificate, key, plugin, serverName, skipsVerification } = access;
+    const issued = plugin && (await this.#plugin.get(plugin));
+    const pems = {
+      ca: contentOf(authority),
+      cert: issued?.cert ?? contentOf(certificate),
+      key: issued?.key ?? contentOf(key),
+    };
+    const flags = {
+      cacert: '"certificate-authority" in the kubeconfig',
+      cert: 'client-certificate',
+      key: 'client-key',
+    };
     return {
-      ca: contentOf(access.authority),
-      rejectUnauthorized: access.skipsVerification !== true,
-      ...(access.serverName === undefined ? {} : { servername: access.serverName }),
-      cert: issued?.cert ?? contentOf(access.certificate),
-      key: issued?.key ?? contentOf(access.key),
+      tls: pemTls(pems, { flags, verify: skipsVerification !== true, ...(serverName && { serverName }) }),
       token: issued?.token ?? contentOf(access.token)?.trim(),
     };
   }
@@ -140,17 +131,6 @@ export class ApiClient implements KubernetesApi {
 
 function contentOf(material: Material | undefined): string | undefined {
   return material !== undefined && 'path' in material ? readUserText(material.path) : material?.text;
-}
-
-async function textOf(response: IncomingMessage): Promise<string> {
-  let text = '';
-  for await (const chunk of response as AsyncIterable<string>) text = bounded(text + chunk);
-  return text;
-}
-
-function bounded(text: string): string {
-  if (text.length > textCharsMax) throw new Error(`an answer has more than ${textCharsMax} characters`);
-  return text;
 }
 
 function parsed(text: string): unknown {

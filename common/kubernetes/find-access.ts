@@ -1,7 +1,8 @@
 // Finds the API server and the credentials for it: in a kubeconfig, or else those of the pod. Both are
 // read again for each request, because tokens and certificates rotate.
 
-import { dirname, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { delimiter, dirname, resolve } from 'node:path';
 import type { Environment } from '../config/environment.ts';
 import { formatHostPort } from '../config/host-port.ts';
 import { defineOptions, type OptionValues } from '../config/option.ts';
@@ -9,7 +10,7 @@ import { FileProblem } from '../files/file-problem.ts';
 import { readUserText } from '../files/user-file.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
-import { type ApiAccess, parseKubeconfig } from './kubeconfig.ts';
+import { type ApiAccess, accessIn, parseKubeconfig } from './kubeconfig.ts';
 
 const section = 'Kubernetes';
 
@@ -19,14 +20,14 @@ export const kubernetesOptions = defineOptions({
     default: '',
     placeholder: 'FILE',
     section,
-    help: 'file with the address of the API server and the credentials; default: the service account of the pod',
+    help: 'file with the address of the API server and the credentials; default: $KUBECONFIG, or else the service account of the pod',
   },
   context: {
     kind: 'string',
     default: '',
     placeholder: 'NAME',
     section,
-    help: 'context in --kubeconfig; default: the one that is current at the start',
+    help: 'context in the kubeconfig; default: the one that is current at the start',
   },
 });
 
@@ -34,19 +35,28 @@ const accountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /** Throws a UsageError, and so does the result if the kubeconfig cannot be read any more. */
 export function findAccess(values: OptionValues<typeof kubernetesOptions>, env: Environment): () => ApiAccess {
-  const { kubeconfig } = values;
-  if (kubeconfig === '') {
-    if (values.context !== '') throw new UsageError('--context: needs --kubeconfig');
+  const setting = values.kubeconfig === '' ? '$KUBECONFIG' : '--kubeconfig';
+  // As with kubectl, the variable is a list, whose files need not all exist.
+  const paths =
+    values.kubeconfig === '' ? (env.KUBECONFIG ?? '').split(delimiter).filter(existsSync) : [values.kubeconfig];
+  if (paths.length === 0) {
+    if (env.KUBECONFIG && !env.KUBERNETES_SERVICE_HOST)
+      throw new UsageError(`$KUBECONFIG ${env.KUBECONFIG}: no such file`);
+    if (values.context !== '') throw new UsageError('--context: needs --kubeconfig or $KUBECONFIG');
     const access = podAccess(env);
     return () => access;
   }
-  const read = (context: string): ReturnType<typeof parseKubeconfig> => {
+  const about = <T>(path: string, step: () => T): T => {
     try {
-      return parseKubeconfig(readUserText(kubeconfig), { context, directory: dirname(resolve(kubeconfig)) });
+      return step();
     } catch (error) {
-      const problem = error instanceof FileProblem ? error.in(kubeconfig) : `${kubeconfig}: ${messageOf(error)}`;
-      throw new UsageError(`--kubeconfig ${problem}`, { cause: error });
+      const problem = error instanceof FileProblem ? error.in(path) : `${path}: ${messageOf(error)}`;
+      throw new UsageError(`${setting} ${problem}`, { cause: error });
     }
+  };
+  const read = (context: string): ReturnType<typeof accessIn> => {
+    const configs = paths.map((path) => about(path, () => parseKubeconfig(readUserText(path), dirname(resolve(path)))));
+    return about(paths.join(delimiter), () => accessIn(configs, context));
   };
   // "kubectl config use-context" must not point a running process at another cluster.
   const { context } = read(values.context);
@@ -54,7 +64,7 @@ export function findAccess(values: OptionValues<typeof kubernetesOptions>, env: 
 }
 
 function podAccess({ KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port }: Environment): ApiAccess {
-  if (!host || !port) throw new UsageError('--kubeconfig: is required outside a pod');
+  if (!host || !port) throw new UsageError('--kubeconfig: is required outside a pod, unless $KUBECONFIG is set');
   return {
     server: new URL(`https://${formatHostPort({ host, port: Number(port) })}`),
     authority: { path: `${accountDirectory}/ca.crt` },

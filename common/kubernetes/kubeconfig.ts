@@ -1,4 +1,4 @@
-// Reads one context of a kubeconfig file: where the API server is, and how to authenticate. Pure.
+// Reads one context of one or more kubeconfig files: where the API server is, and how to authenticate. Pure.
 // A setting that would change either and is not supported is an error. No message quotes a secret.
 
 import { resolve } from 'node:path';
@@ -36,54 +36,65 @@ const unsupported = {
   user: ['auth-provider', 'username', 'password', 'as', 'as-uid', 'as-groups', 'as-user-extra'],
 } as const;
 
-export interface ContextChoice {
-  /** Empty for the current one. */
-  readonly context: string;
+export interface Kubeconfig {
+  readonly fields: Fields;
   /** Relative paths begin here: at the directory of the file. */
   readonly directory: string;
 }
 
 /** Throws a FileProblem. */
-export function parseKubeconfig(text: string, choice: ContextChoice): ApiAccess & { readonly context: string } {
+export function parseKubeconfig(text: string, directory: string): Kubeconfig {
   const [document] = readYaml(text);
-  const config = fieldsOf(document && plainValue(document.tree));
-  const name = choice.context || textOf(config['current-context']);
+  return { fields: fieldsOf(document && plainValue(document.tree)), directory };
+}
+
+/**
+ * As with kubectl, the first file that has the current context, or an entry of some name, decides it.
+ * `chosen` is empty for the current context. Throws a FileProblem.
+ */
+export function accessIn(configs: readonly Kubeconfig[], chosen: string): ApiAccess & { readonly context: string } {
+  const name = chosen || configs.map(({ fields }) => textOf(fields['current-context'])).find(Boolean);
   if (name === undefined) throw new FileProblem('has no current-context; choose one with --context');
-  const context = entryOf(config, 'context', name);
-  const cluster = entryOf(config, 'cluster', textOf(context.cluster) ?? '');
+  const context = entryOf(configs, 'context', name).fields;
+  const clusterEntry = entryOf(configs, 'cluster', textOf(context.cluster) ?? '');
   const userName = textOf(context.user);
-  const user = userName === undefined ? {} : entryOf(config, 'user', userName);
+  const userEntry = userName === undefined ? { fields: {}, directory: '' } : entryOf(configs, 'user', userName);
+  const [cluster, user]: readonly [Fields, Fields] = [clusterEntry.fields, userEntry.fields];
   const other = [...unsupported.cluster.filter((it) => cluster[it]), ...unsupported.user.filter((it) => user[it])];
   if (other.length > 0) {
     throw new FileProblem(`"${other[0]}" is not supported; connect directly, with a token, a certificate or "exec"`);
   }
-  const file = (value: unknown): Material | undefined => {
-    const path = textOf(value);
-    return path === undefined ? undefined : { path: resolve(choice.directory, path) };
+  const file = ({ directory, fields }: Kubeconfig, field: string): Material | undefined => {
+    const path = textOf(fields[field]);
+    return path === undefined ? undefined : { path: resolve(directory, path) };
   };
-  const pem = (fields: Fields, field: string): Material | undefined => {
-    const data = textOf(fields[`${field}-data`]);
-    return data === undefined ? file(fields[field]) : { text: Buffer.from(data, 'base64').toString() };
+  const pem = (entry: Kubeconfig, field: string): Material | undefined => {
+    const data = textOf(entry.fields[`${field}-data`]);
+    return data === undefined ? file(entry, field) : { text: Buffer.from(data, 'base64').toString() };
   };
   const token = textOf(user.token);
   return {
     context: name,
     server: serverOf(textOf(cluster.server) ?? ''),
-    authority: pem(cluster, 'certificate-authority'),
+    authority: pem(clusterEntry, 'certificate-authority'),
     serverName: textOf(cluster['tls-server-name']),
     skipsVerification: cluster['insecure-skip-tls-verify'] === true,
-    token: file(user.tokenFile) ?? (token === undefined ? undefined : { text: token }),
-    certificate: pem(user, 'client-certificate'),
-    key: pem(user, 'client-key'),
-    plugin: user.exec ? pluginOf(fieldsOf(user.exec), cluster, choice.directory) : undefined,
+    token: file(userEntry, 'tokenFile') ?? (token === undefined ? undefined : { text: token }),
+    certificate: pem(userEntry, 'client-certificate'),
+    key: pem(userEntry, 'client-key'),
+    plugin: user.exec ? pluginOf(fieldsOf(user.exec), cluster, userEntry.directory) : undefined,
   };
 }
 
-function entryOf(config: Fields, kind: 'context' | 'cluster' | 'user', name: string): Fields {
-  const entries = listOf(config[`${kind}s`]).map(fieldsOf);
-  const entry = entries.find((each) => textOf(each.name) === name);
-  if (entry !== undefined) return fieldsOf(entry[kind]);
-  const names = entries.map((each) => textOf(each.name)).join(', ');
+function entryOf(configs: readonly Kubeconfig[], kind: 'context' | 'cluster' | 'user', name: string): Kubeconfig {
+  const entries = configs.flatMap(({ directory, fields }) =>
+    listOf(fields[`${kind}s`])
+      .map(fieldsOf)
+      .map((entry) => ({ name: textOf(entry.name), fields: fieldsOf(entry[kind]), directory })),
+  );
+  const entry = entries.find((each) => each.name === name);
+  if (entry !== undefined) return entry;
+  const names = entries.map((each) => each.name).join(', ');
   throw new FileProblem(`has no ${kind} "${name}"${names === '' ? '' : `, but ${names}`}`);
 }
 

@@ -4,3 +4,14 @@
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** The `code` of an error or of its cause, which is one of a fixed set: `ENOSPC`, `UNAVAILABLE`. Else `OTHER`. */
+export function codeOf(error: unknown): string {
+  const codes = [error, Object(error).cause].map((each) => Object(each).code as unknown);
+  return codes.find((code): code is string => typeof code === 'string' && /^\w{1,60}$/.test(code)) ?? 'OTHER';
+}
+
+/** The pause for which a server has asked with this error; 0 for none. */
+export function retryAfterMsOf(error: unknown): number {
+  return Number(Object(error).retryAfterMs ?? Object(Object(error).cause).retryAfterMs) || 0;
+}

@@ -2,10 +2,8 @@
 // exports `options` (its option table) and `start`. bin/ parses the options, starts the role,
 // prints the ready line, forwards signals and maps errors to exit codes.
 
-import type { Logger } from '../log.ts';
-import type { Clock } from './clock.ts';
-import type { Random } from './random.ts';
 import type { Declaration } from './route-declaration.ts';
+import type { TaskEnvironment } from './task.ts';
 
 /** A DNS responder that runs in the same process. */
 export interface DnsNeighbor {
@@ -13,10 +11,7 @@ export interface DnsNeighbor {
   readonly domain: string;
 }
 
-export interface RoleEnvironment {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
+export interface RoleEnvironment extends TaskEnvironment {
   /** For the commands on the dashboard; absent if there is none. */
   readonly dns?: DnsNeighbor;
   /** How a user calls this program, for the same commands; `rollcall` if absent. */

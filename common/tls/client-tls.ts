@@ -1,10 +1,18 @@
-// TLS for clients: the trusted CAs, the client's certificate, and the connection itself, which must
-// use HTTP/2. The settings are those of etcdctl.
+// TLS for clients: the trusted CAs, the client's certificate, and the connection itself.
+// The settings are those of etcdctl.
 
 import { type IpcNetConnectOpts, isIP, type Socket, type TcpNetConnectOpts } from 'node:net';
-import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
+import {
+  checkServerIdentity,
+  connect,
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  type TLSSocket,
+} from 'node:tls';
 import { UsageError } from '../runtime/role.ts';
 import { type AllowedNames, nameProblem } from './certificate-rules.ts';
+import type { Pems } from './credentials.ts';
 import { Credentials, type CredentialsEnvironment } from './credentials.ts';
 import { protocolOptions } from './protocol.ts';
 import { serverProblem } from './tls-problem.ts';
@@ -18,8 +26,8 @@ export interface ClientTlsValues {
 }
 
 export interface ClientTls {
-  /** The options that name the CA and the certificate, for errors. */
-  readonly flags: ClientTlsFlags;
+  /** The options that name the CA and the certificate, for errors. Undefined keeps Node's messages. */
+  readonly flags: ClientTlsFlags | undefined;
   /** Which names the server's certificate may have, apart from matching the host; default: any. */
   readonly allowed?: AllowedNames;
   /** Files were given, so endpoints without a scheme use TLS. */
@@ -81,6 +89,31 @@ export function readClientTls(values: ClientTlsValues, wishes: ClientTlsWishes =
   });
 }
 
+/**
+ * TLS for HTTP/1.1, from texts that were read elsewhere. Other people's servers may lack the ciphers
+ * that HTTP/2 demands, so those of Node.js apply.
+ */
+export function pemTls(pems: Pems, wishes: Partial<ClientTls> = {}): ClientTls {
+  let context: SecureContext | undefined;
+  return {
+    flags: undefined,
+    isAsked: true,
+    verify: true,
+    context: () => (context ??= createSecureContext(trusting(pems))),
+    certificate: () => pems.cert,
+    follow: () => () => {},
+    ...wishes,
+  };
+}
+
+/** Public CAs, and no client certificate. */
+export const publicTls: ClientTls = pemTls({});
+
+/** As in Go, each certificate that the user names is trusted, also an intermediate CA. */
+function trusting(pems: Pems): SecureContextOptions {
+  return { ...pems, allowPartialTrustChain: pems.ca !== undefined };
+}
+
 function flagsOf(prefix: string): ClientTlsFlags {
   return { cacert: `--${prefix}cacert`, cert: `--${prefix}cert`, key: `--${prefix}key` };
 }
@@ -93,7 +126,7 @@ function clientTls(credentials: Credentials, wishes: Omit<ClientTls, 'context' |
     context: () => {
       if (context === undefined || pems !== credentials.pems) {
         pems = credentials.pems;
-        context = createSecureContext({ ...protocolOptions, ...pems });
+        context = createSecureContext({ ...protocolOptions, ...trusting(pems) });
       }
       return context;
     },
@@ -119,13 +152,14 @@ export function connectTls(
     secureContext: tls.context(),
     ALPNProtocols: [protocol],
     rejectUnauthorized: tls.verify,
-    // RFC 6066 section 3: an address is not a server name. Node then compares the certificate with
-    // `host`.
-    ...(isIP(name) === 0 ? { servername: name } : {}),
+    // RFC 6066 section 3: an address is not a server name.
+    ...(isIP(name) === 0
+      ? { servername: name }
+      : { checkServerIdentity: (_, shown) => checkServerIdentity(name, shown) }),
   });
   // Must be the first listener, so that later ones see this message.
   socket.once('error', (error) => {
-    error.message = serverProblem(error, tls.flags);
+    if (socket.bytesRead === 0 && tls.flags !== undefined) error.message = serverProblem(error, tls.flags);
   });
   // A server on Node sends no alert for a certificate that it refuses: it just closes.
   socket.once('end', () => {

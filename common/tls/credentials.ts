@@ -26,9 +26,9 @@ export interface CredentialFiles {
 
 /** What the files contain, in the form that node:tls takes. */
 export interface Pems {
-  readonly cert?: string;
-  readonly key?: string;
-  readonly ca?: string;
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+  readonly ca?: string | undefined;
 }
 
 export interface CredentialsEnvironment {

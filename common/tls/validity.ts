@@ -25,7 +25,7 @@ export function endsSoon({ startMs, endMs }: Validity, nowMs: number): boolean {
  * first certificate to end. Of the CAs, those count that the chain leads to; if there are none, the
  * one that ends last. So an old CA beside its successor is no reason for alarm.
  */
-export function validities(pems: { readonly cert?: string; readonly ca?: string }): {
+export function validities(pems: { readonly cert?: string | undefined; readonly ca?: string | undefined }): {
   readonly cert: Validity | undefined;
   readonly ca: Validity | undefined;
 } {

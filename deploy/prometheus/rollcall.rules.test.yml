@@ -99,3 +99,16 @@ tests:
         exp_samples:
           - { labels: '{alertname="RollcallCertificateExpiring", file="a"}', value: 1 }
           - { labels: '{alertname="RollcallCertificateExpiring", file="c"}', value: 1 }
+  - name: a task that has not worked for five minutes, whatever its errors were
+    interval: 1m
+    input_series:
+      - { series: 'rollcall_task_failing_seconds{task="confirm drains",error="UNAVAILABLE"}', values: 0+60x3 stale }
+      - { series: 'rollcall_task_failing_seconds{task="confirm drains",error="PERMISSION_DENIED"}', values: _x4 240+60x6 }
+      - { series: 'rollcall_task_failing_seconds{task="save the ACLs",error="ENOSPC"}', values: 30x10 }
+      - { series: 'rollcall_task_failing_seconds{task="write the journal"}', values: 0x10 }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: [] }
+      - expr: count by (alertname, task) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="RollcallTaskFailing", task="confirm drains"}', value: 1 }

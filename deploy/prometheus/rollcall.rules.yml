@@ -105,6 +105,13 @@ groups:
         annotations:
           summary: "The sync {{ $labels.sync }} cannot register everything as it was asked to"
           description: "Run: rollcall doctor"
+      # The label `error` changes with the error, so the value measures the time, and not `for`.
+      - alert: RollcallTaskFailing
+        expr: max without (error) (rollcall_task_failing_seconds) > 300
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has been unable to {{ $labels.task }} for {{ $value | humanizeDuration }}"
+          description: "It recovers by itself once the cause is gone. See its log, and: rollcall doctor"
       # Less than 14 days and less than a fifth of its life are left. A certificate that renews
       # itself does so earlier.
       - alert: RollcallCertificateExpiring

@@ -8,10 +8,11 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   RangeRequest,
   type RangeStreamResponse,
-  RequestOp,
+  type RequestOp,
   type TxnRequest,
   type TxnResponse,
 } from '../../common/wire/api/generated/messages.ts';
+import { get } from '../../common/wire/api/txn.ts';
 import type { SeenRevisions } from './seen-revisions.ts';
 
 type Txn = (request: TxnRequest, call: Call) => Promise<TxnResponse>;
@@ -54,7 +55,7 @@ function withLinearizableRead(request: TxnRequest): TxnRequest {
   const [compared] = request.compare;
   if (compared === undefined) return request;
   const requestRange = RangeRequest.create({ key: compared.key, countOnly: true });
-  const ops = [RequestOp.create({ requestRange })];
+  const ops = [get(requestRange)];
   return { ...request, success: ops, failure: ops };
 }
 

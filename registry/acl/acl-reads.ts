@@ -2,7 +2,7 @@
 
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readTree } from '../kv/kv-reads.ts';
-import { aclPrefix } from './acl-records.ts';
+import { aclPrefix } from '../model/key-kinds.ts';
 import { AclTable } from './acl-table.ts';
 import { lastUseKey } from './acl-use.ts';
 

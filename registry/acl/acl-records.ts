@@ -1,20 +1,11 @@
 // The keys and values of Consul's ACLs in the cluster. They are outside the range of the catalog, and of
 // what a keeper may write. Secrets are stored only as digests.
-//
-//     /rollcall/acl/mode              off, log-only or enforce
-//     /rollcall/acl/version           empty; every change puts it, and compares it
-//     /rollcall/acl/policies/ID       its text, and its rules, so that readers need no parser
-//     /rollcall/acl/roles/ID
-//     /rollcall/acl/tokens/ACCESSOR
+// A policy has its text and its rules, so that readers need no parser.
 
 import { hash } from 'node:crypto';
 import { anonymousAccessor } from '../../common/consul/consul-api.ts';
-import { defaultPrefix } from '../model/key-layout.ts';
+import { aclPrefix } from '../model/key-kinds.ts';
 import { labelledKinds, levels, type Rule, singleKinds } from './rights.ts';
-
-export const aclPrefix = `${defaultPrefix}acl/`;
-export const aclModeKey = `${aclPrefix}mode`;
-export const aclVersionKey = `${aclPrefix}version`;
 
 export const aclModes = ['off', 'log-only', 'enforce'] as const;
 export type AclMode = (typeof aclModes)[number];

@@ -1,13 +1,11 @@
 // The ACLs in memory: records by their ids, tokens by their digests, and the rights of each token. Pure.
 
+import { aclModeKey, aclPrefix, aclVersionKey } from '../model/key-kinds.ts';
 import {
   type AclList,
   type AclMode,
   type AclRecords,
-  aclModeKey,
   aclModes,
-  aclPrefix,
-  aclVersionKey,
   anonymousToken,
   type Links,
   managementPolicy,

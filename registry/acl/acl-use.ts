@@ -1,13 +1,8 @@
 // What hosts report about ACLs. It is information only: a host that cannot write it decides the same.
-//
-//     /rollcall/acl-use/tokens/ACCESSOR      the day of its last use in UTC: 2026-03-01
-//     /rollcall/acl-use/denied/NODE~ROLE     the latest denials of one process
 
-import { defaultPrefix } from '../model/key-layout.ts';
+import { lastUsesPrefix } from '../model/key-kinds.ts';
 
-export const aclUsePrefix = `${defaultPrefix}acl-use/`;
-export const lastUseKey = (accessor: string): string => `${aclUsePrefix}tokens/${accessor}`;
-export const denialsPrefix = `${aclUsePrefix}denied/`;
+export const lastUseKey = (accessor: string): string => lastUsesPrefix + accessor;
 
 export interface Denial {
   /** Its accessor; empty for a secret that is unknown. */

@@ -4,8 +4,9 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { type RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { isUnchanged, put, remove } from '../kv/txn-parts.ts';
-import { type AclList, type AclMode, type AclRecords, aclKey, aclModeKey, aclVersionKey } from './acl-records.ts';
+import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
+import { aclModeKey, aclVersionKey } from '../model/key-kinds.ts';
+import { type AclList, type AclMode, type AclRecords, aclKey } from './acl-records.ts';
 import { lastUseKey } from './acl-use.ts';
 
 const timeoutMs = 10_000;

@@ -10,7 +10,8 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { type AclMode, aclModeKey, aclPrefix, modeTexts } from './acl-records.ts';
+import { aclModeKey, aclPrefix } from '../model/key-kinds.ts';
+import { type AclMode, modeTexts } from './acl-records.ts';
 import { AclTable, aclRowOf } from './acl-table.ts';
 import type { SavedAcls } from './saved-acls.ts';
 

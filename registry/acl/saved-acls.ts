@@ -2,16 +2,15 @@
 // that it knew. The file exists only while ACLs are on, so one that cannot be read denies everything.
 
 import { join } from 'node:path';
-import type { Timer } from '../../common/runtime/clock.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { type AclRow, AclTable } from './acl-table.ts';
 
 const format = 1;
 /** The pause after a save grows with the file. */
 const savedBytesPerMs = 2_000;
-const retryMs = 5_000;
 
 export interface SavedAclsOptions extends RoleEnvironment {
   readonly dataDir: string;
@@ -23,13 +22,13 @@ export class SavedAcls {
   readonly #path: string;
   #hasFile = false;
   #unsaved: AclTable | undefined;
-  #saving: Promise<void> | undefined;
-  #pause: Timer | undefined;
-  #isFailing = false;
+  readonly #task: Task;
 
   constructor(options: SavedAclsOptions) {
     this.#options = options;
     this.#path = join(options.dataDir, 'acls.json');
+    const fields = { path: this.#path, consequence: 'a restart would use older ones' };
+    this.#task = new Task(options, { name: 'save the ACLs', fields, run: () => this.#write() });
   }
 
   /** Undefined if ACLs were off. */
@@ -52,36 +51,24 @@ export class SavedAcls {
   /** The table may change until it is saved. */
   save(table: AclTable): void {
     this.#unsaved = table;
-    if (this.#pause === undefined) this.#saving ??= this.#write();
+    this.#task.want();
   }
 
-  async close(): Promise<void> {
-    await this.#saving;
-    this.#pause?.cancel();
-    await this.#write();
-    this.#pause?.cancel();
+  close(): Promise<void> {
+    return this.#task.finish();
   }
 
   async #write(): Promise<void> {
     const table = this.#unsaved;
     this.#unsaved = undefined;
     if (table === undefined) return;
-    const pauseMs = await this.#replace(table).catch((error: unknown) => {
-      const fields = { path: this.#path, error: messageOf(error) };
-      if (!this.#isFailing) this.#options.log.error('cannot save the ACLs; a restart would use older ones', fields);
-      this.#isFailing = true;
+    await this.#replace(table).catch((error: unknown) => {
       this.#unsaved ??= table;
-      return retryMs;
-    });
-    this.#saving = undefined;
-    this.#pause = this.#options.clock.after(pauseMs, () => {
-      this.#pause = undefined;
-      if (this.#unsaved !== undefined) this.#saving = this.#write();
+      throw error;
     });
   }
 
-  /** Resolves with the pause. */
-  async #replace(table: AclTable): Promise<number> {
+  async #replace(table: AclTable): Promise<void> {
     const { dataDir, disk } = this.#options;
     const isOn = (table.mode ?? 'off') !== 'off';
     const text = isOn ? JSON.stringify({ format, rows: table.rows() }) : '';
@@ -93,7 +80,6 @@ export class SavedAcls {
       await disk.remove(this.#path);
       this.#hasFile = false;
     }
-    this.#isFailing = false;
-    return text.length / savedBytesPerMs;
+    this.#task.rest(text.length / savedBytesPerMs);
   }
 }

@@ -2,17 +2,18 @@
 // day, a new kind of denial within seconds, and its count once a minute.
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { Timer } from '../../common/runtime/clock.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { put } from '../kv/txn-parts.ts';
-import { type Denial, denialsPrefix, lastUseKey } from './acl-use.ts';
+import { eitherOr, hasValue, put } from '../../common/wire/api/txn.ts';
+import { denialsPrefix } from '../model/key-kinds.ts';
+import { type Denial, lastUseKey } from './acl-use.ts';
 
 const dayMs = 86_400_000;
 const soonMs = 2_000;
 const laterMs = 60_000;
+const retry = { minMs: 10_000, maxMs: 60_000 } as const;
 const timeoutMs = 5_000;
 /** Within etcd's limit for the operations of a transaction. */
 const tokensPerWrite = 100;
@@ -35,14 +36,15 @@ export class UseReports {
   readonly #unwritten = new Map<string, number>();
   /** The most recent is the last. */
   readonly #denials = new Map<string, Denial>();
-  #hasNewDenials = false;
+  /** How many denials there have been, and how many of them are written. */
+  #counted = 0;
+  #written = 0;
   #logged = { sinceMs: Number.NEGATIVE_INFINITY, count: 0 };
-  #due: { readonly timer: Timer; readonly afterMs: number } | undefined;
-  #isFailing = false;
-  #isClosed = false;
+  readonly #task: Task;
 
   constructor(options: UseReportsOptions) {
     this.#options = options;
+    this.#task = new Task(options, { name: 'report the use of ACL tokens', retry, run: () => this.#write() });
   }
 
   used(accessor: string, wallMs: number): void {
@@ -52,7 +54,7 @@ export class UseReports {
     if (this.#used.has(accessor)) return;
     this.#used.add(accessor);
     this.#unwritten.set(accessor, day);
-    this.#writeAfter(soonMs);
+    this.#task.want(soonMs);
   }
 
   denied({ need, token, via, wasEnforced }: Omit<Denial, 'count' | 'lastMs'>): void {
@@ -62,13 +64,12 @@ export class UseReports {
     this.#denials.delete(key);
     this.#denials.set(key, { ...denial, count, lastMs: this.#options.clock.wallMs() });
     if (this.#denials.size > denialsMax) this.#denials.delete(this.#denials.keys().next().value!);
-    this.#hasNewDenials = true;
-    this.#writeAfter(count === 1 && this.#log(denial) ? soonMs : laterMs);
+    this.#counted++;
+    this.#task.want(count === 1 && this.#log(denial) ? soonMs : laterMs);
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#due?.timer.cancel();
+    void this.#task.stop();
   }
 
   /** Returns false if there were too many. */
@@ -80,45 +81,19 @@ export class UseReports {
     return true;
   }
 
-  #writeAfter(wishedMs: number): void {
-    const afterMs = this.#isFailing ? laterMs : wishedMs;
-    if (this.#isClosed || (this.#due !== undefined && this.#due.afterMs <= afterMs)) return;
-    this.#due?.timer.cancel();
-    const timer = this.#options.clock.after(afterMs, () => {
-      this.#due = undefined;
-      void this.#write();
-    });
-    this.#due = { timer, afterMs };
-  }
-
   async #write(): Promise<void> {
-    const { log, reporter, service } = this.#options;
+    const { reporter, service } = this.#options;
     const run = async (success: m.RequestOp[]): Promise<unknown> =>
       service.txn(m.TxnRequest.create({ success }), outgoingCall({ timeoutMs }));
-    try {
-      if (this.#hasNewDenials) {
-        await run([put(Buffer.from(denialsPrefix + reporter).toString('latin1'), this.#takeDenials())]);
-      }
-      while (this.#unwritten.size > 0 && !this.#isClosed) {
-        const part = [...this.#unwritten].slice(0, tokensPerWrite);
-        await run(part.map(([accessor, day]) => unlessStored(lastUseKey(accessor), dayText(day))));
-        for (const [accessor, day] of part) if (this.#unwritten.get(accessor) === day) this.#unwritten.delete(accessor);
-      }
-      this.#isFailing = false;
-    } catch (error) {
-      if (!this.#isFailing && !this.#isClosed) {
-        const advice = 'if permission is denied, run "rollcall auth setup" for this host again';
-        log.warn('cannot report the use of tokens, or denials', { error: messageOf(error), advice });
-      }
-      this.#isFailing = true;
-      this.#hasNewDenials = this.#denials.size > 0;
-      this.#writeAfter(laterMs);
+    const counted = this.#counted;
+    if (counted > this.#written)
+      await run([put(denialsPrefix + reporter, JSON.stringify([...this.#denials.values()]))]);
+    this.#written = counted;
+    while (this.#unwritten.size > 0 && !this.#task.isStopped) {
+      const part = [...this.#unwritten].slice(0, tokensPerWrite);
+      await run(part.map(([accessor, day]) => unlessStored(lastUseKey(accessor), dayText(day))));
+      for (const [accessor, day] of part) if (this.#unwritten.get(accessor) === day) this.#unwritten.delete(accessor);
     }
-  }
-
-  #takeDenials(): Buffer {
-    this.#hasNewDenials = false;
-    return Buffer.from(JSON.stringify([...this.#denials.values()]));
   }
 }
 
@@ -128,14 +103,5 @@ function dayText(day: number): string {
 
 /** Most hosts find that another has written this day already. */
 function unlessStored(key: string, day: string): m.RequestOp {
-  const value = Buffer.from(day);
-  const compare = [
-    m.Compare.create({
-      key: Buffer.from(key),
-      target: m.CompareCompareTarget.VALUE,
-      result: m.CompareCompareResult.EQUAL,
-      value,
-    }),
-  ];
-  return m.RequestOp.create({ requestTxn: m.TxnRequest.create({ compare, failure: [put(key, value)] }) });
+  return eitherOr([hasValue(key, day)], [], [put(key, day)]);
 }

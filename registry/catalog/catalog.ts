@@ -7,7 +7,8 @@ import { type Event, EventEventType, type KeyValue } from '../../common/wire/api
 import { readCopiedNode } from '../model/copied-nodes.ts';
 import { dnsLabel, serviceOctetsMax } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
-import { defaultPrefix, type KeyLayout, type Reading } from '../model/key-layout.ts';
+import { defaultPrefix } from '../model/key-kinds.ts';
+import type { KeyLayout, Reading } from '../model/key-layout.ts';
 import type { Occupant } from './address-index.ts';
 import { CatalogChanges } from './catalog-changes.ts';
 import { DrainMarks } from './drain-marks.ts';

@@ -2,8 +2,9 @@
 // Pure.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { drained, drainedNodesPrefix, drainedPrefix, keyOfDrained, spreadOfMark } from '../model/drained-instances.ts';
+import { drained, drainedPrefix, keyOfDrained, spreadOfMark } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
+import { drainedNodesPrefix } from '../model/key-kinds.ts';
 import { hasPrefix, parseKey } from '../model/key-layout.ts';
 
 /** An instance by its key in latin1, or a node by its name. */

@@ -4,7 +4,8 @@
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService } from '../model/dns-label.ts';
-import { failedNodesPrefix, failedPrefix, keyOfFailed } from '../model/failed-records.ts';
+import { failedPrefix, keyOfFailed } from '../model/failed-records.ts';
+import { failedNodesPrefix } from '../model/key-kinds.ts';
 import { hasPrefix, type KeyLayout, nodeKey, type Reading, rollcallLayout } from '../model/key-layout.ts';
 import { type InstanceEntry, instanceEntry } from './selection.ts';
 import type { RecordedNode, StoredEntries } from './stored-entries.ts';

@@ -3,15 +3,9 @@
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { type DatacenterRecord, parseDatacenter } from '../model/datacenter-record.ts';
 import { quoted } from '../model/dns-label.ts';
+import { datacentersPrefix, policiesPrefix, queriesPrefix } from '../model/key-kinds.ts';
 import { hasPrefix, type Reading } from '../model/key-layout.ts';
-import {
-  datacentersPrefix,
-  everyService,
-  policiesPrefix,
-  policyName,
-  queriesPrefix,
-  routingPrefix,
-} from '../model/routing-keys.ts';
+import { everyService, policyName, routingPrefix } from '../model/routing-keys.ts';
 import { parsePolicy, type ServicePolicy } from '../model/service-policy.ts';
 import { QueryTable } from './query-table.ts';
 import type { Revisions } from './selection.ts';

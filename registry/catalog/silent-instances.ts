@@ -10,14 +10,20 @@
 
 import { Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { labelOfService } from '../model/dns-label.ts';
-import { failedNodesPrefix } from '../model/failed-records.ts';
 import { heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
 import type { Hold, Instance } from '../model/instance.ts';
-import { isCatchingUp, keeperKey, leasesPrefix, progressKey, registryPrefix } from '../model/keeper-keys.ts';
-import { hasPrefix, servicesPrefix } from '../model/key-layout.ts';
+import { isCatchingUp, registryPrefix } from '../model/keeper-keys.ts';
+import {
+  failedNodesPrefix,
+  keeperKey,
+  leasesPrefix,
+  namesPrefix,
+  progressKey,
+  servicesPrefix,
+} from '../model/key-kinds.ts';
+import { hasPrefix } from '../model/key-layout.ts';
 import { progressOf } from '../model/progress.ts';
 import { expiries } from '../model/registry-change.ts';
-import { namesPrefix } from '../model/service-names.ts';
 import { decisionMaxMs, type KeeperState, spentAfter, type Wait } from './keeper-patience.ts';
 import { UndecidedNames } from './undecided-names.ts';
 

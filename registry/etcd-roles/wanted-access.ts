@@ -1,51 +1,19 @@
 // The users and roles with which each part of Rollcall can do its work and nothing else. Keys of
 // instances begin with the service, so a role for all services of one host is impossible: an agent
 // needs a permission for each service that its host runs.
-//
-//     rollcall-agent-host-a   /rollcall/nodes/host-a                the record of its node
-//                             /rollcall/registry/leases/host-a~*    the records of its leases
-//                             /rollcall/registry/notes/host-a       why it changed them
-//                             /rollcall/answering/host-on-host-a~*  which drains its host has seen
-//                             /rollcall/services/web/host-a~*       its instances of web
-//                             /rollcall/acl-use/denied/host-a~*     what its ACLs have denied
-//                             /rollcall/acl-use/tokens/*            when each token was last used
-//                             /rollcall/usage/callers/host-a~*      what its clients ask for
-//                             /rollcall/usage/traffic/host-a~*      the traffic of its proxy
-//                             /rollcall/usage/looks/*               asks all proxies for their traffic
-//                             /rollcall/*                           read only, for clients of its API
-//                             /rollcall-kv/*                        only with --kv
-//                             /rollcall/acl/*                       only with --acl
-//                             /rollcall/routing/queries/*           only with --queries
-//     rollcall-dns            /rollcall/acl-use/*                   the reports of all DNS responders
-//     rollcall-reader         /rollcall/*                           read only
-//     rollcall-keeper         /rollcall/registry/*                  for DNS, proxy and a few hosts,
-//                             /rollcall/journal/*                   one of which is the keeper
-//                             /rollcall/answering/*                 which changes they have seen
-//                             /rollcall/usage/*                     what their clients ask for
-//
-// A sync has the user of an agent, without a node, a dashboard, Consul's KV or ACLs, but with its
-// election.
+// ../model/key-kinds.ts says who writes each kind of key.
 //
 // Agents and readers may also read the prefixes of other systems' layouts, such as /skydns/local/*.
 // A role that is set to read such a prefix cannot tell that a name is unknown without that right.
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { PermissionType } from '../../common/wire/api/generated/messages.ts';
-import { aclPrefix } from '../acl/acl-records.ts';
-import { aclUsePrefix, denialsPrefix, lastUseKey } from '../acl/acl-use.ts';
-import { journalPrefix } from '../journal/journal-batch.ts';
-import { noteKey } from '../model/change-note.ts';
-import { drainedKey } from '../model/drained-instances.ts';
 import { instancePrefix } from '../model/instance-slot.ts';
-import { authorityKey, type SharedRights } from '../model/join-records.ts';
-import { agentMemoryKey, registryPrefix } from '../model/keeper-keys.ts';
-import { defaultPrefix, nodeKey } from '../model/key-layout.ts';
-import { kvPrefix } from '../model/kv-layout.ts';
-import { leaseRecordsOf } from '../model/lease-record.ts';
-import { queriesPrefix } from '../model/routing-keys.ts';
-import { isSyncNode, syncPrefix } from '../model/sync-records.ts';
-import { callersPrefix, looksPrefix, trafficPrefix, usagePrefix } from '../model/usage-keys.ts';
-import { readerRecordsOf, readersPrefix } from '../presence/reader-presence.ts';
+import type { SharedRights } from '../model/join-records.ts';
+import type { KeyKind, Writer } from '../model/key-kinds.ts';
+import { areaOf, authorityKey, defaultPrefix, keyKinds, ownKeys } from '../model/key-kinds.ts';
+import { nodeKey } from '../model/key-layout.ts';
+import { isSyncNode } from '../model/sync-records.ts';
 
 export interface WantedPermission extends KeyRange {
   readonly permType: number;
@@ -82,14 +50,14 @@ const dnsName = 'rollcall-dns';
 const keepers = [dnsName, 'rollcall-proxy'];
 const readers = [...keepers, 'rollcall-reader'];
 
-const keepRegistry = [registryPrefix(), journalPrefix(), readersPrefix(), usagePrefix()].map(below);
+const keepRegistry = areasOf('keeper');
 
 export function sharedAccess(foreignPrefixes: readonly string[]): WantedAccess {
   return {
     roles: new Map([
       [readerRole, readRegistry(foreignPrefixes)],
       [keeperRole, keepRegistry],
-      [dnsName, [below(aclUsePrefix)]],
+      [dnsName, areasOf('dns')],
     ]),
     users: [
       { name: rootName, role: rootName },
@@ -144,39 +112,40 @@ export interface ClientRights extends SharedRights {
 /** `rights`: what the agents may do for the clients of their API, besides reading the registry. */
 export function agentAccess(agents: AgentServices, rights: ClientRights): WantedAccess {
   const { acl, external, foreignPrefixes, kv } = rights;
-  const others = [...external].flatMap(([node, services]) => [only(nodeKey(node)), ...instancesOf(node, services)]);
-  const queries = rights.queries ? [below(queriesPrefix())] : [];
-  const shared = [...(kv ? [below(kvPrefix)] : []), ...(acl ? [below(aclPrefix)] : []), ...queries];
+  const others = [...external].flatMap(([node, services]) => [
+    only(nodeKey(node)),
+    ...[...services].sort().map((service) => below(instancePrefix(service, node))),
+  ]);
+  // The area of queries has other kinds too.
+  const queries = rights.queries ? ownOf('queries', '', new Set()) : [];
+  const shared = [...(kv ? areasOf('kv') : []), ...(acl ? areasOf('acl') : []), ...queries];
   const roles = new Map(
-    [...agents].map(([node, services]) => {
-      if (isSyncNode(node)) return [agentUser(node), [...syncPermissions(node, services), ...queries]] as const;
-      const own = [nodeKey(node), noteKey(node), agentMemoryKey(node)].map(only);
-      // For its dashboard.
-      const drains = [...services].sort().map((service) => below(drainedKey(service, `${node}~`)));
-      return [
-        agentUser(node),
-        [
-          ...readRegistry(foreignPrefixes),
-          ...own,
-          below(leaseRecordsOf(node)),
-          below(readerRecordsOf(`host on ${node}`)),
-          ...shared,
-          ...instancesOf(node, services),
-          ...drains,
-          ...others,
-          below(`${denialsPrefix}${node}~`),
-          below(lastUseKey('')),
-          ...[`${callersPrefix()}${node}~`, `${trafficPrefix()}${node}~`, looksPrefix()].map(below),
-        ],
-      ] as const;
-    }),
+    [...agents].map(([node, services]) => [
+      agentUser(node),
+      isSyncNode(node)
+        ? [...readRegistry([]), ...ownOf('sync', node, services), ...queries]
+        : [...readRegistry(foreignPrefixes), ...ownOf('agent', node, services), ...shared, ...others],
+    ]),
   );
   return { roles, users: [...roles.keys()].map((name) => ({ name, role: name })) };
 }
 
-function syncPermissions(node: string, services: ReadonlySet<string>): readonly WantedPermission[] {
-  const own = [only(noteKey(node)), below(leaseRecordsOf(node)), below(syncPrefix(node))];
-  return [...readRegistry([]), ...own, ...instancesOf(node, services)];
+function kindsOf(writer: Writer): readonly KeyKind[] {
+  return keyKinds.filter(({ writers }) => writers.includes(writer));
+}
+
+/** Whole areas, so that these users need no new right for a new kind of key. */
+function areasOf(writer: Writer): WantedPermission[] {
+  return [...new Set(kindsOf(writer).map(areaOf))].map(below);
+}
+
+function ownOf(writer: Writer, node: string, services: ReadonlySet<string>): WantedPermission[] {
+  return kindsOf(writer).flatMap((kind) =>
+    (kind.own?.includes('SERVICE') ? [...services].sort() : ['']).map((service) => {
+      const { key, rangeEnd } = ownKeys(kind, node, service);
+      return (rangeEnd.length === 0 ? only : below)(key.toString());
+    }),
+  );
 }
 
 function readRegistry(foreignPrefixes: readonly string[]): WantedPermission[] {
@@ -185,10 +154,6 @@ function readRegistry(foreignPrefixes: readonly string[]): WantedPermission[] {
     text: `read ${prefix}*`,
     ...prefixRange(prefix),
   }));
-}
-
-function instancesOf(node: string, services: ReadonlySet<string>): WantedPermission[] {
-  return [...services].sort().map((service) => below(instancePrefix(service, node)));
 }
 
 function only(key: string): WantedPermission {

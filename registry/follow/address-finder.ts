@@ -9,6 +9,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { get } from '../../common/wire/api/txn.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import { hintsPrefix } from '../model/address-hints.ts';
 import { rollcallLayout } from '../model/key-layout.ts';
@@ -79,7 +80,7 @@ export class AddressFinder {
     const { header, kvs } = await service.range(request, outgoingCall({ timeoutMs }));
     const success = kvs.map((hint) => {
       const key = Buffer.from(prefix + hint.key.toString().slice(below.length));
-      return m.RequestOp.create({ requestRange: m.RangeRequest.create({ key }) });
+      return get(key);
     });
     const read =
       kvs.length === 0 ? undefined : await service.txn(m.TxnRequest.create({ success }), outgoingCall({ timeoutMs }));

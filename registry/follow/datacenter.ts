@@ -10,7 +10,7 @@ import { Catalog, type CatalogOptions } from '../catalog/catalog.ts';
 import type { Freshness, Need, Obstacle, ServiceNeed, Source, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
-import type { ReadPosition } from '../presence/reader-presence.ts';
+import type { ReadPosition } from '../model/reader-record.ts';
 import { CopyUse } from './copy-use.ts';
 import { Coverage, wholeKey } from './coverage.ts';
 import { Feed, type FeedOptions } from './feed.ts';

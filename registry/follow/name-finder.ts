@@ -7,13 +7,15 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
-import { RangeRequest, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { get } from '../../common/wire/api/txn.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { failedPrefix } from '../model/failed-records.ts';
 import { heldPrefix } from '../model/held-record.ts';
-import { parseKey, servicePrefix, servicesPrefix } from '../model/key-layout.ts';
-import { labelsPrefix, parseLabelRecord } from '../model/service-labels.ts';
+import { labelsPrefix, servicesPrefix } from '../model/key-kinds.ts';
+import { parseKey, servicePrefix } from '../model/key-layout.ts';
+import { parseLabelRecord } from '../model/service-labels.ts';
 import { anyKeyBelow, hasKey } from '../model/service-names.ts';
 import { type ServiceDirectory, setName } from './service-directory.ts';
 
@@ -97,10 +99,7 @@ export class NameFinder {
     const requestRange = RangeRequest.create({ key: Buffer.from(labelsPrefix(prefix) + label) });
     const places = [servicePrefix, heldPrefix, failedPrefix].map((of) => anyKeyBelow(of(name, prefix)));
     const [{ responses }] = await Promise.all([
-      service.txn(
-        TxnRequest.create({ success: [RequestOp.create({ requestRange }), ...places] }),
-        outgoingCall({ timeoutMs }),
-      ),
+      service.txn(TxnRequest.create({ success: [get(requestRange), ...places] }), outgoingCall({ timeoutMs })),
       directory.isUnkept ? this.#searchOnce() : undefined,
     ]);
     const record = directory.has('labels') ? responses[0]?.responseRange?.kvs[0] : undefined;

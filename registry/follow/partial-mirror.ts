@@ -13,14 +13,19 @@ import type { KeeperState } from '../catalog/keeper-patience.ts';
 import { deletion } from '../catalog/silent-instances.ts';
 import type { NodeTopic, ServiceTopic, Topic } from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
-import { drainedNodesPrefix } from '../model/drained-instances.ts';
-import { failedNodesPrefix, failedPrefix } from '../model/failed-records.ts';
-import { indexedKey, keeperKey } from '../model/keeper-keys.ts';
-import { formatKey } from '../model/key-format.ts';
-import { nodeKey, nodesPrefix } from '../model/key-layout.ts';
+import { failedPrefix } from '../model/failed-records.ts';
+import {
+  drainedNodesPrefix,
+  failedNodesPrefix,
+  formatKey,
+  indexedPrefix,
+  keeperKey,
+  namesPrefix,
+  nodesPrefix,
+  syncsPrefix,
+} from '../model/key-kinds.ts';
+import { nodeKey } from '../model/key-layout.ts';
 import { routingPrefix } from '../model/routing-keys.ts';
-import { namesPrefix } from '../model/service-names.ts';
-import { syncsPrefix } from '../model/sync-records.ts';
 import { AddressFinder } from './address-finder.ts';
 import { CopiedKeys, oneKey, putEvent } from './copied-keys.ts';
 import { FollowedService, type OpenMirror } from './followed-service.ts';
@@ -87,7 +92,7 @@ export class PartialMirror implements Mirror {
     const onFound: NameFinderOptions['onFound'] = (...found) => this.#isClosed || options.onFound(...found);
     this.names = new NameFinder({ ...options, directory: this.directory, onFound });
     this.addresses = new AddressFinder(options);
-    const ofKeeper = { key: Buffer.from(indexedKey('', prefix)), rangeEnd: oneKey(keeperKey(prefix)).rangeEnd };
+    const ofKeeper = { key: Buffer.from(indexedPrefix(prefix)), rangeEnd: oneKey(keeperKey(prefix)).rangeEnd };
     this.#copies = new CopiedKeys({
       // A host has many mirrors, so only this one logs.
       open: (mirrored) => this.#open(mirrored, mirrored.range === ofKeeper ? log : silentLogger),

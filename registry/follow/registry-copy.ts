@@ -12,14 +12,14 @@ import { constants, createGzip, gunzip, gunzipSync } from 'node:zlib';
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { parseEndpoint } from '../../common/client/endpoint-address.ts';
 import type { RoleClientValues } from '../../common/client/role-client.ts';
-import type { Logger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { type DataHome, msSince, timeToSave } from '../../common/runtime/data-home.ts';
 import type { Disk } from '../../common/runtime/disk.ts';
 import { ensureDirectory } from '../../common/runtime/durable-files.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
+import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
 import { realDisk } from '../../common/runtime/real-disk.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { RegistryValues } from '../catalog/registry-options.ts';
 import type { RoutingRow } from '../catalog/routing-table.ts';
 import type { CatalogEntry } from '../catalog/stored-entries.ts';
@@ -30,6 +30,7 @@ import type { Datacenter } from './datacenter.ts';
 /** The pause between two saves grows with the copy, so that it takes a small part of the time. */
 const pauseMinMs = 10_000;
 const savedBytesPerSecond = 200_000;
+const retry = { minMs: pauseMinMs, maxMs: 60_000 } as const;
 /** The pause after the start, and if the cluster is lost, because the copy may soon be needed. */
 const shortPauseMs = 2_000;
 /**
@@ -62,14 +63,12 @@ const realMedium: CopyMedium = {
 /** What a client knows about its cluster. */
 export type CopySource = Partial<Pick<ClusterClient, 'clusterId' | 'endpointStatus'>>;
 
-export interface RegistryCopyOptions {
+export interface RegistryCopyOptions extends TaskEnvironment {
   /** `dataDir`: empty for no copy. `staleFor`: how old a copy may be. */
   readonly values: Pick<RoleClientValues, 'endpoints' | 'discoverySrv'> & Pick<RegistryValues, 'dataDir' | 'staleFor'>;
   readonly service: CopySource;
   /** The name of another datacenter; default: our own. */
   readonly datacenter?: string;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 /** The registry as an earlier process knew it. */
@@ -88,7 +87,7 @@ export interface RestoredRegistry {
 
 type FollowedRegistry = Pick<Datacenter, 'catalog' | 'coverage' | 'isLoading' | 'lostForMs' | 'subscriptions'>;
 
-/** Never rejects: without a usable directory there is no copy, and the log says so. */
+/** Never rejects. Undefined if no copy is wanted, or a newer release has saved one. */
 export async function openRegistryCopy(
   options: RegistryCopyOptions,
   medium = realMedium,
@@ -106,17 +105,9 @@ export async function openRegistryCopy(
     log.warn(`${text}: it is neither used nor replaced until you delete it`, { path, ...consequence });
     return undefined;
   }
-  let isWritable = true;
-  try {
-    await medium.makeDirectory(dataDir);
-  } catch (error) {
-    isWritable = false;
-    log.warn(`cannot save copies of the registry: ${messageOf(error)}`, consequence);
-  }
-  const home = await medium.home(dataDir).catch((error: unknown) => {
-    if (isWritable) log.warn(`cannot save copies of the registry: ${messageOf(error)}`, consequence);
-  });
-  return home === undefined ? undefined : new RegistryCopy({ ...options, medium }, home, isWritable);
+  const copy = new RegistryCopy({ ...options, medium });
+  await copy.makeDirectory();
+  return copy;
 }
 
 function pathOf({ datacenter, values }: RegistryCopyOptions): string {
@@ -135,25 +126,27 @@ const consequence = {
 
 export class RegistryCopy {
   readonly #options: RegistryCopyOptions & { readonly medium: CopyMedium };
-  readonly #home: DataHome;
   readonly #path: string;
   #registry: FollowedRegistry | undefined;
-  #timer: Timer | undefined;
-  #saving: Promise<void> | undefined;
-  /** Whether the log already says that saving fails. */
-  #isFailing: boolean;
+  readonly #task: Task;
   /** What the file has: a version of the catalog, and when it was saved; at first, the start. */
   #savedVersion: number | undefined;
   #savedAtMs: number;
   #savedBytes = 0;
-  #isClosed = false;
+  /** A directory that disappears later is not made again: its file system may have been unmounted. */
+  #hadDirectory = false;
 
-  constructor(options: RegistryCopyOptions & { readonly medium: CopyMedium }, home: DataHome, isWritable: boolean) {
+  constructor(options: RegistryCopyOptions & { readonly medium: CopyMedium }) {
     this.#options = options;
-    this.#home = home;
     this.#path = pathOf(options);
-    this.#isFailing = !isWritable;
+    const fields = { path: this.#path, ...consequence };
+    this.#task = new Task(options, { name: 'save a copy of the registry', retry, fields, run: () => this.#save() });
     this.#savedAtMs = options.clock.monotonicMs();
+  }
+
+  /** Never rejects. After a failure, each save tries it again. */
+  async makeDirectory(): Promise<void> {
+    await this.#makeDirectory().catch((error: unknown) => this.#task.failed(error));
   }
 
   /** The services that the last process used. Never rejects. */
@@ -169,12 +162,12 @@ export class RegistryCopy {
 
   /** Undefined if there is no copy, or none that may be used. Then the log has the reason. */
   async read(prefix: string, takesPart = false): Promise<RestoredRegistry | undefined> {
-    const { clock, log, medium } = this.#options;
+    const { clock, log, medium, values } = this.#options;
     try {
       const bytes = await medium.decompress(await medium.read(this.#path));
       const lines = linesOf(bytes);
       const header = JSON.parse(lines.next().value ?? '') as CopyHeader;
-      const ageMs = header.ageMs + msSince(header.savedAt, this.#home, clock);
+      const ageMs = header.ageMs + msSince(header.savedAt, await medium.home(values.dataDir), clock);
       const problem = this.#problemOf(header, prefix, ageMs);
       if (problem !== undefined) throw new Error(problem);
       const isWhole = header.format === copyFormats.whole;
@@ -196,7 +189,7 @@ export class RegistryCopy {
         empty: header.empty?.map(String) ?? [],
       };
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+      if (['ENOENT', 'ENOTDIR'].includes(codeOf(error))) return undefined;
       log.warn('ignoring the saved copy of the registry', { path: this.#path, reason: messageOf(error) });
       return undefined;
     }
@@ -204,28 +197,18 @@ export class RegistryCopy {
 
   /** From now on, saves this registry whenever it has changed. If called again, does so soon. */
   keep(registry: FollowedRegistry): void {
-    if (this.#isClosed || this.#saving !== undefined) return;
     this.#registry = registry;
-    this.#timer?.cancel();
-    this.#saveAfter(Math.max(0, this.#savedAtMs + shortPauseMs - this.#options.clock.monotonicMs()));
+    this.#task.want(this.#savedAtMs + shortPauseMs - this.#options.clock.monotonicMs());
   }
 
   /** Saves once more. Never rejects. */
   async close(): Promise<void> {
-    const registry = this.#registry;
-    this.#isClosed = true;
-    this.#timer?.cancel();
-    if (registry === undefined) return;
-    const last = (this.#saving ?? Promise.resolve()).then(() => this.#save(registry));
-    await atMost(this.#options.clock, closeMsMax, last);
+    await atMost(this.#options.clock, closeMsMax, this.#task.finish());
   }
 
   /** Removes the file. Never rejects: a file that stays is ignored when it is too old. */
   async discard(): Promise<void> {
-    this.#isClosed = true;
-    this.#registry = undefined;
-    this.#timer?.cancel();
-    await this.#saving;
+    await this.#task.stop();
     const { log, medium } = this.#options;
     await medium.remove(this.#path).catch((error: unknown) => {
       log.warn(`cannot remove the saved copy of a datacenter: ${messageOf(error)}`, { path: this.#path });
@@ -253,44 +236,41 @@ export class RegistryCopy {
     return discoverySrv === '' ? endpoints.map(placeOf) : [discoverySrv];
   }
 
-  #saveAfter(delayMs: number): void {
-    const { clock } = this.#options;
-    this.#timer = clock.after(delayMs, () => {
-      const registry = this.#registry!;
-      this.#saving = (this.#isDue(registry) ? this.#save(registry) : Promise.resolve()).then(() => {
-        this.#saving = undefined;
-        if (this.#isClosed) return;
-        this.#saveAfter(Math.max(pauseMinMs, (this.#savedBytes / savedBytesPerSecond) * 1000));
-      });
-    });
+  async #makeDirectory(): Promise<void> {
+    if (!this.#hadDirectory) await this.#options.medium.makeDirectory(this.#options.values.dataDir);
+    this.#hadDirectory = true;
   }
 
-  #isDue({ catalog }: FollowedRegistry): boolean {
+  /** Resolves with the pause until the next look. After a failure, the last copy stays as it is. */
+  async #save(): Promise<number> {
+    const { clock, medium, values } = this.#options;
+    const registry = this.#registry;
+    if (registry === undefined) return pauseMinMs;
+    await this.#makeDirectory();
+    if (this.#isDue(registry)) {
+      const [{ version }, savedAtMs] = [registry.catalog, clock.monotonicMs()];
+      const home = await medium.home(values.dataDir);
+      // The registry may have begun to load again meanwhile.
+      if (!this.#isDue(registry)) return pauseMinMs;
+      await medium.replace(this.#path, await medium.compress(this.#textOf(registry, home)));
+      [this.#savedVersion, this.#savedAtMs] = [version, savedAtMs];
+    }
+    return Math.max(pauseMinMs, (this.#savedBytes / savedBytesPerSecond) * 1000);
+  }
+
+  #isDue({ catalog, isLoading }: FollowedRegistry): boolean {
+    // It may lack instances: some of a snapshot, or those that are about to be held.
+    if (isLoading || (catalog.silent?.names.size ?? 0) > 0) return false;
     const { clock, values } = this.#options;
     const refreshMs = Math.min(refreshMaxMs, values.staleFor / refreshesPerLife);
-    return catalog.version !== this.#savedVersion || clock.monotonicMs() - this.#savedAtMs >= refreshMs;
+    const isOld = clock.monotonicMs() - this.#savedAtMs >= refreshMs;
+    return this.#task.isStopped || catalog.version !== this.#savedVersion || isOld;
   }
 
-  /** A failure is logged once, until saving succeeds again. The last copy then stays as it is. */
-  async #save(registry: FollowedRegistry): Promise<void> {
-    // It may lack instances: some of a snapshot, or those that are about to be held.
-    if (registry.isLoading || (registry.catalog.silent?.names.size ?? 0) > 0) return;
-    const { clock, log, medium } = this.#options;
-    const { version } = registry.catalog;
-    const savedAtMs = clock.monotonicMs();
-    try {
-      await medium.replace(this.#path, await medium.compress(this.#textOf(registry)));
-      this.#savedVersion = version;
-      this.#savedAtMs = savedAtMs;
-      if (this.#isFailing) log.info('saving copies of the registry again', { path: this.#path });
-      this.#isFailing = false;
-    } catch (error) {
-      if (!this.#isFailing) log.warn(`cannot save a copy of the registry: ${messageOf(error)}`, consequence);
-      this.#isFailing = true;
-    }
-  }
-
-  async *#textOf({ catalog, coverage, lostForMs, subscriptions }: FollowedRegistry): AsyncGenerator<string> {
+  async *#textOf(
+    { catalog, coverage, lostForMs, subscriptions }: FollowedRegistry,
+    home: DataHome,
+  ): AsyncGenerator<string> {
     const { clock, service } = this.#options;
     const learned = service.endpointStatus?.().map(({ endpoint }) => placeOf(endpoint)) ?? [];
     const header: CopyHeader = {
@@ -302,7 +282,7 @@ export class RegistryCopy {
       routing: catalog.routing.rows(),
       empty: coverage.labels.filter((label) => catalog.service(label) === undefined),
       revision: catalog.revision,
-      savedAt: timeToSave(this.#home, clock),
+      savedAt: timeToSave(home, clock),
       ageMs: lostForMs,
     };
     const entries = catalog.entries();

@@ -9,16 +9,9 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { decisionMaxMs } from '../catalog/keeper-patience.ts';
 import { labelOfService } from '../model/dns-label.ts';
-import { indexedKey, isCatchingUp, keeperKey, keepsIndexes } from '../model/keeper-keys.ts';
-import {
-  bucketHas,
-  hashOfLabel,
-  type LabelRecord,
-  labelHashesPrefix,
-  labelsPrefix,
-  parseLabelRecord,
-} from '../model/service-labels.ts';
-import { namesPrefix } from '../model/service-names.ts';
+import { indexedKey, isCatchingUp, keepsIndexes } from '../model/keeper-keys.ts';
+import { keeperKey, labelHashesPrefix, labelsPrefix, namesPrefix } from '../model/key-kinds.ts';
+import { bucketHas, hashOfLabel, type LabelRecord, parseLabelRecord } from '../model/service-labels.ts';
 import { oneKey } from './copied-keys.ts';
 import type { OpenMirror } from './followed-service.ts';
 

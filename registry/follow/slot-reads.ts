@@ -6,7 +6,8 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { progressKey } from '../model/keeper-keys.ts';
+import { get } from '../../common/wire/api/txn.ts';
+import { progressKey } from '../model/key-kinds.ts';
 import { progressOf } from '../model/progress.ts';
 
 /** Five reads for each, within etcd's 128 operations. */
@@ -64,5 +65,5 @@ function readsOf({ keys, lease }: SlotQuestion): readonly m.RequestOp[] {
 }
 
 function read(key: Buffer, revision = 0): m.RequestOp {
-  return m.RequestOp.create({ requestRange: m.RangeRequest.create({ key, revision }) });
+  return get({ key, revision });
 }

@@ -3,48 +3,43 @@
 // core nodes.
 
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
+import { followKeys } from '../../common/client/follow-keys.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
-import { createMirror, type Mirror } from '../../common/client/mirror.ts';
+import type { Mirror } from '../../common/client/mirror.ts';
 import { type Authority, digestOf } from '../../common/join/authority.ts';
 import { JoinRefused } from '../../common/join/join-routes.ts';
-import { silentLogger } from '../../common/log.ts';
-import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
-import type { Timer } from '../../common/runtime/clock.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
+import { backoffMs } from '../../common/runtime/backoff.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
-import { authorityKey, joinedEndpoints, parseJoinRecord } from '../model/join-records.ts';
+import { joinedEndpoints, parseJoinRecord } from '../model/join-records.ts';
+import { authorityKey } from '../model/key-kinds.ts';
 import type { HostIdentity, JoinedHostOptions } from './host-identity.ts';
 
 const lookEveryMs = 1_000;
+const retry = { minMs: 1_000, maxMs: 20_000 } as const;
 
 export class HostUpkeep {
   readonly #identity: HostIdentity;
   readonly #options: JoinedHostOptions;
-  readonly #backoff: Backoff;
+  /** The identity makes one change at a time, so one task makes all. */
+  readonly #task: Task;
   #client: ClusterClient | undefined;
   #mirror: Mirror | undefined;
-  #timer: Timer | undefined;
   /** As the cluster has it now. */
   #authority: { readonly serial: number; readonly signer: string } | undefined;
   #members: readonly Member[] = [];
   #isDenied = false;
-  /** The identity makes one change at a time. */
-  #isChanging = false;
-  /** On the monotonic clock. */
-  #notBeforeMs = 0;
-  /** Why the last renewal failed. */
-  #failure: { readonly reason: string; readonly isFinal: boolean } | undefined;
+  /** Renewals in a row after which another was due. */
+  #fruitless = 0;
+  #isRenewalWanted = false;
+  /** Why the cluster has refused the last renewal. */
+  refusal: string | undefined;
 
   constructor(identity: HostIdentity, options: JoinedHostOptions) {
     this.#identity = identity;
     this.#options = options;
-    this.#backoff = createBackoff({ minMs: 1_000, maxMs: 20_000, random: options.random });
-  }
-
-  /** Why the cluster has refused the last renewal. */
-  get refusal(): string | undefined {
-    return this.#failure?.isFinal ? this.#failure.reason : undefined;
+    this.#task = new Task(options, { name: 'renew the identity of this host', retry, run: () => this.#look() });
   }
 
   get isDue(): boolean {
@@ -63,72 +58,63 @@ export class HostUpkeep {
 
   /** Keeps the identity up to date from now on. */
   follow(client: ClusterClient): void {
-    const { clock, random } = this.#options;
     this.#client = client;
-    this.#timer = clock.every(lookEveryMs, () => {
-      if (this.#isChanging || clock.monotonicMs() < this.#notBeforeMs) return;
-      void (this.isDue ? this.renew() : this.#saveMembers(client.listedMembers()));
-    });
-    const key = Buffer.from(authorityKey);
-    this.#mirror = createMirror(client, {
-      clock,
-      random,
-      log: silentLogger,
-      prefix: key,
-      range: { key, rangeEnd: Buffer.alloc(0) },
+    this.#task.want(lookEveryMs);
+    const followed = followKeys({
+      ...this.#options,
+      service: client,
+      prefix: authorityKey,
+      isOneKey: true,
       silenceMs: 600_000,
-      onSnapshot: ([kv]) => this.#see(parseJoinRecord(kv?.value)),
-      onChange: (events) => this.#see(parseJoinRecord(events.at(-1)!.kv?.value)),
+      parse: ({ value }) => parseJoinRecord<Authority>(value),
+      onChange: () => this.#see(followed.values.get('')),
       onConnection: (state, error) => {
         this.#isDenied = state === 'lost' && isDenied(error);
       },
     });
+    this.#mirror = followed;
   }
 
-  /** Never rejects. Even after a success it pauses, so that nothing can make it ask in a loop. */
-  async renew(): Promise<void> {
-    const { clock, log } = this.#options;
-    this.#isChanging = true;
-    try {
-      await this.#identity.renew();
-      this.#failure = undefined;
-      if (!this.isDue) this.#backoff.reset();
-    } catch (error) {
-      const [reason, isFinal] = [messageOf(error), error instanceof JoinRefused];
-      if (reason !== this.#failure?.reason)
-        log[isFinal ? 'error' : 'warn']('cannot renew the certificate of this host', { reason });
-      this.#failure = { reason, isFinal };
-    }
-    this.#isChanging = false;
-    this.#notBeforeMs = clock.monotonicMs() + this.#backoff.nextMs();
+  /** Resolves after one attempt, also if that fails. */
+  renew(): Promise<void> {
+    this.#isRenewalWanted = true;
+    return this.#task.runNow();
   }
 
   close(): void {
-    this.#timer?.cancel();
+    void this.#task.stop();
     this.#mirror?.close();
   }
 
   #see(authority: Authority | undefined): void {
-    const { clock, random } = this.#options;
+    const { random } = this.#options;
     if (authority === undefined || authority.serial === this.#authority?.serial) return;
     this.#authority = { serial: authority.serial, signer: digestOf(authority.lineage[0]!) };
-    this.#backoff.reset();
+    this.#fruitless = 0;
+    this.#task.resetPauses();
     // Core nodes need a moment to fetch the key of a new CA.
-    this.#notBeforeMs = clock.monotonicMs() + lookEveryMs + random.next() * authority.spreadMs;
+    this.#task.rest(lookEveryMs + random.next() * authority.spreadMs);
   }
 
-  /** Keeps the addresses of replaced core nodes out of `client.env`, and out of the next start. Never rejects. */
-  async #saveMembers(members: readonly Member[]): Promise<void> {
-    if (members === this.#members) return;
+  /** Resolves with the pause before the next look. */
+  async #look(): Promise<number> {
+    if (!this.#isRenewalWanted && !this.isDue) return this.#saveMembers().then(() => lookEveryMs);
+    this.#isRenewalWanted = false;
+    await this.#identity.renew().catch((error: unknown) => {
+      this.refusal = error instanceof JoinRefused ? error.message : undefined;
+      throw error;
+    });
+    this.refusal = undefined;
+    // Even after a success it pauses, so that nothing can make it ask in a loop.
+    this.#fruitless = this.isDue ? this.#fruitless + 1 : 0;
+    return backoffMs(this.#fruitless, { ...retry, random: this.#options.random });
+  }
+
+  /** Keeps the addresses of replaced core nodes out of `client.env`, and out of the next start. */
+  async #saveMembers(): Promise<void> {
+    const members = this.#client?.listedMembers() ?? this.#members;
+    const endpoints = members === this.#members ? [] : joinedEndpoints(members, () => true);
+    if (endpoints.length > 0) await this.#identity.setEndpoints(endpoints);
     this.#members = members;
-    const endpoints = joinedEndpoints(members, () => true);
-    if (endpoints.length === 0) return;
-    this.#isChanging = true;
-    await this.#identity
-      .setEndpoints(endpoints)
-      .catch((error: unknown) =>
-        this.#options.log.warn('cannot save the addresses of the core nodes', { reason: messageOf(error) }),
-      );
-    this.#isChanging = false;
   }
 }

@@ -4,10 +4,9 @@
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { addressesPrefix } from '../model/address-hints.ts';
-import { type ChangeNote, notesPrefix, parseNote } from '../model/change-note.ts';
+import { type ChangeNote, parseNote } from '../model/change-note.ts';
 import { keyOfDrained } from '../model/drained-instances.ts';
-import { failedNodesPrefix, failedPrefix } from '../model/failed-records.ts';
+import { failedPrefix } from '../model/failed-records.ts';
 import { type HeldRecord, heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
 import { holderText } from '../model/holder-text.ts';
 import type { Instance } from '../model/instance.ts';
@@ -21,12 +20,19 @@ import {
   recordedState,
   stateWord,
 } from '../model/journal-entry.ts';
-import { leasesPrefix } from '../model/keeper-keys.ts';
-import { defaultPrefix, instanceKey, parseKey } from '../model/key-layout.ts';
+import {
+  addressesPrefix,
+  defaultPrefix,
+  failedNodesPrefix,
+  labelHashesPrefix,
+  labelsPrefix,
+  leasesPrefix,
+  namesPrefix,
+  notesPrefix,
+} from '../model/key-kinds.ts';
+import { instanceKey, parseKey } from '../model/key-layout.ts';
 import { type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
 import { changesOf, type RegistryChange } from '../model/registry-change.ts';
-import { labelHashesPrefix, labelsPrefix } from '../model/service-labels.ts';
-import { namesPrefix } from '../model/service-names.ts';
 import { hasNoResult, problemOf, verdictOf } from '../model/verdict.ts';
 import { narrowed } from './change-times.ts';
 

@@ -6,7 +6,7 @@
 import type { KeyRange } from '../../common/client/prefix-range.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { type JournalEntry, packEntry, unpackEntry } from '../model/journal-entry.ts';
-import { defaultPrefix } from '../model/key-layout.ts';
+import { journalPrefix } from '../model/key-kinds.ts';
 import { type KnownMembers, parseKnownMembers } from './member-changes.ts';
 
 export interface JournalBatch {
@@ -19,10 +19,6 @@ export interface JournalBatch {
 
 /** Until the year 5138. */
 const timeDigits = 14;
-
-export function journalPrefix(prefix: string = defaultPrefix): string {
-  return `${prefix}journal/`;
-}
 
 export function batchKey(writtenMs: number, prefix?: string): string {
   return `${journalPrefix(prefix)}${String(Math.max(0, Math.floor(writtenMs))).padStart(timeDigits, '0')}`;

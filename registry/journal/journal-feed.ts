@@ -2,15 +2,15 @@
 // new entries. It has the size of the stored journal (journal-retention.ts), a few megabytes at
 // most, so open it only while somebody needs it.
 
-import { createMirror, type Mirror } from '../../common/client/mirror.ts';
+import type { FollowedKeys } from '../../common/client/follow-keys.ts';
+import { followKeys } from '../../common/client/follow-keys.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
-import { defaultPrefix } from '../model/key-layout.ts';
-import { batchTime, journalPrefix, parseBatch } from './journal-batch.ts';
+import { defaultPrefix, journalPrefix } from '../model/key-kinds.ts';
+import { batchTime, parseBatch } from './journal-batch.ts';
 
 export interface JournalFeedOptions {
   readonly service: Service;
@@ -37,8 +37,7 @@ export interface NewBatch {
 
 export class JournalFeed {
   readonly #options: JournalFeedOptions;
-  readonly #batches = new Map<number, readonly JournalEntry[]>();
-  #mirror: Mirror | undefined;
+  #followed: FollowedKeys<Omit<NewBatch, 'isPast'>> | undefined;
   #problem: string | undefined;
   #entries: readonly JournalEntry[] | undefined;
   /** The latest batch that was reported. */
@@ -53,7 +52,7 @@ export class JournalFeed {
 
   /** Whether the journal has been read and is followed. */
   get isLive(): boolean {
-    return this.#mirror?.state === 'live';
+    return this.#followed?.state === 'live';
   }
 
   /** Why the journal cannot be read at the moment. */
@@ -63,13 +62,13 @@ export class JournalFeed {
 
   /** All entries, oldest first. The same array until something changes. */
   get entries(): readonly JournalEntry[] {
-    this.#entries ??= this.#times().flatMap((writtenMs) => this.#batches.get(writtenMs) ?? []);
+    this.#entries ??= this.#batches().flatMap(({ entries }) => entries);
     return this.#entries;
   }
 
   /** When the journal begins, in wall-clock ms; undefined if it is empty or not read yet. */
   get startMs(): number | undefined {
-    return this.#times()[0];
+    return this.#batches()[0]?.writtenMs;
   }
 
   /** The latest batch that was there at the start, 0 if none was; undefined until it is known. */
@@ -83,23 +82,16 @@ export class JournalFeed {
       this.#entries = undefined;
       onChange?.();
     };
-    this.#mirror = createMirror(this.#options.service, {
+    this.#followed = followKeys({
       ...this.#options,
       prefix: journalPrefix(prefix),
-      onSnapshot: (kvs) => {
-        this.#batches.clear();
-        for (const { key, value } of kvs) this.#put(key, value);
-        this.#pastMs ??= this.#times().at(-1) ?? 0;
-        this.#latestMs ??= this.#pastMs;
-        this.#report();
-        changed();
+      parse: ({ key, value }) => {
+        const writtenMs = batchTime(key.toString(), prefix);
+        return writtenMs === undefined ? undefined : { writtenMs, entries: parseBatch(value).entries };
       },
-      onChange: (events) => {
-        for (const { type, kv } of events) {
-          if (kv === undefined) continue;
-          if (type === EventEventType.PUT) this.#put(kv.key, kv.value);
-          else this.#batches.delete(batchTime(kv.key.toString(), prefix) ?? -1);
-        }
+      onChange: () => {
+        this.#pastMs ??= this.#batches().at(-1)?.writtenMs ?? 0;
+        this.#latestMs ??= this.#pastMs;
         this.#report();
         changed();
       },
@@ -111,25 +103,19 @@ export class JournalFeed {
   }
 
   close(): void {
-    this.#mirror?.close();
-    this.#mirror = undefined;
+    this.#followed?.close();
+    this.#followed = undefined;
   }
 
-  #put(key: Buffer, value: Buffer): void {
-    const writtenMs = batchTime(key.toString(), this.#options.prefix);
-    if (writtenMs !== undefined) this.#batches.set(writtenMs, parseBatch(value).entries);
-  }
-
-  #times(): number[] {
-    return [...this.#batches.keys()].sort((a, b) => a - b);
+  #batches(): readonly Omit<NewBatch, 'isPast'>[] {
+    return [...(this.#followed?.values.values() ?? [])].sort((a, b) => a.writtenMs - b.writtenMs);
   }
 
   /** Older batches that appear were only rewritten, to save space. */
   #report(): void {
     const latestMs = this.#latestMs ?? 0;
-    for (const writtenMs of this.#times().filter((timeMs) => timeMs > latestMs)) {
+    for (const { entries, writtenMs } of this.#batches().filter((batch) => batch.writtenMs > latestMs)) {
       this.#latestMs = writtenMs;
-      const entries = this.#batches.get(writtenMs) ?? [];
       const isPast = writtenMs <= (this.#pastMs ?? 0);
       if (entries.length > 0) this.#options.onEntries?.({ entries, writtenMs, isPast });
     }

@@ -3,8 +3,9 @@
 
 import { eachKey, type PagedRange } from '../../common/client/pages.ts';
 import type { KeyRange } from '../../common/client/prefix-range.ts';
-import * as m from '../../common/wire/api/generated/messages.ts';
+import type * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { put, remove } from '../../common/wire/api/txn.ts';
 import type { Term } from '../keeper/election.ts';
 import { keeperCall } from '../keeper/keeper-calls.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
@@ -96,12 +97,12 @@ export class JournalStore {
 
   #put(writtenMs: number, batch: JournalBatch): m.RequestOp {
     const key = Buffer.from(batchKey(writtenMs, this.#prefix));
-    return m.RequestOp.create({ requestPut: m.PutRequest.create({ key, value: Buffer.from(formatBatch(batch)) }) });
+    return put(key, formatBatch(batch));
   }
 
   #delete(fromMs: number, toMs: number): m.RequestOp {
     const range = batchesBetween(fromMs, toMs, this.#prefix);
-    return m.RequestOp.create({ requestDeleteRange: m.DeleteRangeRequest.create(range) });
+    return remove(range);
   }
 
   /** Resolves with the revision at which everything was read. */

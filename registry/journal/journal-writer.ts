@@ -1,15 +1,13 @@
 // Writes the journal during one term of the keeper. It follows the registry by itself, from the
 // revision that the last batch covers, so a change of keepers leaves no gap, and a slow journal
-// delays no other task. It waits between two batches, longer after a large one: if a thousand
+// delays no other duty. It waits between two batches, longer after a large one: if a thousand
 // instances flap, the cluster gets a few more writes a minute.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
-import type { Logger } from '../../common/log.ts';
-import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { watchUntilEnd } from '../../common/client/watch-task.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Term } from '../keeper/election.ts';
 import { type JournalEntry, subjectOf } from '../model/journal-entry.ts';
@@ -31,13 +29,9 @@ const pauseMinMs = 1_000;
 const pauseMaxMs = 60_000;
 /** How often the covered revision is saved while the store changes, but there are no entries. */
 const coveragePeriodMs = 300_000;
-const retryPauses = { minMs: 200, maxMs: 10_000 } as const;
 
-export interface JournalWriterOptions {
+export interface JournalWriterOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly prefix: string;
   readonly term: Term;
   /** Tries the client ports of members. */
@@ -54,16 +48,18 @@ export class JournalWriter {
   readonly #store: JournalStore;
   #reader: ChangeReader;
   #times: ChangeTimes;
-  readonly #backoff: Backoff;
+  readonly #following: Task;
+  readonly #writing: Task;
   readonly #pending = new PendingEntries();
   readonly #members: MemberWatch;
   readonly #batches: StoredBatches;
-  #watcher: Watcher | undefined;
+  /** The step that must come before the next watch. */
+  #before: (() => Promise<void>) | undefined = () => this.#prepare();
   #errors: { close(): void } | undefined;
-  /** For the next batch. */
-  #timer: Timer | undefined;
-  /** For a step that failed. */
-  #retry: Timer | undefined;
+  /** The entries that are not in `#pending` any more and not written yet, and the revision that they cover. */
+  #taken: { rest: readonly JournalEntry[]; readonly count: number; readonly through: number } | undefined;
+  /** The time of the batch that is being written, which is its key: a repeated write replaces it. */
+  #batchMs: number | undefined;
   /** The last revision that was received, and the last one that a batch covers. */
   #received = 0;
   #covered = 0;
@@ -74,55 +70,35 @@ export class JournalWriter {
   #nextMs = 0;
   /** Before that, the waiting entries may not be complete. */
   #decidedMs = 0;
-  #isWriting = false;
-  /** Resolves when the last write has ended. Never rejects. */
-  #written: Promise<void> = Promise.resolve();
-  #isClosed = false;
-  #endPause = (): void => {};
+  /** The next batch is written without a pause. */
+  #isUrgent = false;
 
   constructor(options: JournalWriterOptions) {
-    const { clock, prefix, random, service, term } = options;
+    const { clock, prefix, service, term } = options;
     this.#options = options;
     this.#store = new JournalStore(service, prefix, term);
     this.#batches = new StoredBatches(this.#store, options.log);
     this.#reader = new ChangeReader(prefix);
     this.#times = new ChangeTimes(clock, clock.wallMs());
-    this.#backoff = createBackoff({ ...retryPauses, random });
+    this.#following = new Task(options, { name: 'follow the registry for its journal', run: () => this.#follow() });
+    this.#writing = new Task(options, { name: 'write the journal', isPatient: true, run: () => this.#write() });
     this.#members = new MemberWatch({ ...options, onEntries: (entries) => this.#add(entries) });
   }
 
   start(): void {
-    this.#try(() => this.#prepare());
+    void this.#following.runNow();
   }
 
   close(): void {
-    this.#isClosed = true;
+    void this.#following.stop();
+    void this.#writing.stop();
     this.#members.close();
     this.#errors?.close();
-    this.#watcher?.close();
-    this.#timer?.cancel();
-    this.#retry?.cancel();
-    this.#endPause();
   }
 
   #add(entries: readonly JournalEntry[]): void {
     for (const entry of entries) this.#pending.add(entry);
     this.#schedule();
-  }
-
-  /** Repeats one step until it succeeds or the term is over. */
-  #try(step: () => Promise<void>): void {
-    step().catch((error: unknown) => this.#tryLater(error, step));
-  }
-
-  #tryLater(error: unknown, step: () => Promise<void>, level: 'warn' | 'debug' = 'warn'): void {
-    if (this.#isClosed) return;
-    const pauseMs = this.#backoff.nextMs();
-    this.#options.log[level]('cannot follow the registry for its journal; retrying', {
-      error: messageOf(error),
-      pauseMs,
-    });
-    this.#retry = this.#options.clock.after(pauseMs, () => this.#try(step));
   }
 
   async #prepare(): Promise<void> {
@@ -144,20 +120,20 @@ export class JournalWriter {
     // The first keeper ever, or a store that was restored from an older backup.
     if (this.#covered === 0 || this.#covered > revision) this.#covered = revision;
     this.#received = this.#covered;
-    if (this.#isClosed) return;
-    this.#follow();
+    if (this.#following.isStopped) return;
     this.#members.start(members);
     this.#errors = this.#options.followErrors?.(errors.values(), (entries) => this.#add(entries));
-    if (this.#batches.last === undefined) this.#write();
-    else this.#schedule();
+    this.#isUrgent = this.#batches.last === undefined;
+    this.#schedule();
   }
 
   /** From the last revision that was received, so that nothing is counted twice. */
-  #follow(): void {
-    const { clock, prefix, random, service } = this.#options;
-    this.#watcher = createWatcher(service, {
-      clock,
-      random,
+  async #follow(): Promise<number> {
+    await this.#before?.();
+    this.#before = undefined;
+    const { prefix } = this.#options;
+    await watchUntilEnd(this.#following, {
+      ...this.#options,
       ...registryRange(prefix),
       startRevision: this.#received + 1,
       prevKv: true,
@@ -175,13 +151,12 @@ export class JournalWriter {
       onProgress: (revision) => {
         this.#received = revision;
       },
-      onCompacted: () => this.#try(() => this.#recover()),
-      onRefused: (error) => {
-        this.#times.lost(this.#received);
-        // The keeper's own watch of the same keys warns of it.
-        this.#tryLater(error, async () => this.#follow(), 'debug');
-      },
+    }).catch((error: unknown) => {
+      this.#times.lost(this.#received);
+      throw error;
     });
+    this.#before = () => this.#recover();
+    return 0;
   }
 
   /** Delays the next batch. What follows meanwhile does not delay it any further. */
@@ -194,59 +169,57 @@ export class JournalWriter {
   async #recover(): Promise<void> {
     const { clock, log, prefix } = this.#options;
     // The comparison needs all entries so far.
-    while (!this.#isClosed && (this.#isWriting || this.#pending.size > 0)) {
-      if (!this.#isWriting) this.#write();
-      await this.#written;
+    while (!this.#writing.isStopped && (this.#taken !== undefined || this.#pending.size > 0)) {
+      this.#isUrgent = true;
+      await this.#writing.runNow();
+      if (this.#writing.failure !== undefined) throw new Error('the journal must be written first');
     }
     const through = this.#received;
     log.warn('the store has compacted changes that the journal does not have; comparing the registry', { through });
     const entries: JournalEntry[] = [];
     await this.#store.eachBatch((batch) => entries.push(...batch.entries));
     const { kvs, revision } = await this.#store.read(registryRange(prefix));
-    if (this.#isClosed) return;
+    if (this.#following.isStopped) return;
     // What the reader knew may have changed as well.
     this.#reader = new ChangeReader(prefix, kvs);
     const time = this.#times.of(through);
     for (const entry of missedChanges({ present: kvs, entries, through, time, prefix })) this.#pending.add(entry);
     this.#times = new ChangeTimes(clock, clock.wallMs());
     this.#received = revision;
-    this.#follow();
     this.#schedule();
   }
 
-  /** Sets the timer for the next batch, whatever it was set to before. */
   #schedule(): void {
-    this.#timer?.cancel();
-    if (this.#isClosed || this.#isWriting) return;
-    const nowMs = this.#options.clock.monotonicMs();
+    this.#writing.want(this.#dueInMs());
+  }
+
+  #dueInMs(): number {
+    if (this.#isUrgent || this.#taken !== undefined) return 0;
     const dueMs = this.#pending.size > 0 ? Math.max(this.#nextMs, this.#decidedMs) : this.#lastMs + coveragePeriodMs;
-    this.#timer = this.#options.clock.after(Math.max(0, dueMs - nowMs), () => this.#write());
+    return dueMs - this.#options.clock.monotonicMs();
   }
 
-  #write(): void {
-    this.#isWriting = true;
-    const entries = this.#pending.take();
-    this.#written = this.#writeBatches(entries, this.#received)
-      .then(() => this.#shorten(this.#batches.forgetOld(this.#options.clock.wallMs())))
-      .finally(() => {
-        this.#isWriting = false;
-        const nowMs = this.#options.clock.monotonicMs();
-        this.#lastMs = nowMs;
-        this.#nextMs = nowMs + Math.min(pauseMaxMs, Math.max(pauseMinMs, entries.length * pausePerEntryMs));
-        this.#schedule();
-      });
-  }
-
-  /** Tries until it succeeds or the term is over, because what is taken is nowhere else. */
-  async #writeBatches(entries: readonly JournalEntry[], through: number): Promise<void> {
-    if (entries.length === 0 && this.#isUpToDate()) return;
-    let rest = entries;
-    do {
-      const part = rest.slice(0, batchEntriesMax);
-      rest = rest.slice(batchEntriesMax);
-      await this.#writeBatch(part, rest.length === 0 ? through : this.#covered);
-    } while (rest.length > 0);
-    this.#covered = through;
+  /** Resolves with the time until the next batch. */
+  async #write(): Promise<number> {
+    const { clock } = this.#options;
+    if (this.#dueInMs() > 0) return this.#dueInMs();
+    this.#isUrgent = false;
+    if (this.#taken === undefined && (this.#pending.size > 0 || !this.#isUpToDate())) {
+      const rest = this.#pending.take();
+      this.#taken = { rest, count: rest.length, through: this.#received };
+    }
+    const count = this.#taken?.count ?? 0;
+    while (this.#taken !== undefined && !this.#writing.isStopped) {
+      const taken = this.#taken;
+      const isLast = taken.rest.length <= batchEntriesMax;
+      await this.#writeBatch(taken.rest.slice(0, batchEntriesMax), isLast ? taken.through : this.#covered);
+      taken.rest = taken.rest.slice(batchEntriesMax);
+      if (isLast) [this.#covered, this.#taken] = [taken.through, undefined];
+    }
+    await this.#shorten(this.#batches.forgetOld(clock.wallMs()));
+    this.#lastMs = clock.monotonicMs();
+    this.#nextMs = this.#lastMs + Math.min(pauseMaxMs, Math.max(pauseMinMs, count * pausePerEntryMs));
+    return this.#dueInMs();
   }
 
   /** Whether an empty batch would say nothing new, so that an idle cluster gets no writes. */
@@ -260,36 +233,17 @@ export class JournalWriter {
   }
 
   async #writeBatch(entries: readonly JournalEntry[], through: number): Promise<void> {
-    const { clock, log } = this.#options;
-    await this.#shorten(this.#batches.makeRoom(entries.length));
-    const writtenMs = Math.max(clock.wallMs(), (this.#batches.last?.writtenMs ?? 0) + 1);
-    while (!this.#isClosed) {
-      try {
-        const members = this.#members.known;
-        await this.#batches.append(writtenMs, { through, entries, members });
-        this.#savedMembers = JSON.stringify(members);
-        this.#backoff.reset();
-        return;
-      } catch (error) {
-        log.debug('cannot write to the journal of the registry; retrying', { error: messageOf(error) });
-        await this.#pause();
-      }
-    }
+    if (this.#batchMs === undefined) await this.#shorten(this.#batches.makeRoom(entries.length));
+    this.#batchMs ??= Math.max(this.#options.clock.wallMs(), (this.#batches.last?.writtenMs ?? 0) + 1);
+    const members = this.#members.known;
+    await this.#batches.append(this.#batchMs, { through, entries, members });
+    this.#savedMembers = JSON.stringify(members);
+    this.#batchMs = undefined;
   }
 
   /** If the step fails, the next batch makes up for it. */
   #shorten(step: Promise<void>): Promise<void> {
     const { log } = this.#options;
     return step.catch((error: unknown) => log.warn('cannot shorten the journal', { error: messageOf(error) }));
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#options.clock.after(this.#backoff.nextMs(), resolve);
-      this.#endPause = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
   }
 }

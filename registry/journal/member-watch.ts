@@ -5,7 +5,7 @@ import { parseEndpoint } from '../../common/client/endpoint-address.ts';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { MemberFollower } from '../../common/client/member-follower.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { type Member, StatusRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Reach } from '../keeper/tcp-reach.ts';
@@ -17,9 +17,8 @@ const callTimeoutMs = 5_000;
 /** A member counts as silent after this many failed connections in a row. */
 const failuresMax = 2;
 
-export interface MemberWatchOptions {
+export interface MemberWatchOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
   readonly reach: (host: string, port: number) => Promise<Reach>;
   readonly onEntries: (entries: readonly JournalEntry[]) => void;
 }
@@ -50,7 +49,7 @@ export class MemberWatch {
       linearizable: true,
       onList: ({ members }) => this.#look(members).then(() => periodMs),
       // Without a leader or a connection, the next look finds out what happened.
-      onFailure: () => periodMs,
+      retry: { minMs: periodMs, maxMs: periodMs },
     });
     this.#follower.start();
   }

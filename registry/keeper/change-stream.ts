@@ -1,19 +1,19 @@
-// Gives the keeper's tasks every change of the registry, in order and without gaps between one
-// keeper and the next. The keeper saves the revision up to which its tasks have decided, and never
-// one beyond that; its successor reads the changes after it from the store's history. Tasks that
+// Gives the keeper's duties every change of the registry, in order and without gaps between one
+// keeper and the next. The keeper saves the revision up to which its duties have decided, and never
+// one beyond that; its successor reads the changes after it from the store's history. Duties that
 // readers do not wait for get each batch afterwards (follow-up.ts).
 
 import { copyOfEvent } from '../../common/client/event-copy.ts';
-import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
+import { watchUntilEnd } from '../../common/client/watch-task.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
-import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
+import { Task } from '../../common/runtime/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { registryRange } from '../model/key-layout.ts';
 import { changesOf, expiries, type RegistryChange } from '../model/registry-change.ts';
+import type { ChangeBatch, Decisions, Duty } from './duty.ts';
 import { FollowUp } from './follow-up.ts';
-import { type TermContext, untilDone } from './keeper-calls.ts';
-import type { ChangeBatch, Decisions, KeeperTask } from './keeper-task.ts';
+import { duringTerm, keeperTask, type TermContext } from './keeper-calls.ts';
 import { NewestEvents, revisionOf } from './newest-events.ts';
 import { progressWrites, readProgress } from './saved-progress.ts';
 
@@ -30,15 +30,15 @@ const followUpPatienceMs = 100;
 const saveDelayMs = 500;
 
 export interface ChangeStreamOptions extends TermContext {
-  readonly tasks: readonly KeeperTask[];
+  readonly duties: readonly Duty[];
 }
 
 export class ChangeStream {
   readonly #options: ChangeStreamOptions;
-  readonly #deciders: readonly KeeperTask[];
+  readonly #deciders: readonly Duty[];
   readonly #followUps: readonly FollowUp[];
-  readonly #backoff: Backoff;
-  #watcher: Watcher | undefined;
+  readonly #following: Task;
+  readonly #working: Task;
   readonly #waiting: m.Event[] = [];
   readonly #newest = new NewestEvents();
   /** The latest revision that the watch has delivered. */
@@ -53,27 +53,27 @@ export class ChangeStream {
   #unsavedEvents = 0;
   #isSaveDue = false;
   #followsGap = false;
-  #isWorking = false;
   /** The watch is closed until the waiting events are done. */
   #isOverrun = false;
-  /** Operators have been warned. */
-  #isRefused = false;
-  #watchTimer: Timer | undefined;
   #saveTimer: Timer | undefined;
-  #closed = false;
 
   constructor(options: ChangeStreamOptions) {
-    const { random, tasks } = options;
+    const { duties } = options;
     this.#options = options;
-    this.#deciders = tasks.filter(({ isFollowUp }) => !isFollowUp);
-    this.#followUps = tasks.filter(({ isFollowUp }) => isFollowUp).map((task) => new FollowUp(task, options));
-    this.#backoff = createBackoff({ ...watchPauses, random });
+    this.#deciders = duties.filter(({ isFollowUp }) => !isFollowUp);
+    this.#followUps = duties.filter(({ isFollowUp }) => isFollowUp).map((duty) => new FollowUp(duty, options));
+    this.#following = new Task(options, {
+      name: 'follow the registry as its keeper',
+      retry: watchPauses,
+      run: () => this.#watch(),
+    });
+    this.#working = keeperTask(options, 'decide about changes', () => this.#work());
   }
 
   /** Continues where the last keeper saved its progress. */
   async start(): Promise<void> {
     const { revision } = this.#options.term;
-    const saved = await untilDone(this.#options, 'to read its progress', () => readProgress(this.#options));
+    const saved = await duringTerm(this.#options, 'read the progress of the keeper', () => readProgress(this.#options));
     const { decided, followed } = saved ?? { decided: revision, followed: revision };
     this.#received = followed;
     this.#passed = followed;
@@ -81,32 +81,31 @@ export class ChangeStream {
     this.#saved = decided;
     this.#followsGap = saved === undefined;
     this.#isSaveDue = decided >= revision;
-    this.#watch();
-    await this.#work();
+    void this.#following.runNow();
+    await this.#working.runNow();
   }
 
   close(): void {
-    this.#closed = true;
-    this.#watcher?.close();
-    this.#watchTimer?.cancel();
+    void this.#following.stop();
+    void this.#working.stop();
+    for (const followUp of this.#followUps) followUp.close();
     this.#saveTimer?.cancel();
   }
 
-  #watch(): void {
-    if (this.#closed) return;
+  get #closed(): boolean {
+    return this.#working.isStopped;
+  }
+
+  /** Lasts as long as one watch. Resolves with the pause before the next, unless it was overrun. */
+  async #watch(): Promise<number | undefined> {
     this.#isOverrun = false;
-    const { clock, log, prefix, random, service } = this.#options;
-    this.#watcher = createWatcher(service, {
-      clock,
-      random,
+    const { log, prefix } = this.#options;
+    const end = await watchUntilEnd(this.#following, {
+      ...this.#options,
       ...registryRange(prefix),
       startRevision: this.#received + 1,
       prevKv: true,
-      onOpen: () => {
-        this.#isRefused = false;
-      },
       onEvents: (events, received) => {
-        this.#backoff.reset();
         this.#received = received;
         for (const event of events.map(copyOfEvent)) {
           this.#waiting.push(event);
@@ -114,50 +113,37 @@ export class ChangeStream {
         }
         for (const revision of expiries(events, prefix).keys()) this.#expired = revision;
         this.#isOverrun = this.#waiting.length > waitingEventsMax;
-        if (this.#isOverrun) this.#watcher?.close();
-        void this.#work();
+        this.#working.want();
       },
+      isEnough: () => this.#isOverrun,
       onProgress: (received) => {
         this.#received = received;
-        void this.#work();
-      },
-      onCompacted: (compactRevision) => {
-        const fields = { revision: this.#received, compactRevision };
-        log.warn('the keeper of the registry missed changes: the history is compacted', fields);
-        this.#followsGap = true;
-        // A restored backup may have the keeper's key as it was before the keeper had caught up.
-        this.#isCatchingUp = true;
-        this.#received = Math.max(this.#received, compactRevision);
-        this.#watchLater();
-        void this.#work();
-      },
-      onRefused: (error) => {
-        log[this.#isRefused ? 'debug' : 'warn']('the keeper of the registry cannot follow it', {
-          error: error.message,
-        });
-        this.#isRefused = true;
-        this.#watchLater();
+        this.#working.want();
       },
     });
-  }
-
-  #watchLater(): void {
-    if (!this.#closed) this.#watchTimer = this.#options.clock.after(this.#backoff.nextMs(), () => this.#watch());
+    if (end === undefined) return undefined;
+    log.warn('the keeper of the registry missed changes: the history is compacted', {
+      revision: this.#received,
+      ...end,
+    });
+    this.#followsGap = true;
+    // A restored backup may have the keeper's key as it was before the keeper had caught up.
+    this.#isCatchingUp = true;
+    this.#received = Math.max(this.#received, end.compactRevision);
+    this.#working.want();
+    return watchPauses.minMs;
   }
 
   async #work(): Promise<void> {
-    if (this.#isWorking) return;
-    this.#isWorking = true;
     while (!this.#closed && (this.#isSaveDue || this.#hasBatch())) {
       if (this.#hasBatch()) await this.#pass(this.#takeBatch());
       if (this.#isSaveDue && !this.#closed) await this.#save();
       if (this.#waiting.length > 0) await new Promise<void>((resolve) => this.#options.clock.atTurnEnd(resolve));
-      else if (this.#isOverrun) this.#watch();
+      else if (this.#isOverrun) this.#following.want();
     }
-    this.#isWorking = false;
   }
 
-  /** No task gets a change before the keeper has seen what the last keeper did about it. */
+  /** No duty gets a change before the keeper has seen what the last keeper did about it. */
   #hasBatch(): boolean {
     return this.#received > this.#passed && (this.#received >= this.#options.term.revision || this.#isOverrun);
   }
@@ -180,7 +166,7 @@ export class ChangeStream {
     const { term } = this.#options;
     const deciders = revision > this.#decided && events.length > 0 ? this.#deciders : [];
     await Promise.all(
-      deciders.map((task) => untilDone(this.#options, task.name, async () => task.handle?.(batch, term))),
+      deciders.map((duty) => duringTerm(this.#options, duty.name, async () => duty.handle?.(batch, term))),
     );
     if (this.#closed) return;
     if (revision > this.#decided) this.#noteDecided(batch);
@@ -202,7 +188,7 @@ export class ChangeStream {
     if (changes.some(deletesLeasedInstance)) this.#saveSoon();
   }
 
-  /** The revision up to which all tasks are done. */
+  /** The revision up to which all duties are done. */
   #followed(): number {
     return Math.min(this.#passed, ...this.#followUps.map(({ done }) => done));
   }
@@ -212,7 +198,7 @@ export class ChangeStream {
     this.#saveTimer ??= this.#options.clock.after(saveDelayMs, () => {
       this.#saveTimer = undefined;
       this.#isSaveDue = true;
-      void this.#work();
+      this.#working.want();
     });
   }
 
@@ -228,7 +214,7 @@ export class ChangeStream {
     const hasCaughtUp = this.#isCatchingUp && decided >= term.revision;
     const writes = [...progressWrites({ decided, followed }, prefix), ...(hasCaughtUp ? [term.caughtUp] : [])];
     if (hasCaughtUp) this.#isCatchingUp = false;
-    await untilDone(this.#options, 'to save its progress', () => term.write(writes));
+    await duringTerm(this.#options, 'save the progress of the keeper', () => term.write(writes));
     this.#saved = decided;
     this.#unsavedEvents = 0;
     // The next save removes the backlog.

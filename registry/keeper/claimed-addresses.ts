@@ -3,7 +3,8 @@
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { parseInstance, servicesPrefix } from '../model/key-layout.ts';
+import { servicesPrefix } from '../model/key-kinds.ts';
+import { parseInstance } from '../model/key-layout.ts';
 import { Evidence } from './evidence.ts';
 import { longestTtl } from './hold-decision.ts';
 import { keeperCall, type TermContext } from './keeper-calls.ts';

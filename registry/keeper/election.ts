@@ -15,9 +15,8 @@ import type { Random } from '../../common/runtime/random.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { keeperKey } from '../model/keeper-keys.ts';
-import { defaultPrefix } from '../model/key-layout.ts';
-import { put } from './term-writes.ts';
+import { createdAt, put } from '../../common/wire/api/txn.ts';
+import { defaultPrefix, keeperKey } from '../model/key-kinds.ts';
 
 const lookPeriodMs = 60_000;
 /** How long candidates wait at most, so that a thousand do not write at once. */
@@ -280,9 +279,7 @@ export class Election {
   }
 
   #createdAt(createRevision: number): m.Compare {
-    const { EQUAL } = m.CompareCompareResult;
-    const { CREATE } = m.CompareCompareTarget;
-    return m.Compare.create({ key: this.#key, target: CREATE, result: EQUAL, createRevision });
+    return createdAt(this.#key, createRevision);
   }
 
   #giveUp(): void {

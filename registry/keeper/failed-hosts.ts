@@ -1,19 +1,21 @@
-// The keeper's task of keeping the last values of hosts whose agents went silent
+// The keeper's duty of keeping the last values of hosts whose agents went silent
 // (failed-records.ts). All records of a host belong to one lease, so revoking that removes them,
 // and no write that comes late can bring them back.
 
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { failedNodesPrefix, failedPrefix, failedTtlSeconds } from '../model/failed-records.ts';
+import { get, isAbsent, onlyIf, put } from '../../common/wire/api/txn.ts';
+import { failedPrefix, failedTtlSeconds } from '../model/failed-records.ts';
+import { failedNodesPrefix } from '../model/key-kinds.ts';
 import { nodeKey } from '../model/key-layout.ts';
 import { agentHolder } from '../model/lease-record.ts';
 import type { RegistryChange } from '../model/registry-change.ts';
 import { hasKey } from '../model/service-names.ts';
+import type { ChangeBatch, Duty } from './duty.ts';
 import type { Term } from './election.ts';
-import { eachBelow, keeperCall, type TaskOptions, type TermContext, untilDone } from './keeper-calls.ts';
-import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
-import { callsOf, isAbsent, onlyIf, put } from './term-writes.ts';
+import { type DutyOptions, duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
+import { callsOf } from './term-writes.ts';
 
 /** Every reader of the whole registry gets their records. */
 const failedHostsMax = 1_000;
@@ -38,13 +40,13 @@ interface FailedHost {
   readonly atMs: number;
 }
 
-export class FailedHosts implements KeeperTask {
-  readonly name = 'to keep the records of failed hosts';
+export class FailedHosts implements Duty {
+  readonly name = 'keep the records of failed hosts';
   readonly isFollowUp = true;
-  readonly #options: TaskOptions;
+  readonly #options: DutyOptions;
   #list: FailedList | undefined;
 
-  constructor(options: TaskOptions) {
+  constructor(options: DutyOptions) {
     this.#options = options;
   }
 
@@ -103,7 +105,7 @@ class FailedList {
     for (const nodes of callsOf([...this.#hosts.keys()])) {
       const success = nodes.map((node) => {
         const requestRange = m.RangeRequest.create({ key: Buffer.from(nodeKey(node, prefix)), keysOnly: true });
-        return m.RequestOp.create({ requestRange });
+        return get(requestRange);
       });
       const { responses } = await service.txn(m.TxnRequest.create({ success }), keeperCall());
       present.push(...nodes.filter((_, index) => hasKey(responses[index]!)));
@@ -129,7 +131,7 @@ class FailedList {
     const id = this.#hosts.get(node)?.leaseId;
     this.#hosts.delete(node);
     if (id === undefined) return;
-    await untilDone(this.#context, 'to remove the records of a failed host', () =>
+    await duringTerm(this.#context, 'remove the records of a failed host', () =>
       unlessRevoked(async () => this.#context.service.leaseRevoke(m.LeaseRevokeRequest.create({ id }), keeperCall())),
     );
   }
@@ -140,7 +142,7 @@ class FailedList {
     const host = this.#isOvertaken(failure, batch) ? undefined : await this.#placeFor(failure);
     if (host === undefined) return;
     for (const part of callsOf(records, ([, value]) => value.length)) {
-      await untilDone(this.#context, 'to write the records of a failed host', async () => {
+      await duringTerm(this.#context, 'write the records of a failed host', async () => {
         if (this.#isOvertaken(failure, batch)) return;
         const grant = m.LeaseGrantRequest.create({ ttl: failedTtlSeconds });
         host.leaseId ??= (await service.leaseGrant(grant, keeperCall())).id;

@@ -1,17 +1,18 @@
-// The keeper's task of removing the marks of drained instances that were deregistered: a process
+// The keeper's duty of removing the marks of drained instances that were deregistered: a process
 // that starts again at the same place must be returned. A mark that was set after the
 // deregistration is for that process, and stays.
 
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isOlder, onlyIf, remove } from '../../common/wire/api/txn.ts';
 import { drainedKey, drainedPrefix } from '../model/drained-instances.ts';
+import type { ChangeBatch, Duty } from './duty.ts';
 import type { Term } from './election.ts';
 import { eachBelow } from './keeper-calls.ts';
-import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
-import { callsOf, isOlder, onlyIf, remove } from './term-writes.ts';
+import { callsOf } from './term-writes.ts';
 
-export class ForgetDrains implements KeeperTask {
-  readonly name = 'to remove the marks of drained instances';
+export class ForgetDrains implements Duty {
+  readonly name = 'remove the marks of drained instances';
   readonly isFollowUp = true;
   readonly #service: Service;
   readonly #prefix: string;

@@ -1,37 +1,34 @@
-// The keeper's task of deleting the reports of hosts that have gone. They have no lease, because what
+// The keeper's duty of deleting the reports of hosts that have gone. They have no lease, because what
 // a host has used matters after its end.
 
-import type { Timer } from '../../common/runtime/clock.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import { callersPrefix, trafficPrefix } from '../model/usage-keys.ts';
+import { Task } from '../../common/runtime/task.ts';
+import { isOlder, onlyIf, remove } from '../../common/wire/api/txn.ts';
+import { callersPrefix, trafficPrefix } from '../model/key-kinds.ts';
 import { parseUsageRecord, usageAgeMaxMs } from '../model/usage-record.ts';
+import type { Duty } from './duty.ts';
 import type { Term } from './election.ts';
-import { eachBelow, type TaskOptions } from './keeper-calls.ts';
-import type { KeeperTask } from './keeper-task.ts';
-import { callsOf, isOlder, onlyIf, remove } from './term-writes.ts';
+import { type DutyOptions, eachBelow } from './keeper-calls.ts';
+import { callsOf } from './term-writes.ts';
 
 const periodMs = 3_600_000;
 
-export class ForgetUsage implements KeeperTask {
-  readonly name = 'to delete old reports of use';
-  readonly #options: TaskOptions;
-  #timer: Timer | undefined;
+export class ForgetUsage implements Duty {
+  readonly name = 'delete old reports of use';
+  readonly #options: DutyOptions;
+  #task: Task | undefined;
 
-  constructor(options: TaskOptions) {
+  constructor(options: DutyOptions) {
     this.#options = options;
   }
 
   begin(term: Term): void {
-    const { clock, log } = this.#options;
-    this.#timer = clock.every(periodMs, () => {
-      this.#sweep(term).catch((error: unknown) => {
-        log.debug(`the keeper of the registry failed ${this.name}`, { error: messageOf(error) });
-      });
-    });
+    const run = (): Promise<number> => this.#sweep(term).then(() => periodMs);
+    this.#task = new Task(this.#options, { name: this.name, retry: { minMs: 10_000, maxMs: 60_000 }, run });
+    this.#task.want(periodMs);
   }
 
   end(): void {
-    this.#timer?.cancel();
+    void this.#task?.stop();
   }
 
   async #sweep(term: Term): Promise<void> {

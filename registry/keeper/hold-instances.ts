@@ -1,4 +1,4 @@
-// The keeper's task of holding instances whose agents went silent (hold-decision.ts says when). It
+// The keeper's duty of holding instances whose agents went silent (hold-decision.ts says when). It
 // writes a held record at once, so that no answer is missing, and then probes (holds.ts): readers
 // return the instance for as long as it passes and nobody takes its place (succession.ts), for one
 // more lease time if it cannot be probed, and for ten minutes at most.
@@ -9,12 +9,12 @@ import type { Instance } from '../model/instance.ts';
 import { parseInstance } from '../model/key-layout.ts';
 import { expiries, type RegistryChange } from '../model/registry-change.ts';
 import { claimedAmong } from './claimed-addresses.ts';
+import type { ChangeBatch, Duty } from './duty.ts';
 import type { Term } from './election.ts';
 import { readFormerKeys } from './former-keys.ts';
 import { longestTtl, lossesToHold } from './hold-decision.ts';
 import { Holds } from './holds.ts';
-import type { TaskOptions, TermContext } from './keeper-calls.ts';
-import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
+import type { DutyOptions, TermContext } from './keeper-calls.ts';
 import { isProbeable, type Loss, RecentLosses, serviceOf } from './losses.ts';
 import { revisionOf } from './newest-events.ts';
 import type { Probes } from './probe-queue.ts';
@@ -27,12 +27,12 @@ import { Succession } from './succession.ts';
 const silentLeaseTimes = 2;
 const servicesLoggedMax = 5;
 
-export class HoldInstances implements KeeperTask {
-  readonly name = 'to hold the instances of unreachable agents';
-  readonly #options: TaskOptions & Probes;
+export class HoldInstances implements Duty {
+  readonly name = 'hold the instances of unreachable agents';
+  readonly #options: DutyOptions & Probes;
   #holding: Holding | undefined;
 
-  constructor(options: TaskOptions & Probes) {
+  constructor(options: DutyOptions & Probes) {
     this.#options = options;
   }
 

@@ -4,6 +4,7 @@
 
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
+import { hasLease, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { noteOperation } from '../model/change-note.ts';
 import {
   formatHeldRecord,
@@ -17,13 +18,13 @@ import {
 import type { Instance } from '../model/instance.ts';
 import { keeperName } from '../model/journal-entry.ts';
 import { parseInstance } from '../model/key-layout.ts';
-import { eachBelow, keeperCall, type TermContext, untilDone } from './keeper-calls.ts';
-import type { ChangeBatch } from './keeper-task.ts';
+import type { ChangeBatch } from './duty.ts';
+import { duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
 import { grouped, isProbeable, type Loss } from './losses.ts';
 import { ProbeQueue, type Probes } from './probe-queue.ts';
 import { agentOfHold } from './returned-agents.ts';
 import type { Silent, Succession } from './succession.ts';
-import { callsOf, hasLease, isAbsent, onlyIf, put, remove } from './term-writes.ts';
+import { callsOf } from './term-writes.ts';
 
 const holdMaxSeconds = 600;
 
@@ -115,7 +116,7 @@ export class Holds {
     for (const [ttl, group] of grouped(losses, holdSeconds)) {
       let leaseId: bigint | undefined;
       for (const part of callsOf(group, (loss) => Buffer.byteLength(formatHeldRecord(recordOf(loss, 0))))) {
-        await untilDone(this.#options, 'to hold instances', async () => {
+        await duringTerm(this.#options, 'hold instances', async () => {
           if (!part.some(isWanted)) return;
           leaseId ??= (await service.leaseGrant(m.LeaseGrantRequest.create({ ttl }), keeperCall())).id;
           try {
@@ -175,7 +176,7 @@ export class Holds {
       const deletions = part.map(({ key, leaseId }) =>
         onlyIf([hasLease(heldKeyOf(key, prefix), leaseId)], remove(heldKeyOf(key, prefix))),
       );
-      const responses = await untilDone(this.#options, 'to end holds', () => term.write([...deletions, ...notes]));
+      const responses = await duringTerm(this.#options, 'end holds', () => term.write([...deletions, ...notes]));
       for (const hold of part) this.#forget(hold);
       count += responses?.filter(({ responseTxn }) => responseTxn?.succeeded).length ?? 0;
     }

@@ -1,25 +1,20 @@
 // The keeper of the registry: one process among all agents, DNS nodes and proxies that does what
-// must be done once for the whole cluster. Its tasks get every change of the registry, with its
+// must be done once for the whole cluster. Its duties get every change of the registry, with its
 // cause. This file only connects the election with the stream of changes.
 
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { defaultPrefix } from '../model/key-layout.ts';
+import { defaultPrefix } from '../model/key-kinds.ts';
 import { ChangeStream } from './change-stream.ts';
+import type { Duty } from './duty.ts';
 import { Election } from './election.ts';
-import type { KeeperTask } from './keeper-task.ts';
 
-export interface KeeperOptions {
+export interface KeeperOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** Who this process is, for operators: `dns on host-a`. */
   readonly name: string;
   readonly prefix?: string;
-  readonly tasks: readonly KeeperTask[];
+  readonly duties: readonly Duty[];
 }
 
 export class Keeper {
@@ -27,18 +22,18 @@ export class Keeper {
   #stream: ChangeStream | undefined;
 
   constructor(options: KeeperOptions) {
-    const { tasks, prefix = defaultPrefix } = options;
+    const { duties, prefix = defaultPrefix } = options;
     this.#election = new Election({
       ...options,
       onElected: (term) => {
-        for (const task of tasks) task.begin?.(term);
+        for (const duty of duties) duty.begin?.(term);
         this.#stream = new ChangeStream({ ...options, prefix, term });
         void this.#stream.start();
       },
       onLost: () => {
         this.#stream?.close();
         this.#stream = undefined;
-        for (const task of tasks) task.end?.();
+        for (const duty of duties) duty.end?.();
       },
     });
   }

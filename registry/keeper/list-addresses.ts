@@ -1,27 +1,29 @@
-// The keeper's task of writing the hints for reverse DNS (address-hints.ts). It follows the changes,
+// The keeper's duty of writing the hints for reverse DNS (address-hints.ts). It follows the changes,
 // and compares the hints with the whole registry only if some changes were missed: by the first keeper,
 // after a gap, and after a keeper of a version that writes no hints.
 
 import { addressOctets } from '../../common/host/address-octets.ts';
 import type { KeyValue, RequestOp } from '../../common/wire/api/generated/messages.ts';
-import { addressesPrefix, hintsPrefix } from '../model/address-hints.ts';
-import { indexedKey, keeperKey, keepsIndexes } from '../model/keeper-keys.ts';
-import { type KeyLayout, nodesPrefix, rollcallLayout, servicesPrefix } from '../model/key-layout.ts';
+import { put, remove } from '../../common/wire/api/txn.ts';
+import { hintsPrefix } from '../model/address-hints.ts';
+import { indexedKey, keepsIndexes } from '../model/keeper-keys.ts';
+import { addressesPrefix, keeperKey, nodesPrefix, servicesPrefix } from '../model/key-kinds.ts';
+import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
+import type { ChangeBatch, Duty } from './duty.ts';
 import type { Term } from './election.ts';
-import { eachBelow, type TaskOptions, type TermContext, untilDone } from './keeper-calls.ts';
-import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
-import { callsOf, put, remove } from './term-writes.ts';
+import { type DutyOptions, duringTerm, eachBelow, type TermContext } from './keeper-calls.ts';
+import { callsOf } from './term-writes.ts';
 
 /** Nodes that have left stay in memory up to this number. */
 const nodesMax = 200_000;
 
-export class ListAddresses implements KeeperTask {
-  readonly name = 'to list the addresses of nodes and instances';
+export class ListAddresses implements Duty {
+  readonly name = 'list the addresses of nodes and instances';
   readonly isFollowUp = true;
-  readonly #options: TaskOptions;
+  readonly #options: DutyOptions;
   #list: AddressList | undefined;
 
-  constructor(options: TaskOptions) {
+  constructor(options: DutyOptions) {
     this.#options = options;
   }
 
@@ -113,7 +115,7 @@ class AddressList {
   async #write(hints: ReadonlyMap<string, boolean>): Promise<void> {
     for (const part of callsOf(hints)) {
       const writes = part.map(([key, isWanted]): RequestOp => (isWanted ? put(key, '') : remove(key)));
-      await untilDone(this.#context, this.#work, () => this.#context.term.write(writes));
+      await duringTerm(this.#context, this.#work, () => this.#context.term.write(writes));
     }
   }
 }

@@ -1,36 +1,32 @@
-// The keeper's task of writing what partial readers watch (service-labels.ts): the names of each
+// The keeper's duty of writing what partial readers watch (service-labels.ts): the names of each
 // label, which it takes from the directory of names, and the fate of deleted instances. One write here
 // spares every reader of the service a read.
 
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Task } from '../../common/runtime/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
+import { eitherOr, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { indexedKey } from '../model/keeper-keys.ts';
-import {
-  formatBucket,
-  formatLabelRecord,
-  hashOfLabel,
-  labelHashesPrefix,
-  labelsPrefix,
-  parseLabelRecord,
-} from '../model/service-labels.ts';
-import { namesPrefix } from '../model/service-names.ts';
+import { labelHashesPrefix, labelsPrefix, namesPrefix } from '../model/key-kinds.ts';
+import { formatBucket, formatLabelRecord, hashOfLabel, parseLabelRecord } from '../model/service-labels.ts';
+import type { ChangeBatch, Duty } from './duty.ts';
 import type { Term } from './election.ts';
-import { eachBelow, type TaskOptions, type TermContext, untilDone } from './keeper-calls.ts';
-import type { ChangeBatch, KeeperTask } from './keeper-task.ts';
-import { callsOf, eitherOr, isAbsent, isEmpty, onlyIf, put, remove } from './term-writes.ts';
+import { type DutyOptions, eachBelow, keeperTask, type TermContext } from './keeper-calls.ts';
+import { callsOf } from './term-writes.ts';
 
 /** With more conditions, which etcd limits, readers are told to ask. */
 const conditionsMax = 60;
 
-export class ListLabels implements KeeperTask {
-  readonly name = 'to list the labels of services';
+export class ListLabels implements Duty {
+  readonly name = 'list the labels of services';
   readonly isFollowUp = true;
-  readonly #options: TaskOptions;
+  readonly #options: DutyOptions;
   #list: LabelList | undefined;
 
-  constructor(options: TaskOptions) {
+  constructor(options: DutyOptions) {
     this.#options = options;
   }
 
@@ -43,6 +39,7 @@ export class ListLabels implements KeeperTask {
   }
 
   end(): void {
+    void this.#list?.task.stop();
     this.#list = undefined;
   }
 }
@@ -54,8 +51,8 @@ interface Label {
 
 /** The work of one term. It writes beside the stream of changes, so that one write covers many. */
 class LabelList {
+  readonly task: Task;
   readonly #context: TermContext;
-  readonly #work: string;
   #labels = new Map<string, Label>();
   /** The labels that have names, by bucket. */
   #buckets = new Map<string, Set<string>>();
@@ -67,11 +64,12 @@ class LabelList {
   #decided = 0;
   #hasAllNames = false;
   #isMarked = false;
-  #isWriting = false;
+  /** The writes that were taken and have not succeeded yet. */
+  #writes: readonly m.RequestOp[] = [];
 
-  constructor(context: TermContext, work: string) {
+  constructor(context: TermContext, name: string) {
     this.#context = context;
-    this.#work = work;
+    this.task = keeperTask(context, name, () => this.#writeAll());
   }
 
   async handle({ changes, events, followsGap, revision }: ChangeBatch): Promise<void> {
@@ -93,7 +91,7 @@ class LabelList {
       if (before?.lease !== 0n) this.#touch(label).add(before!.key.toString());
     }
     this.#decided = revision;
-    if (!this.#isWriting) void this.#writeAll();
+    this.task.want();
   }
 
   async #load(): Promise<void> {
@@ -154,12 +152,12 @@ class LabelList {
   }
 
   async #writeAll(): Promise<void> {
-    const { term } = this.#context;
-    this.#isWriting = true;
-    for (let writes = this.#takeWrites(); writes.length > 0 && !term.isOver; writes = this.#takeWrites()) {
-      await untilDone(this.#context, this.#work, () => term.write(writes));
+    while (!this.task.isStopped) {
+      if (this.#writes.length === 0) this.#writes = this.#takeWrites();
+      if (this.#writes.length === 0) return;
+      await this.#context.term.write(this.#writes);
+      this.#writes = [];
     }
-    this.#isWriting = false;
   }
 
   /** Labels come first, because readers wait for them. The mark of a complete list comes last. */
@@ -193,7 +191,7 @@ class LabelList {
     const record = { names: [...known.names].sort(), decided: this.#decided, deleted: known.deleted };
     const ask = put(key, formatLabelRecord({ ...record, mustAsk: true }));
     if (record.names.length + deletedKeys.size > conditionsMax) return ask;
-    const noHolds = record.names.map((name) => isEmpty(Buffer.from(heldPrefix(name, prefix))));
-    return eitherOr([...noHolds, ...Array.from(deletedKeys, isAbsent)], put(key, formatLabelRecord(record)), ask);
+    const noHolds = record.names.map((name) => isAbsent(prefixRange(Buffer.from(heldPrefix(name, prefix)))));
+    return eitherOr([...noHolds, ...Array.from(deletedKeys, isAbsent)], [put(key, formatLabelRecord(record))], [ask]);
   }
 }

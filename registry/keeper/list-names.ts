@@ -1,33 +1,24 @@
-// The keeper's task of keeping the directory of service names (service-names.ts). It works beside
+// The keeper's duty of keeping the directory of service names (service-names.ts). It works beside
 // the stream of changes, so that a long first listing delays no hold. A name stays until the keeper
 // has decided about its last instance: readers take a name without instances and holds for a
 // service that may be about to be held.
 
-import type { Logger } from '../../common/log.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Task } from '../../common/runtime/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
+import { get, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { heldPrefix } from '../model/held-record.ts';
-import { servicesPrefix } from '../model/key-layout.ts';
-import { anyKeyBelow, hasKey, namesPrefix } from '../model/service-names.ts';
+import { namesPrefix, servicesPrefix } from '../model/key-kinds.ts';
+import { anyKeyBelow, hasKey } from '../model/service-names.ts';
+import type { ChangeBatch, Decisions, Duty } from './duty.ts';
 import type { Term } from './election.ts';
-import { eachBelow, keeperCall } from './keeper-calls.ts';
-import type { ChangeBatch, Decisions, KeeperTask } from './keeper-task.ts';
-import { isEmpty, onlyIf, put, remove } from './term-writes.ts';
+import type { DutyOptions } from './keeper-calls.ts';
+import { eachBelow, keeperCall, keeperTask } from './keeper-calls.ts';
 
-const retryMs = 2_000;
 /** Three reads for each, within etcd's 128 operations. */
 const readsPerName = 3;
 const namesPerCall = 40;
-
-export interface ListNamesOptions {
-  readonly service: Service;
-  readonly prefix: string;
-  readonly clock: Clock;
-  readonly log: Logger;
-}
 
 /** The work of one term. Names are bytes in latin1. */
 interface Listing {
@@ -39,23 +30,21 @@ interface Listing {
   /** Names that are looked at again after the next decision. */
   readonly undecided: Set<string>;
   readonly decisions: () => Decisions;
-  isWorking: boolean;
+  readonly task: Task;
   /** Changes were missed, so the directory must be read again. */
   isOutdated: boolean;
 }
 
-export class ListNames implements KeeperTask {
-  readonly name = 'to list the names of services';
+export class ListNames implements Duty {
+  readonly name = 'list the names of services';
   readonly isFollowUp = true;
-  readonly #options: ListNamesOptions;
+  readonly #options: DutyOptions;
   /** Where a key makes its service exist. */
   readonly #places: readonly string[];
   readonly #names: string;
   #listing: Listing | undefined;
-  #isDenied = false;
-  #retry: Timer | undefined;
 
-  constructor(options: ListNamesOptions) {
+  constructor(options: DutyOptions) {
     const { prefix } = options;
     const bytes = (text: string): string => Buffer.from(text).toString('latin1');
     this.#options = options;
@@ -64,23 +53,22 @@ export class ListNames implements KeeperTask {
   }
 
   end(): void {
+    void this.#listing?.task.stop();
     this.#listing = undefined;
-    this.#isDenied = false;
-    this.#retry?.cancel();
   }
 
   async handle({ decisions, events, followsGap }: ChangeBatch, term: Term): Promise<void> {
-    if (this.#isDenied) return;
+    if (term.isOver) return;
     this.#listing ??= {
       term,
       decisions,
       listed: undefined,
       doubtful: new Set(),
       undecided: new Set(),
-      isWorking: false,
+      task: keeperTask(this.#options, this.name, () => this.#work(listing)),
       isOutdated: false,
     };
-    const listing = this.#listing;
+    const listing: Listing = this.#listing;
     listing.isOutdated ||= followsGap;
     for (const name of listing.undecided) listing.doubtful.add(name);
     listing.undecided.clear();
@@ -90,36 +78,24 @@ export class ListNames implements KeeperTask {
       if (key.startsWith(this.#names)) noteEntry(listing, key.slice(this.#names.length), isPut);
       const name = this.#places.map((place) => nameBelow(place, key)).find(Boolean);
       if (name === undefined) continue;
-      if (!isPut || listing.isWorking || !listing.listed?.has(name)) listing.doubtful.add(name);
+      if (!isPut || !listing.task.isIdle || !listing.listed?.has(name)) listing.doubtful.add(name);
     }
-    void this.#work(listing);
+    listing.task.want();
   }
 
   async #work(listing: Listing): Promise<void> {
-    if (listing.isWorking) return;
-    listing.isWorking = true;
-    const { clock, log } = this.#options;
     try {
-      while (listing === this.#listing) {
+      while (!listing.task.isStopped) {
         if (listing.listed === undefined || listing.isOutdated) {
           listing.isOutdated = false;
           listing.listed = await this.#compare(listing.doubtful);
         } else if (listing.doubtful.size > 0) await this.#update(listing, listing.listed);
         else break;
       }
-      listing.isWorking = false;
     } catch (error) {
-      if (listing !== this.#listing) return;
-      if (isApiError(error, 'permissionDenied')) {
-        log.warn(`the keeper may not write ${this.#names}: hosts with --follow used may miss services`);
-        this.#isDenied = true;
-        return;
-      }
-      log.debug(`the keeper of the registry failed ${this.name}; retrying`, { error: messageOf(error) });
-      this.#retry = clock.after(
-        retryMs,
-        () => void this.#work(Object.assign(listing, { isWorking: false, listed: undefined })),
-      );
+      // A write may have been applied. Reading all names again takes long, so a denial must not cause it.
+      listing.isOutdated ||= !isDenied(error);
+      throw error;
     }
   }
 
@@ -146,12 +122,23 @@ export class ListNames implements KeeperTask {
     return names;
   }
 
-  async #update({ decisions, doubtful, term, undecided }: Listing, listed: Set<string>): Promise<void> {
+  async #update(listing: Listing, listed: Set<string>): Promise<void> {
     const names: string[] = [];
-    for (const name of doubtful) {
-      doubtful.delete(name);
+    for (const name of listing.doubtful) {
+      listing.doubtful.delete(name);
       if (names.push(name) === namesPerCall) break;
     }
+    await this.#correct(names, listing, listed).catch((error: unknown) => {
+      for (const name of names) listing.doubtful.add(name);
+      throw error;
+    });
+  }
+
+  async #correct(
+    names: readonly string[],
+    { decisions, term, undecided }: Listing,
+    listed: Set<string>,
+  ): Promise<void> {
     const exist = await this.#exist(names, decisions().revision);
     const changed = names.filter((name) => {
       if (exist.has(name) === listed.has(name)) return false;
@@ -162,7 +149,12 @@ export class ListNames implements KeeperTask {
     if (changed.length === 0) return;
     const writes = changed.map((name) => {
       const key = Buffer.from(this.#names + name, 'latin1');
-      return exist.has(name) ? put(key, '') : onlyIf(this.#placesOf(name).map(isEmpty), remove(key));
+      return exist.has(name)
+        ? put(key, '')
+        : onlyIf(
+            this.#placesOf(name).map((place) => isAbsent(prefixRange(place))),
+            remove(key),
+          );
     });
     const responses = await term.write(writes);
     for (const [index, name] of changed.entries()) {
@@ -176,7 +168,7 @@ export class ListNames implements KeeperTask {
     const success = names.flatMap((name) => {
       const reads = this.#placesOf(name).map((place) => anyKeyBelow(place));
       const requestRange = m.RangeRequest.create({ ...reads[0]?.requestRange, revision: decidedRevision });
-      return [...reads, m.RequestOp.create({ requestRange })];
+      return [...reads, get(requestRange)];
     });
     const { responses } = await this.#options.service.txn(m.TxnRequest.create({ success }), keeperCall());
     const readsOf = (index: number) => responses.slice(readsPerName * index, readsPerName * (index + 1));

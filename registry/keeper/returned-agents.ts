@@ -5,19 +5,19 @@
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { HeldRecord, SilentAgent } from '../model/held-record.ts';
 import type { Instance } from '../model/instance.ts';
-import { leasesPrefix } from '../model/keeper-keys.ts';
+import { leasesPrefix } from '../model/key-kinds.ts';
 import { agentHolder, type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
-import { eachBelow, type TaskOptions } from './keeper-calls.ts';
+import { type DutyOptions, eachBelow } from './keeper-calls.ts';
 
 /** More are forgotten, the oldest first. */
 const agentsMax = 50_000;
 
 export class ReturnedAgents {
-  readonly #options: TaskOptions;
+  readonly #options: DutyOptions;
   /** The newest complete lease, by node and address. It counts even when it has ended. */
   readonly #complete = new Map<string, Pick<SilentAgent, 'hostName' | 'leaseRevision'>>();
 
-  constructor(options: TaskOptions) {
+  constructor(options: DutyOptions) {
     this.#options = options;
   }
 

@@ -3,10 +3,10 @@
 // where the successor must resume those.
 
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { backlogKey, progressKey } from '../model/keeper-keys.ts';
+import { get, put, remove } from '../../common/wire/api/txn.ts';
+import { backlogKey, progressKey } from '../model/key-kinds.ts';
 import { formatProgress, progressOf } from '../model/progress.ts';
 import { keeperCall, type TermContext } from './keeper-calls.ts';
-import { put, remove } from './term-writes.ts';
 
 export interface Progress {
   readonly decided: number;
@@ -16,9 +16,7 @@ export interface Progress {
 
 /** Undefined if no keeper has saved any. */
 export async function readProgress({ prefix, service, term }: TermContext): Promise<Progress | undefined> {
-  const success = [progressKey(prefix), backlogKey(prefix)].map((key) =>
-    m.RequestOp.create({ requestRange: m.RangeRequest.create({ key: Buffer.from(key) }) }),
-  );
+  const success = [progressKey(prefix), backlogKey(prefix)].map((key) => get(key));
   const { responses } = await service.txn(m.TxnRequest.create({ success }), keeperCall());
   const [progress, backlog] = responses.map(({ responseRange }) => responseRange?.kvs[0]);
   const decided = progress === undefined ? Number.NaN : progressOf(progress.value);

@@ -3,11 +3,12 @@
 // follows the changes, so a decision about holds needs no reads for them.
 
 import { type Event, EventEventType } from '../../common/wire/api/generated/messages.ts';
-import { drainedKey, drainedNodesPrefix, drainedPrefix } from '../model/drained-instances.ts';
+import { drainedKey, drainedPrefix } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
-import { everyService, policiesPrefix, policyName } from '../model/routing-keys.ts';
+import { drainedNodesPrefix, policiesPrefix } from '../model/key-kinds.ts';
+import { everyService, policyName } from '../model/routing-keys.ts';
 import { parsePolicy, policyDefaults, type WarningRule } from '../model/service-policy.ts';
-import { eachBelow, type TaskOptions } from './keeper-calls.ts';
+import { type DutyOptions, eachBelow } from './keeper-calls.ts';
 import { revisionOf } from './newest-events.ts';
 
 /** Clients get the instance always, only if no other passes, or never. */
@@ -16,7 +17,7 @@ export type Standing = 'always' | 'last' | 'never';
 const standingOfWarnings: Readonly<Record<WarningRule, Standing>> = { use: 'always', last: 'last', skip: 'never' };
 
 export class ServingRules {
-  readonly #options: TaskOptions;
+  readonly #options: DutyOptions;
   readonly #policies: string;
   readonly #prefixes: readonly string[];
   /** The keys of the marks of instances and of nodes. */
@@ -25,7 +26,7 @@ export class ServingRules {
   readonly #warningRules = new Map<string, WarningRule>();
   #loadedRevision = 0;
 
-  constructor(options: TaskOptions) {
+  constructor(options: DutyOptions) {
     const { prefix } = options;
     this.#options = options;
     this.#policies = policiesPrefix(prefix);

@@ -8,12 +8,12 @@ import {
   type KeyValue,
   RangeRequest,
   type RangeResponse,
-  RequestOp,
   TxnRequest,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { get } from '../../common/wire/api/txn.ts';
 import { type KvEntry, readStoredValue } from '../../registry/model/kv-entry.ts';
-import { dataPrefix } from '../../registry/model/kv-layout.ts';
+import { dataPrefix } from '../model/key-kinds.ts';
 
 export const callTimeoutMs = 5000;
 /** Options for a write that may go to a second member if the first does not answer. */
@@ -128,7 +128,7 @@ async function rangesAtOnce(
   ranges: readonly RangeRequest[],
   { isStale = false, signal }: Reading,
 ): Promise<readonly RangeResponse[]> {
-  const success = ranges.map((each) => RequestOp.create({ requestRange: { ...each, serializable: isStale } }));
+  const success = ranges.map((each) => get({ ...each, serializable: isStale }));
   const { header, responses } = await until(signal, (call) => service.txn(TxnRequest.create({ success }), call));
   // Only the answer as a whole has a header with the revision.
   return responses.map(({ responseRange }) => ({ ...responseRange!, header }));

@@ -5,11 +5,7 @@
 //     registry/addresses/0a000005/nodes/host-a
 //     registry/addresses/0a010007/services/web/host-a~web-1~5euixe16
 
-import { registryPrefix } from './keeper-keys.ts';
-
-export function addressesPrefix(prefix: string): string {
-  return `${registryPrefix(prefix)}addresses/`;
-}
+import { addressesPrefix } from './key-kinds.ts';
 
 /** `address` has 4 or 16 octets. Each key is followed by that of a record, without `prefix`. */
 export function hintsPrefix(address: Buffer, prefix: string): string {

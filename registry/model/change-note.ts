@@ -4,8 +4,9 @@
 //
 //     /rollcall/registry/notes/host-a   {"by":"agent on host-a","why":"removed from web.yaml"}
 
-import { PutRequest, RequestOp } from '../../common/wire/api/generated/messages.ts';
-import { registryPrefix } from './keeper-keys.ts';
+import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
+import { put } from '../../common/wire/api/txn.ts';
+import { notesPrefix } from './key-kinds.ts';
 
 export interface ChangeNote {
   /** `agent on host-a`, `alice on host-b`. */
@@ -15,10 +16,6 @@ export interface ChangeNote {
 
 const textCharsMax = 300;
 
-export function notesPrefix(prefix?: string): string {
-  return `${registryPrefix(prefix)}notes/`;
-}
-
 /** `writer` is the name of a host, so that an agent may write only its own. */
 export function noteKey(writer: string, prefix?: string): string {
   return `${notesPrefix(prefix)}${writer.replaceAll('/', '-')}`;
@@ -27,9 +24,7 @@ export function noteKey(writer: string, prefix?: string): string {
 /** The operation to add to the transaction of the change. */
 export function noteOperation(writer: string, { by, why }: ChangeNote, prefix?: string): RequestOp {
   const value = JSON.stringify({ by: by.slice(0, textCharsMax), why: why.slice(0, textCharsMax) });
-  return RequestOp.create({
-    requestPut: PutRequest.create({ key: Buffer.from(noteKey(writer, prefix)), value: Buffer.from(value) }),
-  });
+  return put(noteKey(writer, prefix), value);
 }
 
 /** Undefined if the value is not a note. */

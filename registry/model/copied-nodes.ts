@@ -1,9 +1,10 @@
 // The nodes that a sync has copied from another system. They are below the sync's own prefix, so it needs
 // no right to the keys of hosts, and a host of the same name can start at any time. Readers prefer the host.
 
+import { syncsPrefix } from './key-kinds.ts';
 import type { Reading } from './key-layout.ts';
 import { parseNodeValue } from './node.ts';
-import { copiedNodes, syncsPrefix } from './sync-records.ts';
+import { copiedNodes } from './sync-records.ts';
 
 /** Undefined unless the key is that of a copied node. */
 export function readCopiedNode(key: string, value: Buffer): Reading | undefined {

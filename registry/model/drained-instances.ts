@@ -3,12 +3,12 @@
 // A mark stays until it is taken back, or until the instance is deregistered.
 
 import type { Instance } from './instance.ts';
-import { registryPrefix } from './keeper-keys.ts';
-import { defaultPrefix, instanceKey } from './key-layout.ts';
+import { allDrainedPrefix, defaultPrefix } from './key-kinds.ts';
+import { instanceKey } from './key-layout.ts';
 
 /** `/rollcall/registry/drained/`, or with a service the prefix of its marks. */
 export function drainedPrefix(service?: string, prefix: string = defaultPrefix): string {
-  const all = `${registryPrefix(prefix)}drained/`;
+  const all = allDrainedPrefix(prefix);
   return service === undefined ? all : `${all}${service}/`;
 }
 
@@ -22,11 +22,6 @@ export function keyOfDrained(key: string, prefix: string = defaultPrefix): strin
   const all = drainedPrefix(undefined, prefix);
   const [service, slot, ...more] = key.startsWith(all) ? key.slice(all.length).split('/') : [];
   return service && slot && more.length === 0 ? instanceKey(service, slot, prefix) : undefined;
-}
-
-/** Followed by the name of a node. Such a mark drains whatever runs there, until it is taken back. */
-export function drainedNodesPrefix(prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}drained-nodes/`;
 }
 
 /** A mark that everybody has forgotten ends after 30 days. */

@@ -2,15 +2,15 @@
 // The keeper writes them under one lease for each host, which nobody renews. Consul's API lists them
 // as failed, so that monitoring sees a dead host. No answer to "where is web?" ever contains them.
 
-import { registryPrefix } from './keeper-keys.ts';
-import { defaultPrefix, instanceKey } from './key-layout.ts';
+import { allFailedPrefix, defaultPrefix } from './key-kinds.ts';
+import { instanceKey } from './key-layout.ts';
 
 /** As long as Consul's `reconnect_timeout`. */
 export const failedTtlSeconds = 72 * 3_600;
 
 /** `/rollcall/registry/failed/`, or with a service the prefix of its records. */
 export function failedPrefix(service?: string, prefix: string = defaultPrefix): string {
-  const all = `${registryPrefix(prefix)}failed/`;
+  const all = allFailedPrefix(prefix);
   return service === undefined ? all : `${all}${service}/`;
 }
 
@@ -19,14 +19,4 @@ export function keyOfFailed(key: string, prefix: string = defaultPrefix): string
   const all = failedPrefix(undefined, prefix);
   const [service, slot, ...more] = key.startsWith(all) ? key.slice(all.length).split('/') : [];
   return service && slot && more.length === 0 ? instanceKey(service, slot, prefix) : undefined;
-}
-
-/** Followed by the name of a node. */
-export function failedNodesPrefix(prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}failed-nodes/`;
-}
-
-/** Followed by the name of a node. Such a key says that the journal's entries before it are done with. */
-export function forgottenNodesPrefix(prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}forgotten-nodes/`;
 }

@@ -11,7 +11,8 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { formatKey, formatRefusal, type NewerKeyFormat } from './key-format.ts';
+import { formatRefusal, type NewerKeyFormat } from './key-format.ts';
+import { formatKey } from './key-kinds.ts';
 
 /** A call after this time reads the format again, without waiting for it. */
 const knownForMs = 10_000;

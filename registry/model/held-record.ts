@@ -3,8 +3,8 @@
 // lease that nobody renews, so a hold ends by itself, also if no keeper is left.
 
 import type { Hold } from './instance.ts';
-import { registryPrefix } from './keeper-keys.ts';
-import { defaultPrefix, instanceKey, servicesPrefix } from './key-layout.ts';
+import { allHeldPrefix, defaultPrefix, servicesPrefix } from './key-kinds.ts';
+import { instanceKey } from './key-layout.ts';
 
 /** The agent whose lease has expired, as the record of that lease describes it. */
 export interface SilentAgent {
@@ -31,7 +31,7 @@ export interface HeldRecord extends Hold {
 
 /** The prefix of all held instances, or of those of one service. */
 export function heldPrefix(service?: string, prefix: string = defaultPrefix): string {
-  const all = `${registryPrefix(prefix)}held/`;
+  const all = allHeldPrefix(prefix);
   return service === undefined ? all : `${all}${service}/`;
 }
 

@@ -5,16 +5,7 @@ import type { Authority } from '../../common/join/authority.ts';
 import type { MachineKind } from '../../common/join/join-token.ts';
 import { endpointsOf } from '../../common/join/machine-files.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
-
-/** Outside the registry, which every host may read. */
-export const joinPrefix = '/rollcall-join/';
-/** An `Authority`. Hosts may read it, and watch it to learn of a new CA. */
-export const authorityKey = `${joinPrefix}authority`;
-/** Empty. It asks the leader to replace the CA. */
-export const rotationKey = `${joinPrefix}rotate`;
-export const tokensPrefix = `${joinPrefix}tokens/`;
-export const hostsPrefix = `${joinPrefix}hosts/`;
-export const coresPrefix = `${joinPrefix}cores/`;
+import { coresPrefix, hostsPrefix, tokensPrefix } from './key-kinds.ts';
 
 export const tokenRecordKey = (tokenId: string): string => `${tokensPrefix}${tokenId}`;
 export const hostRecordKey = (node: string): string => `${hostsPrefix}${node}`;

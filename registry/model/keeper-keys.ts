@@ -1,16 +1,11 @@
 // The keys with which the parts of Rollcall coordinate the registry: who the keeper is, how far it
 // has come, which leases have instances, which instances are held, and what agents must remember.
 
-import { defaultPrefix } from './key-layout.ts';
+import { agentsPrefix, defaultPrefix, indexedPrefix } from './key-kinds.ts';
 
 /** `/rollcall/registry/`, the prefix of all keys that are neither nodes nor instances. */
 export function registryPrefix(prefix: string = defaultPrefix): string {
   return `${prefix}registry/`;
-}
-
-/** Exists while there is a keeper, under its lease. */
-export function keeperKey(prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}keeper`;
 }
 
 /**
@@ -27,26 +22,11 @@ export function keepsIndexes(value: Buffer): boolean {
 }
 
 /** Exists once a keeper has written this index completely. Only the keeper's key follows these. */
-export function indexedKey(index: 'addresses' | 'labels' | '', prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}indexed/${index}`;
-}
-
-/** The revision up to which the keeper has dealt with all changes. Outlives the keeper. */
-export function progressKey(prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}progress`;
-}
-
-/** Exists while tasks that readers do not wait for lag behind the progress: their revision. */
-export function backlogKey(prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}backlog`;
-}
-
-/** The prefix of the records of leases (lease-record.ts). */
-export function leasesPrefix(prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}leases/`;
+export function indexedKey(index: 'addresses' | 'labels', prefix: string = defaultPrefix): string {
+  return indexedPrefix(prefix) + index;
 }
 
 /** What the agent of this node cannot keep on its disk. Outlives its lease. */
 export function agentMemoryKey(node: string, prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}agents/${node}`;
+  return agentsPrefix(prefix) + node;
 }

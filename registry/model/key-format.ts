@@ -6,14 +6,8 @@
 import { productVersion } from '../../common/version.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { quoted } from './dns-label.ts';
-import { registryPrefix } from './keeper-keys.ts';
 
 const keyFormat = 1;
-
-/** Within the range that readers of the registry watch, and that keepers may write. */
-export function formatKey(prefix?: string): string {
-  return `${registryPrefix(prefix)}format`;
-}
 
 export class NewerKeyFormat extends Error {
   override readonly name = 'NewerKeyFormat';

@@ -7,9 +7,8 @@ import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts'
 import { quoted } from './dns-label.ts';
 import { type Instance, nameCharsMax } from './instance.ts';
 import { type ParsedInstance, parseInstanceValue } from './instance-value.ts';
+import { defaultPrefix, nodesPrefix, servicesPrefix } from './key-kinds.ts';
 import { type Node, parseNodeValue } from './node.ts';
-
-export const defaultPrefix = '/rollcall/';
 
 /**
  * The meaning of a key and its value. `other`: the key does not belong to the registry, which is
@@ -40,11 +39,6 @@ export type ParsedKey =
   | { readonly kind: 'problem'; readonly problem: string }
   | { readonly kind: 'other' };
 
-/** `/rollcall/services/`, the prefix of all instances. */
-export function servicesPrefix(prefix: string = defaultPrefix): string {
-  return `${prefix}services/`;
-}
-
 /**
  * Nodes, instances, and `registry/` between them (keeper/keeper-keys.ts), so one watch shows
  * everything in the order in which it happened. `journal/` is outside.
@@ -64,10 +58,6 @@ export function servicePrefix(service: string, prefix: string = defaultPrefix): 
  */
 export function instanceKey(service: string, slot: string, prefix: string = defaultPrefix): string {
   return `${servicePrefix(service, prefix)}${slot}`;
-}
-
-export function nodesPrefix(prefix: string = defaultPrefix): string {
-  return `${prefix}nodes/`;
 }
 
 /** `/rollcall/nodes/host-a`. */

@@ -1,20 +1,7 @@
-// Where the key-value pairs, locks and sessions of Consul's clients are in the store. Not below
-// `/rollcall/`: DNS responders and proxies watch that prefix and may read it, and neither the load
-// nor the passwords that people keep in Consul's KV are for them.
-//
-//     /rollcall-kv/data/config/web              the value of the key config/web
-//     /rollcall-kv/sessions/ID                  a session, under its own lease
-//     /rollcall-kv/nodes/host-a/ID              the same record, for the agent of its node
-//     /rollcall-kv/locks/ID/config/web          the session holds this key; under the same lease
-//     /rollcall-kv/delays/config/web            nobody may lock this key yet
-//
+// The keys of the entries, locks and sessions of Consul's clients (key-kinds.ts).
 // Keys are any bytes. Here they are texts in latin1, which keeps every byte and their order.
 
-export const kvPrefix = '/rollcall-kv/';
-
-export const dataPrefix = `${kvPrefix}data/`;
-export const sessionsPrefix = `${kvPrefix}sessions/`;
-export const locksPrefix = `${kvPrefix}locks/`;
+import { dataPrefix, delaysPrefix, locksPrefix, nodesOfSessionsPrefix, sessionsPrefix } from './key-kinds.ts';
 
 export function dataKey(key: string): string {
   return dataPrefix + key;
@@ -25,7 +12,7 @@ export function sessionKey(id: string): string {
 }
 
 export function nodeSessionsPrefix(node: string): string {
-  return `${kvPrefix}nodes/${Buffer.from(node).toString('latin1')}/`;
+  return `${nodesOfSessionsPrefix}${Buffer.from(node).toString('latin1')}/`;
 }
 
 export function sessionLocksPrefix(id: string): string {
@@ -37,5 +24,10 @@ export function lockKey(id: string, key: string): string {
 }
 
 export function delayKey(key: string): string {
-  return `${kvPrefix}delays/${key}`;
+  return delaysPrefix + key;
+}
+
+/** A key of this file as a transaction takes it. */
+export function keyBytes(key: string): Buffer {
+  return Buffer.from(key, 'latin1');
 }

@@ -4,8 +4,7 @@
 // lease deletes the record first. So every reader can distinguish silence from a goodbye, on any
 // etcd. Agents of version 0.1 write no record, so their instances count as deregistered.
 
-import { leasesPrefix } from './keeper-keys.ts';
-import { defaultPrefix } from './key-layout.ts';
+import { defaultPrefix, leasesPrefix } from './key-kinds.ts';
 
 /** The `holder` of an agent's lease. */
 export const agentHolder = 'agent';

@@ -6,8 +6,9 @@
 // `services/web/host-a~web-1~…` -> web-1 is `deregistered`.
 
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { leasesPrefix, registryPrefix } from './keeper-keys.ts';
-import { defaultPrefix, type ParsedKey, parseKey } from './key-layout.ts';
+import { registryPrefix } from './keeper-keys.ts';
+import { defaultPrefix, leasesPrefix } from './key-kinds.ts';
+import { type ParsedKey, parseKey } from './key-layout.ts';
 import { type LeaseRecord, parseLeaseRecord } from './lease-record.ts';
 
 export interface RegistryChange {

@@ -3,7 +3,7 @@
 // keeper may write.
 
 import { dnsLabel, serviceOctetsMax } from './dns-label.ts';
-import { defaultPrefix } from './key-layout.ts';
+import { defaultPrefix, queriesPrefix } from './key-kinds.ts';
 
 /** In the place of a service: all services without a policy of their own. */
 export const everyService = '*';
@@ -12,22 +12,7 @@ export function routingPrefix(prefix: string = defaultPrefix): string {
   return `${prefix}routing/`;
 }
 
-/** Followed by the name of a datacenter. */
-export function datacentersPrefix(prefix: string = defaultPrefix): string {
-  return `${routingPrefix(prefix)}datacenters/`;
-}
-
-/** Followed by a `policyName`. */
-export function policiesPrefix(prefix: string = defaultPrefix): string {
-  return `${routingPrefix(prefix)}policies/`;
-}
-
-/** Followed by the id of a prepared query. */
-export function queriesPrefix(prefix: string = defaultPrefix): string {
-  return `${routingPrefix(prefix)}queries/`;
-}
-
-/** The same for the copies of a bridge, which are under its lease. */
+/** The prefix of the queries of a bridge, which are under its lease. */
 export function copiedQueriesPrefix(node: string): string {
   return `${queriesPrefix()}${node}~`;
 }

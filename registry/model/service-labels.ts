@@ -5,8 +5,6 @@
 //     registry/label-hashes/2b   four characters for each label that falls into this bucket
 
 import { slotMark } from './dns-label.ts';
-import { registryPrefix } from './keeper-keys.ts';
-import { defaultPrefix } from './key-layout.ts';
 
 export interface LabelRecord {
   /** The services that have this label. */
@@ -21,14 +19,6 @@ export interface LabelRecord {
 
 const bucketBits = 6;
 const hashChars = 4;
-
-export function labelsPrefix(prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}labels/`;
-}
-
-export function labelHashesPrefix(prefix: string = defaultPrefix): string {
-  return `${registryPrefix(prefix)}label-hashes/`;
-}
 
 export function formatLabelRecord(record: LabelRecord): string {
   return JSON.stringify(record);

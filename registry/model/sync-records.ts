@@ -1,11 +1,9 @@
 // What a sync keeps in the cluster besides its instances. The sync `prod` registers as the node
 // `prod.sync`, so its keys and its rights are separate from those of every host and every other sync.
-//
-//     /rollcall/registry/syncs/prod.sync/leader   which copy writes; under a short lease of that copy
-//     /rollcall/registry/syncs/prod.sync/status   under the lease of the instances
+// The key `leader` is under a short lease of the copy that writes, and `status` under that of the instances.
 
 import { labelProblem } from './dns-label.ts';
-import { registryPrefix } from './keeper-keys.ts';
+import { syncsPrefix } from './key-kinds.ts';
 
 /** The `holder` of a sync's lease. */
 export const syncHolder = 'sync';
@@ -16,7 +14,6 @@ const textCharsMax = 400;
 
 export { isSyncNode, syncNode } from './node-name.ts';
 
-export const syncsPrefix = `${registryPrefix()}syncs/`;
 export const syncPrefix = (node: string): string => `${syncsPrefix}${node}/`;
 export const syncLeaderKey = (node: string): string => `${syncPrefix(node)}leader`;
 export const syncStatusKey = (node: string): string => `${syncPrefix(node)}status`;

@@ -1,32 +1,11 @@
 // The keys through which hosts say what they use (../usage/DESIGN.md). Those of a host begin with its
 // node, so that one permission covers them. Readers of the registry do not watch them.
 
-import { defaultPrefix } from './key-layout.ts';
-
 /** One process of a host. */
 export interface Reporter {
   readonly node: string;
   /** `host`, `agent`, `dns` or `proxy`. */
   readonly role: string;
-}
-
-export function usagePrefix(prefix: string = defaultPrefix): string {
-  return `${prefix}usage/`;
-}
-
-/** Followed by `reporterKey`: what a process is asked for. */
-export function callersPrefix(prefix?: string): string {
-  return `${usagePrefix(prefix)}callers/`;
-}
-
-/** Followed by `reporterKey`: the latest traffic of a proxy, while somebody looks. */
-export function trafficPrefix(prefix?: string): string {
-  return `${usagePrefix(prefix)}traffic/`;
-}
-
-/** Followed by a lease: which service somebody looks at. */
-export function looksPrefix(prefix?: string): string {
-  return `${usagePrefix(prefix)}looks/`;
 }
 
 /** `dns on host-a` -> `{ role: 'dns', node: 'host-a' }` */

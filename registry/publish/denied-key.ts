@@ -3,9 +3,9 @@
 
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { nodeOfSlot } from '../model/instance-slot.ts';
+import { queriesPrefix } from '../model/key-kinds.ts';
 import { parseKey } from '../model/key-layout.ts';
 import { deniedProblem } from '../model/node.ts';
-import { queriesPrefix } from '../model/routing-keys.ts';
 
 /** Returns other errors as they are. */
 export function withAdvice(error: unknown, key: string): unknown {

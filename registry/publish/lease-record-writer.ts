@@ -1,22 +1,33 @@
 // Decides what the record of the agent's lease says, and knows whether the cluster has it. The record
 // is one of the wanted ones, so a pass of registrar.ts plans its puts like all others.
 
-import { nodesPrefix } from '../model/key-layout.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import { nodesPrefix } from '../model/key-kinds.ts';
 import { type LeaseHolder, type OwnLease, ownLeaseRecord } from './own-lease-record.ts';
 import type { PublishedKeys } from './published-keys.ts';
 import type { WantedRecords } from './wanted-records.ts';
 
-export interface LeaseRecordWriterOptions {
+const retry = { minMs: 10_000, maxMs: 50_000 } as const;
+
+export interface LeaseRecordWriterOptions extends TaskEnvironment {
   /** Without one, there is no record. */
   readonly holder: LeaseHolder | undefined;
   readonly wanted: WantedRecords;
   readonly published: PublishedKeys;
+  /** The record is wanted again after a denial, so a pass must follow. */
+  readonly onRetry: () => void;
 }
 
 export class LeaseRecordWriter {
   readonly #options: LeaseRecordWriterOptions;
-  /** The lease that was granted last; undefined if this process may not write its record. */
+  /** The lease that was granted last. */
   #lease: OwnLease | undefined;
+  /** A user who may not write the record still registers, so the record is not wanted until `#task` runs. */
+  #isDenied = false;
+  readonly #task: Task;
+  #onPut: ((isWritten: boolean) => void) | undefined;
   /** The last lease whose record has reached the cluster. */
   #announcedLeaseId: bigint | undefined;
   #leasesGranted = 0;
@@ -25,10 +36,17 @@ export class LeaseRecordWriter {
 
   constructor(options: LeaseRecordWriterOptions) {
     this.#options = options;
+    const fields = { consequence: 'instances are dropped, and not held, if their lease expires' };
+    this.#task = new Task(options, { name: 'record who holds the lease', retry, fields, run: () => this.#tryAgain() });
+  }
+
+  close(): void {
+    void this.#task.stop();
   }
 
   granted(lease: OwnLease): void {
     this.#lease = lease;
+    this.#isDenied = false;
     this.#leasesGranted++;
     this.refresh();
   }
@@ -36,19 +54,23 @@ export class LeaseRecordWriter {
   /** The address of the host is found after the lease is granted, and may change. */
   refresh(): void {
     const { holder, wanted } = this.#options;
-    wanted.setLeaseRecord(holder && this.#lease && ownLeaseRecord(holder, this.#lease));
+    wanted.setLeaseRecord(holder && this.#lease && !this.#isDenied ? ownLeaseRecord(holder, this.#lease) : undefined);
   }
 
   async put(key: string, leaseId: bigint): Promise<void> {
     const { published, wanted } = this.#options;
     const record = wanted.all?.get(key);
     if (record === undefined) return;
-    if (await published.putLeaseRecord({ key, record, leaseId })) {
+    const isWritten = await published.putLeaseRecord({ key, record, leaseId });
+    this.#onPut?.(isWritten);
+    if (isWritten) {
       this.#announcedLeaseId = leaseId;
       return;
     }
-    this.#lease = undefined;
+    this.#isDenied = true;
     this.refresh();
+    if (!this.#task.isRunning) this.#task.failed(apiError('permissionDenied'));
+    this.#task.want(retry.minMs);
   }
 
   /**
@@ -72,5 +94,15 @@ export class LeaseRecordWriter {
     if (![...(all?.keys() ?? [])].every((key) => key.startsWith(nodesPrefix()) || isRegistered(key))) return false;
     this.#lease = { ...this.#lease, isComplete: true };
     return true;
+  }
+
+  async #tryAgain(): Promise<void> {
+    if (!this.#isDenied) return;
+    this.#isDenied = false;
+    const isWritten = await new Promise<boolean>((resolve) => {
+      this.#onPut = resolve;
+      this.#options.onRetry();
+    });
+    if (!isWritten) throw apiError('permissionDenied');
   }
 }

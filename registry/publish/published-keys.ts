@@ -6,7 +6,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { type ChangeNote, noteOperation } from '../model/change-note.ts';
 import { holderText } from '../model/holder-text.ts';
-import { isReaderRecord } from '../presence/reader-presence.ts';
+import { isReaderRecord } from '../model/reader-record.ts';
 import { auditKeys } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
 import type { DesiredRecord } from './desired-record.ts';
@@ -114,10 +114,6 @@ export class PublishedKeys {
     } catch (error) {
       if (!isApiError(error, 'permissionDenied')) throw error;
       this.#known.delete(put.key);
-      const command = `rollcall auth setup --agent ${this.#options.holder?.node}`;
-      this.#options.log.warn(
-        `services are dropped if this agent cannot reach the cluster for a moment; to avoid that: ${command}`,
-      );
       return false;
     }
   }

@@ -4,18 +4,14 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import {
-  Compare,
-  CompareCompareResult,
-  CompareCompareTarget,
-  DeleteRangeRequest,
   LeaseTimeToLiveRequest,
   PutRequest,
   type PutResponse,
-  RangeRequest,
-  RequestOp,
+  type RequestOp,
   TxnRequest,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { get, hasLease, isUnchanged, putWith, remove } from '../../common/wire/api/txn.ts';
 import type { Observation } from './reconcile.ts';
 
 const callTimeoutMs = 5000;
@@ -57,10 +53,8 @@ export async function putUnchanged(
   const name = Buffer.from(key);
   const requestPut = PutRequest.create({ key: name, value: Buffer.from(value), lease: leaseId, prevKv: true });
   const request = TxnRequest.create({
-    compare: [
-      Compare.create({ key: name, target: CompareCompareTarget.MOD, result: CompareCompareResult.EQUAL, modRevision }),
-    ],
-    success: [RequestOp.create({ requestPut })],
+    compare: [isUnchanged(name, modRevision)],
+    success: [putWith(requestPut)],
   });
   const { header, responses, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
   return succeeded ? outcomeOf({ header, prevKv: responses[0]?.responsePut?.prevKv }) : undefined;
@@ -78,18 +72,8 @@ export async function deleteOwned(
 ): Promise<number> {
   const name = Buffer.from(key);
   const request = TxnRequest.create({
-    compare: [
-      Compare.create({
-        key: name,
-        target: CompareCompareTarget.LEASE,
-        result: CompareCompareResult.EQUAL,
-        lease: leaseId,
-      }),
-    ],
-    success: [
-      RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key: name }) }),
-      ...(note === undefined ? [] : [note]),
-    ],
+    compare: [hasLease(name, leaseId)],
+    success: [remove(name), ...(note === undefined ? [] : [note])],
   });
   try {
     const { header, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
@@ -102,16 +86,11 @@ export async function deleteOwned(
 
 /** Whether all keys have these revisions. The answers have no values. */
 export async function areUnchanged(service: Service, revisions: ReadonlyMap<string, number>): Promise<boolean> {
-  const same = { target: CompareCompareTarget.MOD, result: CompareCompareResult.EQUAL };
-  const all = Array.from(revisions, ([key, modRevision]) =>
-    Compare.create({ ...same, key: Buffer.from(key), modRevision }),
-  );
+  const all = Array.from(revisions, ([key, modRevision]) => isUnchanged(key, modRevision));
   for (let start = 0; start < all.length; start += keysPerObservation) {
     const compare = all.slice(start, start + keysPerObservation);
     // Without an operation, etcd would compare with whatever a lagging member has.
-    const success = [
-      RequestOp.create({ requestRange: RangeRequest.create({ key: compare[0]!.key, countOnly: true }) }),
-    ];
+    const success = [get({ key: compare[0]!.key, countOnly: true })];
     const request = TxnRequest.create({ compare, success });
     if (!(await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }))).succeeded) return false;
   }
@@ -129,9 +108,7 @@ export interface StoredKey extends Observation {
 export async function readKeys(service: Service, keys: readonly string[]): Promise<ReadonlyMap<string, StoredKey>> {
   const seen = new Map<string, StoredKey>();
   for (let start = 0; start < keys.length; start += keysPerObservation) {
-    const success = keys
-      .slice(start, start + keysPerObservation)
-      .map((key) => RequestOp.create({ requestRange: RangeRequest.create({ key: Buffer.from(key) }) }));
+    const success = keys.slice(start, start + keysPerObservation).map((key) => get(key));
     const { responses } = await service.txn(TxnRequest.create({ success }), outgoingCall({ timeoutMs: callTimeoutMs }));
     for (const { responseRange } of responses) {
       const kv = responseRange?.kvs[0];

@@ -1,8 +1,6 @@
 // Dependencies, settings and callbacks for `Registrar`, and what it counts.
 
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { CallOrder } from './call-order.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
@@ -17,11 +15,8 @@ export interface Inheritance {
   readonly publications: Map<string, Publication>;
 }
 
-export interface RegistrarOptions {
+export interface RegistrarOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly leaseTtlSeconds: number;
   readonly journal?: LeaseJournal;
   /** What the last owner has left in the cluster. Records that are still wanted are not put again. */

@@ -1,13 +1,16 @@
 // Keeps the desired records in the cluster, under one lease, while this process runs. Afterwards it
-// removes them, unless another process will take over. Only one pass runs at a time (pass-loop.ts):
+// removes them, unless another process will take over. Only one pass runs at a time:
 // it checks the keys if necessary (audit.ts), plans (reconcile.ts), makes the calls and remembers
 // the results (published-keys.ts). A pass starts when the desired records change, a new lease is
 // granted, a delayed put is due, the audit timer fires, or a back-off ends. The owner (an agent,
 // `run`, a sync) determines the desired records; the lease keeper keeps the lease alive.
 
+import { isDenied } from '../../common/client/is-denied.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
 import { Pace } from '../../common/client/pace.ts';
 import { atMost, withDeadline } from '../../common/runtime/at-most.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { ChangeNote } from '../model/change-note.ts';
 import { sayGoodbye } from '../model/lease-announcement.ts';
 import { AuditSchedule } from './audit-schedule.ts';
@@ -17,7 +20,6 @@ import { deniedKeyText } from './denied-key.ts';
 import type { DesiredRecords, RecordChanges } from './desired-record.ts';
 import { heldLeases } from './held-leases.ts';
 import { LeaseRecordWriter } from './lease-record-writer.ts';
-import { PassLoop } from './pass-loop.ts';
 import { PublishedKeys } from './published-keys.ts';
 import { reconcile } from './reconcile.ts';
 import type { RegistrarCounters, RegistrarOptions } from './registrar-options.ts';
@@ -49,7 +51,7 @@ export class Registrar {
     repairs: 0,
   };
   readonly #options: RegistrarOptions;
-  readonly #loop: PassLoop;
+  readonly #task: Task;
   readonly #keeper: LeaseKeeper;
   readonly #retired: RetiredLeases;
   readonly #published: PublishedKeys;
@@ -63,7 +65,8 @@ export class Registrar {
   #auditDue = false;
   /** The connection was lost, so a restored snapshot may have brought back leases that have ended. */
   #looksForFormer = true;
-  #stopped = false;
+  /** The present problem, if it is that the cluster refuses this user. */
+  #refusal: string | undefined;
   readonly #delayed: DelayedPuts;
   readonly #written = new WrittenChanges();
 
@@ -85,22 +88,17 @@ export class Registrar {
       onDoubt: () => this.#audits.hasten(),
     });
     this.#leaseRecord = new LeaseRecordWriter({
+      ...options,
       holder: options.holder,
+      onRetry: () => this.#wantAll(),
       wanted: this.#wantedRecords,
       published: this.#published,
     });
-    this.#loop = new PassLoop({
-      clock,
-      random,
-      log,
-      written: this.#written,
+    this.#task = new Task(options, {
+      name: 'register the instances',
       isReady: () => this.#leaseId !== undefined && this.#wantedRecords.all !== undefined,
-      pass: () => this.#pass(this.#leaseId!, this.#wantedRecords.all!),
-      onRefused: options.onRefused,
-      onFailure: () => {
-        this.counters.failures++;
-        this.#wantedRecords.touchAll();
-      },
+      run: () => this.#run(),
+      isReported: (error) => this.#noteRefusal(error),
     });
     this.#keeper = createLeaseKeeper(service, {
       clock,
@@ -115,7 +113,7 @@ export class Registrar {
       onTrouble: (error) => {
         this.#audits.hasten();
         this.#looksForFormer = true;
-        this.#loop.trouble('a problem with the lease; retrying', error);
+        this.#task.failed(error);
       },
     });
   }
@@ -138,13 +136,13 @@ export class Registrar {
   /** Why the cluster refuses this key, or all keys of this user; undefined if it does not. */
   refusalOf(key: string | undefined): string | undefined {
     if (key !== undefined && this.#published.isDenied(key)) return deniedKeyText(key);
-    return this.#leaseId === undefined ? this.#loop.refusal : undefined;
+    return this.#leaseId === undefined ? this.#refusal : undefined;
   }
 
   /** Replaces all desired records. Takes effect as soon as there is a lease. */
   setDesired(desired: DesiredRecords): void {
     this.#wantedRecords.replace(desired);
-    this.#loop.want();
+    this.#want();
   }
 
   /**
@@ -153,7 +151,7 @@ export class Registrar {
    */
   change(changes: RecordChanges): void {
     this.#wantedRecords.change(changes);
-    this.#loop.want();
+    this.#want();
   }
 
   /**
@@ -163,7 +161,7 @@ export class Registrar {
    */
   complete({ replacesPredecessor }: { readonly replacesPredecessor: boolean }): void {
     this.#leaseRecord.completeFrom(replacesPredecessor ? 1 : 2);
-    this.#loop.want();
+    this.#want();
   }
 
   /** Says who causes the next deletion of this key, and why, for the journal of the registry. */
@@ -178,7 +176,7 @@ export class Registrar {
 
   /** Resolves when the cluster has exactly the desired records under our lease. */
   idle(): Promise<void> {
-    return this.#loop.idle();
+    return new Promise((resolve) => void this.#task.idle().then(() => this.#task.isStopped || resolve()));
   }
 
   /**
@@ -186,7 +184,7 @@ export class Registrar {
    * exist. Gives up after `timeoutMs` if the cluster does not answer.
    */
   async stop(timeoutMs: number): Promise<void> {
-    if (this.#stopped) return;
+    if (this.#task.isStopped) return;
     this.#halt();
     // Without a lease, there is almost nothing to remove: only a grant whose response has not
     // arrived yet.
@@ -210,7 +208,7 @@ export class Registrar {
    */
   async handOver(timeoutMs: number): Promise<void> {
     const { clock, service } = this.#options;
-    if (this.#stopped) return;
+    if (this.#task.isStopped) return;
     // Without this, a service that was just deregistered would stay for another TTL.
     if (this.#leaseId !== undefined) await atMost(clock, timeoutMs / 2, this.idle());
     this.#halt();
@@ -226,8 +224,8 @@ export class Registrar {
   }
 
   #halt(): void {
-    this.#stopped = true;
-    this.#loop.stop();
+    void this.#task.stop();
+    this.#leaseRecord.close();
     this.#pace.close();
     this.#published.close();
     this.#audits.close();
@@ -257,7 +255,7 @@ export class Registrar {
     // After a lost lease, another process may have claimed a key. The first claim of this process
     // needs no check.
     this.#auditDue = this.#published.all.size > 0;
-    this.#loop.resetPauses();
+    this.#task.resetPauses();
     this.#wantAll();
     this.#options.onLease?.(leaseId);
   }
@@ -287,7 +285,36 @@ export class Registrar {
 
   #wantAll(): void {
     this.#wantedRecords.touchAll();
-    this.#loop.want();
+    this.#want();
+  }
+
+  #want(): void {
+    this.#written.asked();
+    this.#task.hurry();
+  }
+
+  /** Returns whether the owner reports this error itself. */
+  #noteRefusal(error: unknown): boolean {
+    const { onRefused } = this.#options;
+    const isRefusal = isDenied(error) || (error instanceof Error && isDenied(error.cause));
+    this.#refusal = isRefusal ? messageOf(error) : undefined;
+    if (isRefusal) onRefused?.();
+    return isRefusal && onRefused !== undefined;
+  }
+
+  /** Changes that come during a pass belong to the next one. */
+  async #run(): Promise<void> {
+    const finish = this.#written.begin();
+    try {
+      await this.#pass(this.#leaseId!, this.#wantedRecords.all!);
+    } catch (error) {
+      finish(false);
+      this.counters.failures++;
+      this.#wantedRecords.touchAll();
+      throw error;
+    }
+    finish(true);
+    this.#refusal = undefined;
   }
 
   /**
@@ -299,7 +326,7 @@ export class Registrar {
     const { clock, order = allAtOnce, service } = this.#options;
     if (this.#awaitsRoom && desired.size >= pacedPutsMin) {
       await this.#pace.room(Buffer.from(desired.keys().next().value!));
-      if (this.#stopped) return;
+      if (this.#task.isStopped) return;
       // The lease or the records may have been replaced meanwhile, so begin again.
       this.#awaitsRoom = false;
       if (this.#leaseId !== undefined) await this.#pass(this.#leaseId, this.#wantedRecords.all!);

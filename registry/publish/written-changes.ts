@@ -31,7 +31,7 @@ export class WrittenChanges {
     this.#asked++;
   }
 
-  /** The same for one service; 0 if it has not been written lately. */
+  /** The revision of the latest change of one service; 0 if it has not been written lately. */
   revisionOf(service: string): number {
     return this.#byService.get(labelOfService(service)) ?? 0;
   }

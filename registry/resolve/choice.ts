@@ -7,7 +7,7 @@ import type { Obstacle, ServiceNeed, Source } from '../catalog/source.ts';
 import { isInZone } from '../model/locality.ts';
 import { gradeOf, rankTiers, type Tier } from '../model/nearest-tier.ts';
 import type { ServicePolicy } from '../model/service-policy.ts';
-import { type Selector, withWarnings } from './selector.ts';
+import { admitsWarnings, type Selector, withWarnings } from './selector.ts';
 
 /** A datacenter, or the client's zone in its own, and what it is asked for. */
 export interface Place {
@@ -53,7 +53,7 @@ export class SelectedTier implements Tier {
   readonly #inDatacenter: Selection;
   #inZone: Selection | undefined;
 
-  constructor({ entry, label, place }: PlaceState, selector: Selector, admitsWarnings: boolean) {
+  constructor({ entry, label, place }: PlaceState, selector: Selector, hasWarnings: boolean) {
     const { isHome, source, zone } = place;
     const selected = entry === undefined ? emptySelection : selector.select(entry, source.catalog);
     this.label = label;
@@ -65,7 +65,7 @@ export class SelectedTier implements Tier {
     this.isStale = !isHome && source.freshness !== 'live';
     this.ageMs = this.isStale ? source.lostForMs : 0;
     this.whole = entry?.whole() ?? emptySelection;
-    this.#inDatacenter = admitsWarnings ? withWarnings(selected) : selected;
+    this.#inDatacenter = hasWarnings ? withWarnings(selected) : selected;
     const { serving } = this.#inDatacenter;
     this.passing =
       zone === undefined
@@ -125,12 +125,13 @@ export class Choice {
   review(states: readonly PlaceState[], nowMs: number): this {
     const policy = this.#policy;
     const at = this.#isLastResort ? -1 : this.tiers.indexOf(this.ranked[0]!);
-    const tiers = states.map((state) => new SelectedTier(state, this.selector, policy.warning === 'use'));
+    const admitsAtOnce = admitsWarnings(policy, true);
+    const tiers = states.map((state) => new SelectedTier(state, this.selector, admitsAtOnce));
     this.tiers = tiers;
     this.ranked =
       tiers.length === 1 ? tiers.filter(({ passing }) => passing > 0) : this.#rank(states, tiers[at], nowMs);
     this.isEnough = this.ranked.length > 0 && gradeOf(this.ranked[0]!, policy) === 0;
-    this.#isLastResort = this.ranked.length === 0 && policy.warning === 'last';
+    this.#isLastResort = !admitsAtOnce && admitsWarnings(policy, this.ranked.length > 0);
     if (this.#isLastResort) {
       this.tiers = states.map((state) => new SelectedTier(state, this.selector, true));
       this.ranked = rankTiers(this.tiers, policy);

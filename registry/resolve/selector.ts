@@ -95,9 +95,13 @@ export function withWarnings(all: Selection): Selection {
   return selection;
 }
 
+/** Whether clients get the instances with a warning. `hasOthers`: there are some that pass. */
+export function admitsWarnings(policy: ServicePolicy | undefined, hasOthers: boolean): boolean {
+  return policy?.warning === 'use' || (policy?.warning === 'last' && !hasOthers);
+}
+
 /** For listings of one datacenter: the whole service as its clients get it, if none fails over. */
 export function asAnswered(entry: ServiceEntry, policy: ServicePolicy | undefined): Selection {
   const whole = entry.whole();
-  const admits = policy?.warning === 'use' || (policy?.warning === 'last' && whole.serving.length === 0);
-  return admits ? withWarnings(whole) : whole;
+  return admitsWarnings(policy, whole.serving.length > 0) ? withWarnings(whole) : whole;
 }

@@ -3,12 +3,12 @@
 import { eachKey, type ReadPage } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { leasesPrefix } from '../model/keeper-keys.ts';
+import { callersPrefix, leasesPrefix, readersPrefix } from '../model/key-kinds.ts';
 import { agentHolder, parseLeaseRecord } from '../model/lease-record.ts';
+import { readerOfKey } from '../model/reader-record.ts';
 import { isSyncNode } from '../model/sync-records.ts';
-import { callersPrefix, type Reporter, reporterKey, reporterOf } from '../model/usage-keys.ts';
+import { type Reporter, reporterKey, reporterOf } from '../model/usage-keys.ts';
 import { coveredUntilMs, parseUsageRecord, type UsageRecord } from '../model/usage-record.ts';
-import { readerOfKey, readersPrefix } from '../presence/reader-presence.ts';
 
 /** Most records have 1 kB, but one may have hundreds. */
 const pageKeys = 200;

@@ -7,18 +7,19 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import { silentLogger } from '../../common/log.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { EventEventType, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { looksPrefix, trafficPrefix } from '../model/key-kinds.ts';
 import { type Look, lookPeriodMsMin, parseTrafficReport, type TrafficReport } from '../model/proxy-reports.ts';
-import { looksPrefix, reporterKey, reporterOf, trafficPrefix } from '../model/usage-keys.ts';
+import { reporterKey, reporterOf } from '../model/usage-keys.ts';
 import { type Traffic, TrafficSum } from './traffic-sum.ts';
 
 const ttlSeconds = 10;
 const timeoutMs = 3_000;
-const retryMs = 2_000;
 /** All proxies together write at most 200 reports a second for one service. */
 const periodMsPerHost = 5;
 const recentMsMin = 10_000;
@@ -53,8 +54,7 @@ export class TrafficLook {
   /** The oldest come first. */
   readonly #recent: Received[] = [];
   #watcher: Watcher;
-  #retry: Timer | undefined;
-  #isClosed = false;
+  readonly #task: Task;
 
   /** Starts at once. */
   constructor(options: TrafficLookOptions) {
@@ -64,12 +64,17 @@ export class TrafficLook {
     this.recentMs = Math.max(recentMsMin, 2 * this.periodMs);
     this.#whole = new TrafficSum(label);
     this.#watcher = this.#watch();
+    const isReady = (): boolean => this.#lease.leaseId !== undefined;
+    this.#task = new Task(
+      { clock, random, log: silentLogger },
+      { name: 'ask for traffic', isReady, run: () => this.#ask() },
+    );
     this.#lease = createLeaseKeeper(service, {
       clock,
       random,
       ttlSeconds,
       log: silentLogger,
-      onGranted: (lease) => void this.#ask(lease),
+      onGranted: () => this.#task.hurry(),
       onLost: () => this.#fail(new Error('the cluster does not answer')),
     });
   }
@@ -88,8 +93,7 @@ export class TrafficLook {
 
   /** Never rejects. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#retry?.cancel();
+    void this.#task.stop();
     this.#watcher.close();
     await this.#lease.revoke(timeoutMs).catch(() => {}); // otherwise, it expires
   }
@@ -118,18 +122,17 @@ export class TrafficLook {
     });
   }
 
-  async #ask(lease: bigint): Promise<void> {
-    const { clock, label, service } = this.#options;
+  async #ask(): Promise<void> {
+    const { label, service } = this.#options;
+    const lease = this.#lease.leaseId!;
     const look: Look = { service: label, periodMs: this.periodMs };
     const [key, value] = [Buffer.from(looksPrefix() + lease.toString(16)), Buffer.from(JSON.stringify(look))];
-    this.#retry?.cancel();
     try {
       await service.put(PutRequest.create({ key, value, lease }), outgoingCall({ timeoutMs }));
       this.problem = undefined;
     } catch (error) {
       this.#fail(error);
-      if (this.#isClosed || isDenied(error) || lease !== this.#lease.leaseId) return;
-      this.#retry = clock.after(retryMs, () => void this.#ask(lease));
+      throw error;
     }
   }
 

@@ -1,18 +1,18 @@
 // Counts and reports the traffic of a proxy for the services that somebody looks at. While nobody
 // does, it costs one watch.
 
-import { isDenied } from '../../common/client/is-denied.ts';
-import { createMirror, type Mirror } from '../../common/client/mirror.ts';
+import type { FollowedKeys } from '../../common/client/follow-keys.ts';
+import { followKeys } from '../../common/client/follow-keys.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
-import { silentLogger } from '../../common/log.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
+import { looksPrefix, trafficPrefix } from '../model/key-kinds.ts';
 import {
   type FaultKind,
   type Look,
@@ -23,11 +23,12 @@ import {
   type TrafficReport,
   trafficInstancesMax,
 } from '../model/proxy-reports.ts';
-import { looksPrefix, type Reporter, reporterKey, trafficPrefix } from '../model/usage-keys.ts';
+import { type Reporter, reporterKey } from '../model/usage-keys.ts';
 
 /** The other calls on the connection show whether the member is alive. */
 const silenceMs = 600_000;
-const looksMax = 200;
+/** A role that an operator made for one service may not include these keys. */
+const deniedPauseMs = 60_000;
 const timeoutMs = 3_000;
 
 /** News about one request or connection. It may fail after its response has begun. */
@@ -38,7 +39,7 @@ export interface Outcome {
   readonly latencyMs: number | undefined;
 }
 
-export interface TrafficReporterOptions extends Pick<RoleEnvironment, 'clock' | 'log' | 'random'> {
+export interface TrafficReporterOptions extends TaskEnvironment {
   readonly service: Service;
   readonly prefix: string;
   readonly reporter: Reporter;
@@ -63,9 +64,10 @@ interface Meter {
 export class TrafficReporter {
   readonly #options: TrafficReporterOptions;
   readonly #key: Buffer;
-  readonly #mirror: Mirror;
-  /** By their keys. */
-  readonly #looks = new Map<string, Look>();
+  readonly #looks: FollowedKeys<Look>;
+  readonly #task: Task;
+  /** By label. A newer report replaces one that waits, and leaves out its span too, so the rates stay right. */
+  readonly #unsent = new Map<string, TrafficReport>();
   /** By the label of the service. */
   readonly #meters = new Map<string, Meter>();
   #isStored = false;
@@ -75,22 +77,15 @@ export class TrafficReporter {
     const { clock, prefix, random, reporter, service } = options;
     this.#options = options;
     this.#key = Buffer.from(trafficPrefix(prefix) + reporterKey(reporter));
-    this.#mirror = createMirror(service, {
-      clock,
-      random,
-      log: silentLogger,
+    this.#task = new Task(options, { name: 'report traffic', run: () => this.#write() });
+    this.#looks = followKeys({
+      ...options,
+      deniedPauseMs,
       prefix: looksPrefix(prefix),
       stream: new WatchStream(service, { clock, random, silenceMs }),
-      onSnapshot: (kvs) => {
-        this.#looks.clear();
-        for (const kv of kvs) this.#take(kv);
-      },
-      onChange: (events) => {
-        for (const { kv } of events) this.#take(kv!);
-      },
-      onConnection: (_, error) => {
-        // A role that an operator made for one service may not include these keys.
-        if (isDenied(error)) this.#mirror.close();
+      parse: ({ value }) => parseLook(value),
+      onChange: (names) => {
+        for (const name of names ?? this.#looks.values.keys()) this.#meter(this.#looks.values.get(name));
       },
     });
   }
@@ -109,30 +104,28 @@ export class TrafficReporter {
   }
 
   close(): void {
-    this.#mirror.close();
+    this.#looks.close();
+    void this.#task.stop();
     for (const { timer } of this.#meters.values()) timer.cancel();
     this.#meters.clear();
   }
 
-  /** A deletion has no value. */
-  #take({ key, value }: m.KeyValue): void {
+  #meter(look: Look | undefined): void {
     const { clock, random } = this.#options;
-    const look = parseLook(value);
-    this.#looks.delete(key.toString());
-    if (look === undefined || this.#looks.size >= looksMax) return;
-    this.#looks.set(key.toString(), look);
-    if (this.#meters.has(look.service) || this.#meters.size >= lookedAtMax) return;
+    if (look === undefined || this.#meters.has(look.service) || this.#meters.size >= lookedAtMax) return;
     // All proxies see the look in the same moment.
     const timer = clock.after(look.periodMs * (0.1 + 0.9 * random.next()), () => this.#report(look.service));
     this.#meters.set(look.service, { counts: new Map(), sinceMs: clock.monotonicMs(), hasHadTraffic: false, timer });
   }
 
   #report(label: string): void {
-    const { clock, service } = this.#options;
+    const { clock } = this.#options;
     const meter = this.#meters.get(label)!;
-    const periods = [...this.#looks.values()].flatMap((look) => (look.service === label ? look.periodMs : []));
+    const periods = [...this.#looks.values.values()].flatMap((look) => (look.service === label ? look.periodMs : []));
     if (periods.length === 0) {
-      this.#end(label);
+      this.#meters.delete(label);
+      this.#unsent.delete(label);
+      this.#task.want();
       return;
     }
     const report = reportOf(label, meter, clock.monotonicMs());
@@ -140,25 +133,23 @@ export class TrafficReporter {
     meter.counts = new Map();
     meter.sinceMs = clock.monotonicMs();
     meter.timer = clock.after(Math.min(...periods), () => this.#report(label));
-    if (!meter.hasHadTraffic || this.#mirror.state !== 'live') return;
-    const request = m.PutRequest.create({ key: this.#key, value: Buffer.from(JSON.stringify(report)) });
-    this.#isStored = true;
-    void this.#send(async () => service.put(request, outgoingCall({ timeoutMs })));
+    if (!meter.hasHadTraffic || this.#looks.state !== 'live') return;
+    this.#unsent.set(label, report);
+    this.#task.want();
   }
 
-  #end(label: string): void {
-    this.#meters.delete(label);
+  async #write(): Promise<void> {
+    const { service } = this.#options;
+    const key = this.#key;
+    for (const [label, report] of [...this.#unsent]) {
+      const value = Buffer.from(JSON.stringify(report));
+      await service.put(m.PutRequest.create({ key, value }), outgoingCall({ timeoutMs }));
+      this.#isStored = true;
+      if (this.#unsent.get(label) === report) this.#unsent.delete(label);
+    }
     if (this.#meters.size > 0 || !this.#isStored) return;
+    await service.deleteRange(m.DeleteRangeRequest.create({ key }), outgoingCall({ timeoutMs }));
     this.#isStored = false;
-    const request = m.DeleteRangeRequest.create({ key: this.#key });
-    void this.#send(async () => this.#options.service.deleteRange(request, outgoingCall({ timeoutMs })));
-  }
-
-  /** A report that is lost leaves out its span too, so the rates stay right. */
-  async #send(call: () => Promise<unknown>): Promise<void> {
-    await call().catch((error: unknown) =>
-      this.#options.log.debug('cannot report traffic', { error: messageOf(error) }),
-    );
   }
 }
 

@@ -1,13 +1,14 @@
 // Follows the complaints of all proxies, for the journal and the dashboard. It keeps only the records
 // that have one, and reads who else uses a service only while somebody complains.
 
-import { createMirror, type Mirror } from '../../common/client/mirror.ts';
+import type { FollowedKeys } from '../../common/client/follow-keys.ts';
+import { followKeys } from '../../common/client/follow-keys.ts';
 import { silentLogger } from '../../common/log.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { readersPrefix } from '../presence/reader-presence.ts';
+import { readersPrefix } from '../model/key-kinds.ts';
 import { proxyingHosts } from './cluster-usage.ts';
 import { type HostComplaints, hostComplaints, type Trouble, troublesOf } from './troubles.ts';
 import type { UsageCache } from './usage-cache.ts';
@@ -30,68 +31,44 @@ export interface TroubleFeedOptions {
 
 export class TroubleFeed {
   readonly #options: TroubleFeedOptions;
-  readonly #reports = new Map<string, HostComplaints>();
-  readonly #mirror: Mirror;
-  #timer: Timer | undefined;
-  #isDue = false;
+  readonly #reports: FollowedKeys<HostComplaints>;
+  readonly #task: Task;
   #told: string | undefined;
-  #isClosed = false;
 
   /** Starts at once. */
   constructor(options: TroubleFeedOptions) {
-    const { clock, prefix, random, service } = options;
+    const { prefix } = options;
     this.#options = options;
-    this.#mirror = createMirror(service, {
-      clock,
-      random,
+    this.#task = new Task(
+      { log: silentLogger, ...options },
+      { name: 'sum up the complaints of proxies', run: () => this.#tell() },
+    );
+    this.#reports = followKeys({
+      ...options,
       silenceMs,
-      log: silentLogger,
       prefix: readersPrefix(prefix),
-      onSnapshot: (kvs) => {
-        this.#reports.clear();
-        for (const kv of kvs) this.#take(kv, true);
-        this.#changed();
-      },
-      onChange: (events) => {
-        const changes = events.map(({ kv, type }) => this.#take(kv!, type === EventEventType.PUT));
-        if (changes.includes(true)) this.#changed();
-      },
+      parse: (kv) => hostComplaints(kv, prefix),
+      onChange: () => this.#task.want(gatherMs),
     });
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#mirror.close();
-    this.#timer?.cancel();
+    void this.#task.stop();
+    this.#reports.close();
   }
 
-  /** Returns whether the record has complaints, or had some. */
-  #take(kv: KeyValue, exists: boolean): boolean {
-    const report = exists ? hostComplaints(kv, this.#options.prefix) : undefined;
-    if (report === undefined) return this.#reports.delete(kv.key.toString());
-    this.#reports.set(kv.key.toString(), report);
-    return true;
-  }
-
-  #changed(): void {
-    if (this.#isDue) return;
-    this.#isDue = true;
-    this.#timer?.cancel();
-    this.#timer = this.#options.clock.after(gatherMs, () => void this.#tell());
-  }
-
-  async #tell(): Promise<void> {
-    const { clock, onTroubles, usage } = this.#options;
+  async #tell(): Promise<number | undefined> {
+    const { onTroubles, usage } = this.#options;
+    const { values } = this.#reports;
     const nobody = new Map<string, ReadonlySet<string>>();
     // Without the reports of use, only the hosts that complain are counted.
-    const proxying = this.#reports.size === 0 ? nobody : await usage.read().then(proxyingHosts, () => nobody);
-    if (this.#isClosed) return;
-    this.#isDue = false;
-    const troubles = troublesOf(this.#reports.values(), proxying);
-    if (troubles.length > 0) this.#timer = clock.after(recountMs, () => this.#changed());
+    const proxying = values.size === 0 ? nobody : await usage.read().then(proxyingHosts, () => nobody);
+    if (this.#task.isStopped) return undefined;
+    const troubles = troublesOf(values.values(), proxying);
     const text = JSON.stringify(troubles);
-    if (text === this.#told) return;
+    const isNews = text !== this.#told;
     this.#told = text;
-    onTroubles(troubles, this.#mirror.revision);
+    if (isNews) onTroubles(troubles, this.#reports.revision);
+    return troubles.length > 0 ? recountMs : undefined;
   }
 }

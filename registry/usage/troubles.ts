@@ -12,8 +12,8 @@ import {
   type ReportedInstance,
   reportedKey,
 } from '../model/proxy-reports.ts';
+import { readerOfKey } from '../model/reader-record.ts';
 import { parseFields } from '../model/stored-json.ts';
-import { readerOfKey } from '../presence/reader-presence.ts';
 
 const namedHostsMax = 10;
 /** A share of fewer requests may be far from the true one, so the text names their number. */

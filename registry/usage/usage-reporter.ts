@@ -1,18 +1,17 @@
 // Decides when this process writes what its clients ask for. A new use is written at once, within a
 // budget; steady use is written again only to show that the record is still kept.
 
-import { isDenied } from '../../common/client/is-denied.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
-import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { put } from '../keeper/term-writes.ts';
-import { callersPrefix, type Reporter, reporterKey } from '../model/usage-keys.ts';
+import { get, isUnchanged, put } from '../../common/wire/api/txn.ts';
+import { callersPrefix } from '../model/key-kinds.ts';
+import { type Reporter, reporterKey } from '../model/usage-keys.ts';
 import {
   coveredUntilMs,
   demandKey,
@@ -37,9 +36,9 @@ const endedMs = inUseMs - idleMs - sweepMs;
 const gapMs = 3_600_000;
 const timeoutMs = 5_000;
 const lastWriteMs = 1_000;
-const retryPauses = { minMs: 4_000, maxMs: 120_000 } as const;
+const retry = { minMs: 4_000, maxMs: 60_000 } as const;
 
-export interface UsageReporterOptions extends Pick<RoleEnvironment, 'clock' | 'log' | 'random'> {
+export interface UsageReporterOptions extends TaskEnvironment {
   readonly service: Pick<Service, 'txn'>;
   readonly prefix: string;
   readonly reporter: Reporter;
@@ -61,24 +60,21 @@ export class UsageReporter {
   readonly #options: UsageReporterOptions;
   readonly #key: string;
   readonly #budgets: Readonly<Record<'newUses' | 'otherNews', TokenBucket>>;
-  readonly #backoff: Backoff;
+  readonly #task: Task;
   #sinceMs: number;
   /** That of the stored record, as far as this process knows. */
   #modRevision = 0;
   #written: Written | undefined;
-  #writing: Promise<void> | undefined;
-  #retryAtMs = 0;
   #timer: Timer | undefined;
   #gathering: Timer | undefined;
-  #hasWarned = false;
 
   constructor(options: UsageReporterOptions) {
-    const { clock, datacenter, prefix, random, reporter } = options;
+    const { clock, datacenter, prefix, reporter } = options;
     const nowMs = clock.monotonicMs();
     this.#options = options;
     this.#key = callersPrefix(prefix) + reporterKey(reporter);
     this.#budgets = { newUses: new TokenBucket(newUses, nowMs), otherNews: new TokenBucket(otherNews, nowMs) };
-    this.#backoff = createBackoff({ ...retryPauses, random });
+    this.#task = new Task(options, { name: 'report which services are used', retry, run: () => this.#write() });
     this.#sinceMs = clock.wallMs();
     this.usage = new HostUsage({ datacenter, onNews: () => this.#gather() });
   }
@@ -94,11 +90,7 @@ export class UsageReporter {
     this.#timer.cancel();
     this.#timer = undefined;
     this.#gathering?.cancel();
-    const last = async (): Promise<void> => {
-      await this.#writing;
-      await this.#write(lastWriteMs, true);
-    };
-    await atMost(this.#options.clock, lastWriteMs, last());
+    await atMost(this.#options.clock, lastWriteMs, this.#task.finish());
   }
 
   #gather(): void {
@@ -113,17 +105,13 @@ export class UsageReporter {
   #review(): void {
     const { clock } = this.#options;
     const counted = this.usage.sweep(clock.wallMs());
-    if (this.#writing !== undefined || clock.monotonicMs() < this.#retryAtMs || !this.#isDue(counted)) return;
-    this.#writing = this.#write(timeoutMs).finally(() => {
-      this.#writing = undefined;
-    });
+    if (this.#task.isIdle && this.#isDue(counted)) this.#task.want();
   }
 
   #isDue(counted: Counted): boolean {
     const written = this.#written;
     const nowMs = this.#options.clock.monotonicMs();
-    if (written === undefined || this.#backoff.failures > 0 || nowMs - written.atMs >= written.renewAfterMs)
-      return true;
+    if (written === undefined || nowMs - written.atMs >= written.renewAfterMs) return true;
     const real = keysOf(counted.uses);
     const isNew = ongoingKeys(counted.uses).some((key) => !written.announced.has(key));
     // Its client has turned out to read everything.
@@ -134,22 +122,11 @@ export class UsageReporter {
     return ongoing.size < written.ongoing.size && nowMs - written.atMs >= endedMs;
   }
 
-  /** Never rejects. */
-  async #write(withinMs: number, isLast = false): Promise<void> {
-    const { clock, log } = this.#options;
-    try {
-      if (!(await this.#replace(withinMs, isLast)) && !(await this.#replace(withinMs, isLast))) {
-        throw new Error('another process writes the same key');
-      }
-      this.#backoff.reset();
-    } catch (error) {
-      this.#retryAtMs = clock.monotonicMs() + this.#backoff.nextMs();
-      const isNews = isDenied(error) && !this.#hasWarned;
-      this.#hasWarned ||= isNews;
-      // Other parts of this process warn that the cluster is unavailable.
-      if (isNews)
-        log.info('this process may not report which services it uses: run "rollcall auth setup" for it again');
-      else log.debug('cannot report which services this process uses', { error: messageOf(error) });
+  async #write(): Promise<void> {
+    const isLast = this.#task.isStopped;
+    const withinMs = isLast ? lastWriteMs : timeoutMs;
+    if (!(await this.#replace(withinMs, isLast)) && !(await this.#replace(withinMs, isLast))) {
+      throw new Error('another process writes the same key');
     }
   }
 
@@ -161,9 +138,9 @@ export class UsageReporter {
     const record = { datacenter, sinceMs: this.#sinceMs, writtenMs, ...(isLast ? stopped(counted) : counted) };
     const [key, modRevision] = [Buffer.from(this.#key), this.#modRevision];
     const request = m.TxnRequest.create({
-      compare: [m.Compare.create({ key, target: m.CompareCompareTarget.MOD, modRevision })],
+      compare: [isUnchanged(key, modRevision)],
       success: [put(key, JSON.stringify(record satisfies UsageRecord))],
-      failure: [m.RequestOp.create({ requestRange: m.RangeRequest.create({ key }) })],
+      failure: [get(key)],
     });
     const { header, responses, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: withinMs }));
     if (!succeeded) {

@@ -13,17 +13,10 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isLasting } from '../../common/client/stream-errors.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import { StartError } from '../../common/runtime/role.ts';
-import {
-  Compare,
-  CompareCompareResult,
-  CompareCompareTarget,
-  PutRequest,
-  RangeRequest,
-  RequestOp,
-  TxnRequest,
-} from '../../common/wire/api/generated/messages.ts';
+import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
+import { get, isAbsent, put } from '../../common/wire/api/txn.ts';
 import { type BootstrapEnvironment, givenUp } from './environment.ts';
 import { type DiscoveryProtocol, gatherMembers, type OwnRegistration } from './gather-members.ts';
 import {
@@ -111,12 +104,10 @@ class V3Discovery implements DiscoveryProtocol<Reading> {
    */
   async register(): Promise<void> {
     const key = Buffer.from(this.#membersPrefix + this.#id);
-    const { EQUAL } = CompareCompareResult;
-    const { CREATE } = CompareCompareTarget;
     const request = TxnRequest.create({
-      compare: [Compare.create({ result: EQUAL, target: CREATE, key, createRevision: 0 })],
-      success: [RequestOp.create({ requestPut: PutRequest.create({ key, value: Buffer.from(this.#value) }) })],
-      failure: [RequestOp.create({ requestRange: RangeRequest.create({ key }) })],
+      compare: [isAbsent(key)],
+      success: [put(key, this.#value)],
+      failure: [get(key)],
     });
     const answer = await this.#ask((call) => this.#source.service.txn(request, call));
     const present = answer.responses[0]?.responseRange?.kvs[0]?.value.toString('utf8');

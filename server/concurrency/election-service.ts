@@ -13,12 +13,12 @@ import {
   type ProclaimResponse,
   PutRequest,
   RangeRequestSortOrder,
-  RequestOp,
   type ResignRequest,
   type ResignResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
+import { putWith } from '../../common/wire/api/txn.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
 import { Observation } from './observation.ts';
 import {
@@ -81,7 +81,7 @@ export class ElectionService implements Pick<Service, ElectionCalls> {
     const requestPut = PutRequest.create({ key, value, lease });
     const response = await line.txn({
       compare: [createdAt(key, rev)],
-      success: [RequestOp.create({ requestPut })],
+      success: [putWith(requestPut)],
     });
     if (!response.succeeded) throw unknown('election: not leader');
     return response;

@@ -15,16 +15,16 @@ import {
   type KeyValue,
   LeaseGrantRequest,
   LeaseRevokeRequest,
-  PutRequest,
   RangeRequest,
   RangeRequestSortOrder,
   RangeRequestSortTarget,
-  RequestOp,
+  type RequestOp,
   type ResponseHeader,
   TxnRequest,
   type TxnResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
+import { get, put, remove } from '../../common/wire/api/txn.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
 import { waitForDeletion } from './key-watch.ts';
 
@@ -79,10 +79,10 @@ export class WaitingLine {
     const key = Buffer.concat([this.#prefix, Buffer.from(id.toString(16))]);
     const own = rangeOp(RangeRequest.create({ key }));
     const holder = rangeOp(inCreationOrder(this.#prefix, RangeRequestSortOrder.ASCEND));
-    const put = RequestOp.create({ requestPut: PutRequest.create({ key, value, lease: id }) });
+    const write = put(key, value, id);
     const response = await this.txn({
       compare: [createdAt(key, 0)],
-      success: [put, holder],
+      success: [write, holder],
       failure: [own, holder],
     });
     const { succeeded, responses, header } = response;
@@ -150,7 +150,7 @@ export class WaitingLine {
     const requestDeleteRange = DeleteRangeRequest.create({ key });
     return this.txn({
       compare: [createdAt(key, createRevision)],
-      success: [RequestOp.create({ requestDeleteRange })],
+      success: [remove(requestDeleteRange)],
     });
   }
 
@@ -186,7 +186,7 @@ export function createdAt(key: Buffer, createRevision: number): Compare {
 }
 
 function rangeOp(requestRange: RangeRequest): RequestOp {
-  return RequestOp.create({ requestRange });
+  return get(requestRange);
 }
 
 function rangeKv(response: TxnResponse, index: number): KeyValue | undefined {

@@ -6,6 +6,7 @@ import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts'
 import type { Call } from '../../common/wire/api/call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isUnchanged, putWith, remove } from '../../common/wire/api/txn.ts';
 import { planAccess } from '../../registry/etcd-roles/access-plan.ts';
 import { takeStep, unless } from '../../registry/etcd-roles/change-access.ts';
 import { agentUser, rootName, type WantedAccess } from '../../registry/etcd-roles/wanted-access.ts';
@@ -54,16 +55,11 @@ export class JoinStore {
 
   /** Writes the record unless its key has changed since `revision`, and then deletes `deleted` too. */
   async swap(key: string, revision: number, record: JoinRecord, deleted?: string): Promise<boolean> {
-    const { EQUAL } = m.CompareCompareResult;
-    const { MOD } = m.CompareCompareTarget;
     const requestPut = m.PutRequest.create({ key: Buffer.from(key), value: Buffer.from(JSON.stringify(record)) });
     const deletions = deleted === undefined ? [] : [m.DeleteRangeRequest.create({ key: Buffer.from(deleted) })];
     const request = m.TxnRequest.create({
-      compare: [m.Compare.create({ key: requestPut.key, target: MOD, result: EQUAL, modRevision: revision })],
-      success: [
-        m.RequestOp.create({ requestPut }),
-        ...deletions.map((requestDeleteRange) => m.RequestOp.create({ requestDeleteRange })),
-      ],
+      compare: [isUnchanged(requestPut.key, revision)],
+      success: [putWith(requestPut), ...deletions.map((requestDeleteRange) => remove(requestDeleteRange))],
     });
     return (await this.service.txn(request, this.call())).succeeded;
   }

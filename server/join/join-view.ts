@@ -8,6 +8,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import * as records from '../../registry/model/join-records.ts';
+import { authorityKey, coresPrefix, hostsPrefix, joinPrefix, rotationKey } from '../../registry/model/key-kinds.ts';
 import type { HostConnections } from './host-connections.ts';
 import type { Stored } from './join-store.ts';
 
@@ -29,7 +30,7 @@ export class JoinView {
       clock,
       random,
       log: silentLogger,
-      prefix: records.joinPrefix,
+      prefix: joinPrefix,
       onSnapshot: (kvs) => {
         this.authority = { record: undefined, revision: 0 };
         this.wantsRotation = false;
@@ -62,11 +63,11 @@ export class JoinView {
       record: records.parseJoinRecord<T>(kv?.value),
       revision: kv?.modRevision ?? 0,
     });
-    if (key === records.authorityKey) this.authority = stored();
-    if (key === records.rotationKey) this.wantsRotation = kv !== undefined;
-    if (key.startsWith(records.coresPrefix)) this.cores.set(key.slice(records.coresPrefix.length), stored());
-    if (!key.startsWith(records.hostsPrefix)) return undefined;
-    const [node, { record }] = [key.slice(records.hostsPrefix.length), stored<records.HostRecord>()];
+    if (key === authorityKey) this.authority = stored();
+    if (key === rotationKey) this.wantsRotation = kv !== undefined;
+    if (key.startsWith(coresPrefix)) this.cores.set(key.slice(coresPrefix.length), stored());
+    if (!key.startsWith(hostsPrefix)) return undefined;
+    const [node, { record }] = [key.slice(hostsPrefix.length), stored<records.HostRecord>()];
     if (record === undefined) this.hosts.delete(node);
     else this.hosts.set(node, record);
     return node;

@@ -6,8 +6,8 @@ import { formatHostPort } from '../../common/config/host-port.ts';
 import { JoinDelayed } from '../../common/join/join-routes.ts';
 import { endpointUrl } from '../../common/join/machine-files.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import { joinedEndpoints } from '../../registry/model/join-records.ts';
 import type { CoreNode } from '../node/core-node.ts';
@@ -23,8 +23,7 @@ import { startKeeperThread } from './keeper-thread.ts';
 import { Upkeep } from './upkeep.ts';
 
 const upkeepEveryMs = 250;
-/** An election makes steps fail for a moment, which is not worth a line. */
-const lastingMs = 15_000;
+const retry = { minMs: upkeepEveryMs, maxMs: 1_000 } as const;
 
 const withoutLeader = 'it has no leader; if that lasts, see "When the majority is lost" in docs/recovery.md';
 
@@ -107,7 +106,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     ready,
     failed,
     async close() {
-      for (const loop of loops.splice(0)) loop.cancel();
+      for (const loop of loops.splice(0)) void loop.stop();
       entrance.close();
       view.close();
       await keeper?.close();
@@ -126,26 +125,9 @@ function ownUrl({ listenClients }: ServerConfig): string {
   return endpointUrl(formatHostPort({ host: ['', '0.0.0.0', '::'].includes(host) ? 'localhost' : host, port }));
 }
 
-/** Runs one step at a time, and warns once of a failure that lasts. */
-function repeat(task: string, step: () => Promise<void>, { clock, log }: RoleEnvironment): { cancel(): void } {
-  let isRunning = false;
-  let failure: { readonly sinceMs: number; isLogged: boolean } | undefined;
-  const failed = (error: unknown): void => {
-    failure ??= { sinceMs: clock.monotonicMs(), isLogged: false };
-    if (failure.isLogged || clock.monotonicMs() - failure.sinceMs < lastingMs) return;
-    failure.isLogged = true;
-    log.warn(`cannot ${task}`, { error: messageOf(error) });
-  };
-  return clock.every(upkeepEveryMs, () => {
-    if (isRunning) return;
-    isRunning = true;
-    const succeeded = (): void => {
-      failure = undefined;
-    };
-    void step()
-      .then(succeeded, failed)
-      .finally(() => {
-        isRunning = false;
-      });
-  });
+/** An election makes steps fail for a moment, which is not worth a line in the log. */
+function repeat(name: string, step: () => Promise<void>, environment: RoleEnvironment): Task {
+  const task = new Task(environment, { name, retry, isPatient: true, run: () => step().then(() => upkeepEveryMs) });
+  task.want(upkeepEveryMs);
+  return task;
 }

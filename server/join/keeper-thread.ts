@@ -1,4 +1,4 @@
-// Adapter: runs keeper-worker.ts, passes its log lines on, and starts it again if it fails.
+// Adapter: runs keeper-worker.ts, passes on its log lines and its failing tasks, and starts it again if it fails.
 
 import { Worker } from 'node:worker_threads';
 import type { ClientFiles } from '../../common/join/machine-files.ts';
@@ -6,6 +6,7 @@ import type { LogFields, LogLevel } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { ListedTask } from '../../common/runtime/task-list.ts';
 
 export interface KeeperSettings {
   /** For operators: `server core-1`. */
@@ -27,12 +28,18 @@ const resignMs = 1_000;
 
 export function startKeeperThread(
   settings: KeeperSettings,
-  { clock, log }: RoleEnvironment,
+  { clock, log, tasks }: RoleEnvironment,
 ): { close(): Promise<void> } {
   let worker: Worker;
   let exited: Promise<unknown>;
   let restart: Timer | undefined;
   let isClosed = false;
+  let failing: readonly ListedTask[] = [];
+  const setFailing = (now: readonly ListedTask[]): void => {
+    for (const task of failing) tasks?.delete(task);
+    failing = now;
+    for (const task of failing) tasks?.add(task);
+  };
   const start = (): void => {
     // tsc rewrites import specifiers, not URLs, so this must be the compiled name.
     worker = new Worker(new URL('./keeper-worker.js', import.meta.url), {
@@ -41,9 +48,12 @@ export function startKeeperThread(
       workerData: settings,
     });
     exited = new Promise((resolve) => worker.once('exit', resolve));
-    worker.on('message', ({ fields, level, message }: KeeperLine) => log[level](message, fields));
+    worker.on('message', (news: KeeperLine | ListedTask[]) =>
+      Array.isArray(news) ? setFailing(news) : log[news.level](news.message, news.fields),
+    );
     worker.on('error', (error) => {
       log.error('the thread of the keeper has failed', { error: error.stack });
+      setFailing([]);
       if (!isClosed) restart = clock.after(restartMs, start);
     });
   };

@@ -3,17 +3,17 @@
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { createClient } from '../../common/client/cluster-client.ts';
+import { followKeys } from '../../common/client/follow-keys.ts';
 import { MemberNews } from '../../common/client/member-news.ts';
-import { createMirror } from '../../common/client/mirror.ts';
 import { type LogFields, type Logger, type LogLevel, silentLogger } from '../../common/log.ts';
 import { realClock as clock } from '../../common/runtime/real-clock.ts';
 import { systemRandom as random } from '../../common/runtime/system-random.ts';
+import { TaskList } from '../../common/runtime/task-list.ts';
 import { readClientTls } from '../../common/tls/client-tls.ts';
 import { createKeeper } from '../../registry/create-keeper.ts';
 import { MemberAnnouncements } from '../../registry/member-announcements.ts';
 import { withFormatGuard } from '../../registry/model/format-guard.ts';
-import { keeperKey } from '../../registry/model/keeper-keys.ts';
-import { defaultPrefix as prefix } from '../../registry/model/key-layout.ts';
+import { keeperKey, defaultPrefix as prefix } from '../../registry/model/key-kinds.ts';
 import type { KeeperLine, KeeperSettings } from './keeper-thread.ts';
 
 function forwardingLog(shared: LogFields): Logger {
@@ -29,16 +29,17 @@ const tls = readClientTls({ ...files, insecureSkipTlsVerify: false });
 // The member reports its own state, and that of its certificates.
 const client = createClient({ endpoints: [endpoint], tls, clock, random, log: silentLogger });
 const service = withFormatGuard(client, { clock, log });
-const parts = { service, clock, random, log, prefix };
+const tasks = new TaskList();
+tasks.onChange(() => parentPort!.postMessage(tasks.all().filter(({ failure }) => failure?.isLasting)));
+const parts = { service, clock, random, log, tasks, prefix };
 const keeper = createKeeper({ ...parts, name });
 const announcements = new MemberAnnouncements({ ...parts, news: new MemberNews(), isKeeper: () => keeper.isKeeper });
-const key = Buffer.from(keeperKey());
-const election = createMirror(service, {
+const election = followKeys({
   ...parts,
-  log: silentLogger,
-  range: { key, rangeEnd: Buffer.alloc(0) },
-  onSnapshot: (kvs) => keeper.see(kvs.length > 0),
-  onChange: (events) => keeper.see(events.at(-1)!.kv!.version > 0),
+  prefix: keeperKey(),
+  isOneKey: true,
+  parse: () => true,
+  onChange: () => keeper.see(election.values.size > 0),
 });
 keeper.start();
 

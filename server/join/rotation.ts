@@ -4,8 +4,7 @@
 
 import { type Authority, digestOf, newGeneration, withSuccessor } from '../../common/join/authority.ts';
 import { randomMark } from '../../common/runtime/random.ts';
-import { authorityKey, rotationKey } from '../../registry/model/join-records.ts';
-import { nodesPrefix } from '../../registry/model/key-layout.ts';
+import { authorityKey, nodesPrefix, rotationKey } from '../../registry/model/key-kinds.ts';
 import { quorumSize } from '../raft/quorum.ts';
 import type { UpkeepParts } from './upkeep.ts';
 

@@ -7,7 +7,8 @@ import * as m from '../../common/wire/api/generated/messages.ts';
 import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import { instancePrefix } from '../../registry/model/instance-slot.ts';
 import { allowsService, type HostRecord, type TokenRecord, tokenRecordKey } from '../../registry/model/join-records.ts';
-import { copiedQueriesPrefix, queriesPrefix } from '../../registry/model/routing-keys.ts';
+import { queriesPrefix } from '../../registry/model/key-kinds.ts';
+import { copiedQueriesPrefix } from '../../registry/model/routing-keys.ts';
 import { isSyncNode, syncNode } from '../../registry/model/sync-records.ts';
 import type { JoinStore } from './join-store.ts';
 

@@ -8,6 +8,8 @@ import { join, resolve } from 'node:path';
 import type { Logger } from '../../common/log.ts';
 import { ensureDirectory, replaceFile } from '../../common/runtime/durable-files.ts';
 import { StartError } from '../../common/runtime/role.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { isPeerUrl } from '../peer/peer-target.ts';
 
 export interface KnownCluster {
@@ -26,38 +28,37 @@ export class ClusterFile {
   readonly path: string;
   /** From the last run; undefined if there is no usable file. */
   readonly last: KnownCluster | undefined;
-  readonly #log: Logger;
-  #writing: Promise<void> = Promise.resolve();
-  #written = '';
+  readonly #task: Task;
+  #text = '';
 
-  private constructor(path: string, last: KnownCluster | undefined, log: Logger) {
+  private constructor(path: string, last: KnownCluster | undefined, environment: TaskEnvironment) {
     this.path = path;
     this.last = last;
-    this.#log = log;
+    const run = (): Promise<void> => replaceFile(path, `${this.#text}\n`);
+    this.#task = new Task(environment, { name: 'save the URLs of the members', fields: { path }, run });
   }
 
   /** Creates the directory. Rejects with a StartError; a damaged file is only reported. */
-  static async open(dataDir: string, log: Logger): Promise<ClusterFile> {
+  static async open(dataDir: string, environment: TaskEnvironment): Promise<ClusterFile> {
     const directory = join(resolve(dataDir), 'proxy');
     await ensureDirectory(directory).catch((error: Error) => {
       throw new StartError(error.message, { cause: error });
     });
     const path = join(directory, 'cluster');
-    return new ClusterFile(path, await read(path, log), log);
+    return new ClusterFile(path, await read(path, environment.log), environment);
   }
 
   /** Never throws: without the file, the proxy depends on its settings again. */
   save({ peerUrls, clientUrls, clusterId, settings }: KnownCluster): void {
     const id = clusterId === undefined ? {} : { ClusterID: clusterId.toString(16) };
     const text = JSON.stringify({ PeerURLs: peerUrls, ClientURLs: clientUrls, ...id, Settings: settings });
-    if (text === this.#written) return;
-    this.#written = text;
-    this.#writing = this.#writing
-      .then(() => replaceFile(this.path, `${text}\n`))
-      .catch((error: unknown) => {
-        this.#written = '';
-        this.#log.warn('cannot save the URLs of the members', { path: this.path, error: String(error) });
-      });
+    if (text === this.#text) return;
+    this.#text = text;
+    this.#task.want();
+  }
+
+  close(): void {
+    void this.#task.stop();
   }
 }
 

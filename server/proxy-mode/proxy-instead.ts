@@ -24,7 +24,7 @@ export async function proxyInstead(
   const tls = await openListenerTls(clientTls, environment);
   const names = srvResolver === '' ? systemNames() : await serverNames(srvResolver);
   const { dialer } = await openPeerTls(config.peerTls, names, environment);
-  const file = await ClusterFile.open(config.dataDir, environment.log);
+  const file = await ClusterFile.open(config.dataDir, environment);
   const search = new AbortController();
   const { discovery, memory } = new UpstreamSearch({
     source,
@@ -40,6 +40,9 @@ export async function proxyInstead(
     listenMetrics: config.listenMetrics.map((url) => metricsAddress(url, tls)),
     isReadonly: config.isReadonly === true,
     upstream: { endpoints: [], discovery, memory },
-    release: () => search.abort(),
+    release: () => {
+      search.abort();
+      file.close();
+    },
   });
 }

@@ -49,7 +49,6 @@ export class ConsulCatalog {
       new WatchedList({
         ...options,
         path,
-        signal: this.#closing.signal,
         onAnswer: (answer, isNew) => see(answer.value, this.#noteFilter(path, answer) || isNew),
         onState: () => {
           // A change between the read of a service and the first list would be missed.
@@ -118,7 +117,7 @@ export class ConsulCatalog {
 
   close(): void {
     this.#closing.abort();
-    this.#queue.close();
+    for (const part of [...this.#lists, this.#queue]) part.close();
     this.#retry.cancel();
   }
 

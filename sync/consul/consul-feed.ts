@@ -181,7 +181,7 @@ export class ConsulFeed implements Feed {
     const names = [...this.#theirs.names()];
     if (this.#ours.handedOver.size > 0) {
       const twins = new Set(names.flatMap((name) => this.#crossing(name, this.#entries(name) ?? []).twinNodes));
-      for (const node of this.#ours.handedOver) if (!twins.has(node)) void this.#ours.endHandOver(node);
+      for (const node of this.#ours.handedOver) if (!twins.has(node)) this.#ours.endHandOver(node);
     }
     for (const name of names) {
       if (this.#entries(name)?.length === 0 && this.#ours.instances(name).length === 0) this.#theirs.forget(name);

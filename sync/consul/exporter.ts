@@ -3,11 +3,10 @@
 // corrected like any other change.
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
-import { backoffMs } from '../../common/runtime/backoff.ts';
-import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { WriteCounters } from '../additions-first.ts';
 import type { ExportPlan, ExportWrite } from './exports.ts';
 
@@ -24,20 +23,21 @@ export interface ExporterOptions extends RoleEnvironment {
   readonly onWritten: (subject: string) => void;
 }
 
+/** A subject that has had writes since it was last in order. */
 interface Attempt {
-  /** A plan that comes back has failed, or somebody undoes it. */
-  readonly plan: string;
-  readonly repeats: number;
+  readonly task: Task;
+  /** The writes of the last run. If they come back, they have failed, or somebody undoes them. */
+  plan?: string;
   failure?: string | undefined;
-  pause?: Timer | undefined;
 }
 
 export class Exporter {
   readonly #options: ExporterOptions;
-  readonly #closing = new AbortController();
-  readonly #due = new Set<string>();
-  readonly #running = new Set<string>();
   readonly #attempts = new Map<string, Attempt>();
+  /** The runs that write, and those that wait for their turn. */
+  #writing = 0;
+  readonly #waiting: (() => void)[] = [];
+  #isClosed = false;
 
   constructor(options: ExporterOptions) {
     this.#options = options;
@@ -45,7 +45,7 @@ export class Exporter {
 
   /** No write is on its way, or waits. */
   get isIdle(): boolean {
-    return this.#due.size === 0 && this.#running.size === 0;
+    return this.#writing === 0;
   }
 
   /** Why the last writes for this subject have failed. */
@@ -54,67 +54,87 @@ export class Exporter {
   }
 
   review(subject: string): void {
-    this.#due.add(subject);
-    this.#next();
+    const plan = this.#isClosed ? undefined : this.#options.plan(subject);
+    const last = this.#attempts.get(subject);
+    if (plan === undefined || (last === undefined && textOf(plan) === noWrites)) return;
+    const { task, plan: lastPlan } = last ?? this.#open(subject);
+    if (lastPlan === textOf(plan)) {
+      task.want();
+      return;
+    }
+    task.resetPauses();
+    void task.runNow();
   }
 
   close(): void {
-    this.#closing.abort();
-    for (const { pause } of this.#attempts.values()) pause?.cancel();
+    this.#isClosed = true;
+    for (const { task } of this.#attempts.values()) void task.stop();
   }
 
-  #next(): void {
-    for (const subject of this.#due) {
-      if (this.#running.size >= subjectsMax || this.#closing.signal.aborted) return;
-      if (this.#running.has(subject)) continue;
-      this.#due.delete(subject);
-      const plan = this.#options.plan(subject);
-      if (plan !== undefined) this.#begin(subject, plan);
-    }
-  }
-
-  #begin(subject: string, plan: ExportPlan): void {
-    const { clock, random } = this.#options;
-    const last = this.#attempts.get(subject);
-    const writes = [...plan.first, ...plan.afterwards];
-    const text = JSON.stringify(writes);
-    if (last?.plan === text && last.pause !== undefined) return;
-    last?.pause?.cancel();
-    this.#attempts.delete(subject);
-    if (writes.length === 0) return;
-    const attempt: Attempt = {
-      plan: text,
-      repeats: last?.plan === text ? last.repeats + 1 : 0,
-      failure: last?.failure,
-    };
+  #open(subject: string): Attempt {
+    const task = new Task(this.#options, {
+      name: 'export to Consul',
+      retry: repeatPauses,
+      isPatient: true,
+      isReported: () => attempt.failure !== undefined,
+      run: () => this.#inTurn(() => this.#export(subject, attempt)),
+    });
+    const attempt: Attempt = { task };
     this.#attempts.set(subject, attempt);
-    this.#running.add(subject);
-    void this.#write(plan).then((failure) => {
-      this.#running.delete(subject);
-      if (this.#closing.signal.aborted) return;
-      attempt.failure = failure;
-      attempt.pause = clock.after(backoffMs(attempt.repeats, { ...repeatPauses, random }), () => {
-        attempt.pause = undefined;
-        this.review(subject);
-      });
-      this.#options.onWritten(subject);
-      this.#next();
+    return attempt;
+  }
+
+  async #inTurn(step: () => Promise<void>): Promise<void> {
+    if (++this.#writing > subjectsMax) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    await step().finally(() => {
+      this.#writing--;
+      this.#waiting.shift()?.();
     });
   }
 
-  /** Resolves with the first failure. A dead instance must go even if a new one is refused. */
-  async #write({ afterwards, first }: ExportPlan): Promise<string | undefined> {
+  async #export(subject: string, attempt: Attempt): Promise<void> {
+    const { onWritten, plan: planOf } = this.#options;
+    const { task } = attempt;
+    const plan = task.isStopped ? undefined : planOf(subject);
+    if (plan === undefined) return;
+    if (textOf(plan) === noWrites) {
+      this.#attempts.delete(subject);
+      void task.stop();
+      return;
+    }
+    const isRepeat = attempt.plan === textOf(plan);
+    attempt.plan = textOf(plan);
+    // A dead instance must go even if a new one is refused.
+    const errors = [await this.#write(plan.first, task), await this.#write(plan.afterwards, task)];
+    const error = errors.find((each) => each !== undefined);
+    if (task.isStopped) return;
+    attempt.failure = error === undefined ? undefined : messageOf(error);
+    onWritten(subject);
+    if (error !== undefined) throw error;
+    if (isRepeat) throw new Error(`the same writes for ${JSON.stringify(subject)} are needed again and again`);
+    task.rest(repeatPauses.minMs);
+    task.want();
+  }
+
+  /** Resolves with the first error. */
+  #write(writes: readonly ExportWrite[], { signal }: Task): Promise<unknown> {
     const { api, counters } = this.#options;
-    const task = (write: ExportWrite) => async (): Promise<void> => {
-      await api.request({ ...write, method: 'PUT', signal: this.#closing.signal }).catch((error: unknown) => {
+    const call = (write: ExportWrite) => async (): Promise<void> => {
+      await api.request({ ...write, method: 'PUT', signal }).catch((error: unknown) => {
         counters.failures++;
         throw error;
       });
       counters.writes++;
     };
-    const run = (writes: readonly ExportWrite[]): Promise<string | undefined> =>
-      runBounded(writes.map(task), writesPerSubjectMax).then(() => undefined, messageOf);
-    const failure = await run(first);
-    return (await run(afterwards)) ?? failure;
+    return runBounded(writes.map(call), writesPerSubjectMax).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
   }
+}
+
+const noWrites = '[]';
+
+function textOf({ afterwards, first }: ExportPlan): string {
+  return JSON.stringify([...first, ...afterwards]);
 }

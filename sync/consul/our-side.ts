@@ -1,13 +1,15 @@
 // What the bridge knows of our own registry: the instances as clients get them, with holds and drains,
 // and the hosts that are being handed over.
 
-import { createMirror, type Mirror } from '../../common/client/mirror.ts';
+import type { FollowedKeys } from '../../common/client/follow-keys.ts';
+import { followKeys } from '../../common/client/follow-keys.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { DeleteRangeRequest, EventEventType, RequestOp, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { Task } from '../../common/runtime/task.ts';
+import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { remove } from '../../common/wire/api/txn.ts';
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import { handOverPrefix } from '../../registry/model/consul-bridge.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
@@ -34,38 +36,29 @@ interface Seen {
 
 export class OurSide {
   /** Nodes in lower case. */
-  readonly handedOver = new Set<string>();
+  handedOver = new Set<string>();
   readonly #options: OurSideOptions;
   readonly #registry: OnDemandRegistry;
-  readonly #marks: Mirror;
+  readonly #marks: FollowedKeys<true>;
+  /** Hand-overs that have ended, and whose marks are still stored. */
+  readonly #ended = new Set<string>();
+  readonly #ending: Task;
   /** By label. */
   readonly #seen = new Map<string, Seen>();
-  #hasMarks = false;
   #wasLive = false;
 
   constructor(options: OurSideOptions) {
     const { clock, node, onAll, random, service } = options;
-    const prefix = handOverPrefix(node);
-    const nodeOf = (key: Buffer): string => key.toString().slice(prefix.length);
     this.#options = options;
     this.#registry = new OnDemandRegistry({ clock, random, service, log: silentLogger });
     this.#registry.follow(() => this.#changed());
-    this.#marks = createMirror(service, {
-      clock,
-      random,
-      prefix,
-      log: silentLogger,
-      onSnapshot: (kvs) => {
-        this.#hasMarks = true;
-        this.handedOver.clear();
-        for (const { key } of kvs) this.handedOver.add(nodeOf(key));
-        onAll();
-      },
-      onChange: (events) => {
-        for (const { kv, type } of events) {
-          if (type === EventEventType.PUT) this.handedOver.add(nodeOf(kv!.key));
-          else this.handedOver.delete(nodeOf(kv!.key));
-        }
+    this.#ending = new Task(options, { name: 'end a hand-over', run: () => this.#deleteMarks() });
+    this.#marks = followKeys({
+      ...options,
+      prefix: handOverPrefix(node),
+      parse: () => true,
+      onChange: () => {
+        this.handedOver = new Set([...this.#marks.values.keys()].filter((name) => !this.#ended.has(name)));
         onAll();
       },
     });
@@ -73,7 +66,7 @@ export class OurSide {
 
   /** Otherwise, nothing may be concluded from it. */
   get isLive(): boolean {
-    return this.#hasMarks && this.#registry.freshness === 'live';
+    return this.#marks.revision > 0 && this.#registry.freshness === 'live';
   }
 
   names(): readonly string[] {
@@ -92,23 +85,26 @@ export class OurSide {
     return node?.external?.isCopy === true ? undefined : node;
   }
 
-  /** If this fails, the mark ends with its lease. */
-  async endHandOver(name: string): Promise<void> {
-    const { log, node, service } = this.#options;
+  endHandOver(name: string): void {
     this.handedOver.delete(name);
-    const requestDeleteRange = DeleteRangeRequest.create({ key: Buffer.from(handOverPrefix(node) + name) });
-    const request = TxnRequest.create({ success: [RequestOp.create({ requestDeleteRange })] });
-    try {
-      await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
-      log.info('a host has been handed over', { node: name });
-    } catch (error) {
-      log.warn('cannot end a hand-over', { node: name, error: messageOf(error) });
-    }
+    this.#ended.add(name);
+    this.#ending.want();
   }
 
   close(): void {
     this.#registry.close();
     this.#marks.close();
+    void this.#ending.stop();
+  }
+
+  async #deleteMarks(): Promise<void> {
+    const { log, node, service } = this.#options;
+    for (const name of this.#ended) {
+      const request = TxnRequest.create({ success: [remove(handOverPrefix(node) + name)] });
+      await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+      this.#ended.delete(name);
+      log.info('a host has been handed over', { node: name });
+    }
   }
 
   #changed(): void {

@@ -6,13 +6,13 @@ import { copiedQueries } from '../../registry/queries/consul-queries.ts';
 import type { FeedListener } from '../source.ts';
 import { WatchedList, type WatchedListOptions } from './watched-list.ts';
 
-export interface QueryImportsOptions extends Omit<WatchedListOptions, 'path' | 'signal' | 'onAnswer' | 'onState'> {
+export interface QueryImportsOptions extends Omit<WatchedListOptions, 'path' | 'onAnswer' | 'onState'> {
   readonly listener: FeedListener;
   readonly node: string;
 }
 
 export class QueryImports {
-  readonly #closing = new AbortController();
+  #isClosed = false;
   readonly #options: QueryImportsOptions;
   #list: WatchedList | undefined;
   #problems: readonly string[] = [];
@@ -28,17 +28,18 @@ export class QueryImports {
 
   /** Call this once it is certain that this is the right Consul. */
   start(): void {
+    if (this.#isClosed) return;
     this.#list ??= new WatchedList({
       ...this.#options,
       path: 'query',
-      signal: this.#closing.signal,
       onAnswer: (answer) => this.#see(answer),
       onState: () => this.#options.listener.changedState(),
     });
   }
 
   close(): void {
-    this.#closing.abort();
+    this.#isClosed = true;
+    this.#list?.close();
   }
 
   #see({ isFiltered, value }: ConsulAnswer): void {

@@ -1,17 +1,15 @@
 // Decides which service is read next. One that is known to have changed comes first. The others are
 // read one at a time, so that a sweep over all of them neither delays it nor loads Consul.
 
-import type { Backoff } from '../../common/runtime/backoff.ts';
-import { createBackoff } from '../../common/runtime/backoff.ts';
-import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { retryPauses } from './watched-list.ts';
 
 const readsMax = 8;
 
 export interface ReadQueueOptions extends RoleEnvironment {
-  /** If it rejects, all reads pause, and this one is repeated. */
+  /** If it rejects, this read is repeated, and one reader fewer works during the pause. */
   readonly read: (name: string) => Promise<void>;
   /** `trouble` or `isBehind` may have changed. */
   readonly onState: () => void;
@@ -20,17 +18,17 @@ export interface ReadQueueOptions extends RoleEnvironment {
 export class ReadQueue {
   trouble: string | undefined;
   readonly #options: ReadQueueOptions;
-  readonly #backoff: Backoff;
+  readonly #readers: readonly Task[];
   readonly #urgent = new Set<string>();
   readonly #swept = new Set<string>();
   /** Whether each is urgent. */
   readonly #running = new Map<string, boolean>();
   #isOpen = false;
-  #pause: Timer | undefined;
 
   constructor(options: ReadQueueOptions) {
     this.#options = options;
-    this.#backoff = createBackoff({ ...retryPauses, random: options.random });
+    const task = { name: 'read the services of Consul', retry: retryPauses, isReported: () => true };
+    this.#readers = Array.from({ length: readsMax }, () => new Task(options, { ...task, run: () => this.#readNext() }));
   }
 
   /** Some service is known to have changed, and has not been read since. */
@@ -50,7 +48,7 @@ export class ReadQueue {
 
   close(): void {
     this.#isOpen = false;
-    this.#pause?.cancel();
+    for (const reader of this.#readers) void reader.stop();
   }
 
   hurry(names: Iterable<string>): void {
@@ -64,17 +62,23 @@ export class ReadQueue {
   }
 
   #next(): void {
-    if (!this.#isOpen || this.#pause !== undefined) return;
-    for (const [names, runningMax] of [[this.#urgent, readsMax] as const, [this.#swept, 1] as const]) {
-      for (const name of names) {
-        if (this.#running.size >= runningMax) break;
-        if (!this.#running.has(name)) void this.#run(name, names === this.#urgent);
-      }
+    if (!this.#isOpen) return;
+    for (const reader of this.#readers) {
+      if (reader.isIdle && this.#nextName() !== undefined) void reader.runNow();
     }
   }
 
-  async #run(name: string, isUrgent: boolean): Promise<void> {
-    const { clock, onState, read } = this.#options;
+  #nextName(): string | undefined {
+    for (const name of this.#urgent) if (!this.#running.has(name)) return name;
+    return this.#running.size === 0 ? this.#swept.values().next().value : undefined;
+  }
+
+  /** Resolves with 0 after a read, because there may be more. */
+  async #readNext(): Promise<number | undefined> {
+    const { onState, read } = this.#options;
+    const name = this.#nextName();
+    if (name === undefined) return undefined;
+    const isUrgent = this.#urgent.has(name);
     const before = this.trouble;
     this.#urgent.delete(name);
     this.#swept.delete(name);
@@ -82,17 +86,14 @@ export class ReadQueue {
     try {
       await read(name);
       this.trouble = undefined;
-      this.#backoff.reset();
+      return 0;
     } catch (error) {
       this.#urgent.add(name);
       this.trouble = `cannot read the services of Consul: ${messageOf(error)}`;
-      this.#pause ??= clock.after(this.#backoff.nextMs(), () => {
-        this.#pause = undefined;
-        this.#next();
-      });
+      throw error;
+    } finally {
+      this.#running.delete(name);
+      if (this.#isOpen && (before !== this.trouble || (isUrgent && !this.isBehind))) onState();
     }
-    this.#running.delete(name);
-    this.#next();
-    if (this.#isOpen && (before !== this.trouble || (isUrgent && !this.isBehind))) onState();
   }
 }

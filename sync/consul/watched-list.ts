@@ -1,9 +1,9 @@
 // Follows one of Consul's lists with blocking queries, and retries by itself.
 
 import type { ConsulAnswer, ConsulApi } from '../../common/consul/consul-api.ts';
-import { createBackoff } from '../../common/runtime/backoff.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
 
 /** A change of the token's rights wakes no query, and is noticed after this time. */
 const waitMs = 20_000;
@@ -15,7 +15,6 @@ export const retryPauses = { minMs: 200, maxMs: 5_000 } as const;
 export interface WatchedListOptions extends RoleEnvironment {
   readonly api: ConsulApi;
   readonly path: string;
-  readonly signal: AbortSignal;
   /** `isNew`: the index has changed, or changes may have been missed. If it throws, the read has failed. */
   readonly onAnswer: (answer: ConsulAnswer, isNew: boolean) => void;
   /** `isLoaded` or `trouble` may have changed. */
@@ -27,34 +26,38 @@ export class WatchedList {
   trouble: string | undefined;
   isLoaded = false;
   readonly #options: WatchedListOptions;
+  readonly #task: Task;
+  /** The index of the last answer; 0 if changes may have been missed. */
+  #index = 0;
 
   constructor(options: WatchedListOptions) {
     this.#options = options;
-    void this.#follow();
+    const name = `read ${options.path} of Consul`;
+    this.#task = new Task(options, { name, retry: retryPauses, isReported: () => true, run: () => this.#read() });
+    void this.#task.runNow();
   }
 
-  async #follow(): Promise<void> {
-    const { api, clock, onAnswer, path, random, signal } = this.#options;
-    const backoff = createBackoff({ ...retryPauses, random });
-    let index = 0;
-    while (!signal.aborted) {
-      let pauseMs: number;
-      try {
-        const answer = await api.request({ path, signal, after: index === 0 ? undefined : { index, waitMs } });
-        if (signal.aborted) return;
-        onAnswer(answer, answer.index !== index);
-        this.isLoaded = true;
-        this.#setTrouble(undefined, index === 0);
-        // After a restore, the index is lower, and the next query waits for one above that.
-        index = Math.max(1, answer.index);
-        pauseMs = Math.max(pauseMsMin, answer.chars / charsPerPauseMs);
-        backoff.reset();
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#setTrouble(`cannot read ${path} of Consul: ${messageOf(error)}`, false);
-        [index, pauseMs] = [0, backoff.nextMs()];
-      }
-      await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+  close(): void {
+    void this.#task.stop();
+  }
+
+  /** Resolves with the pause before the next query. */
+  async #read(): Promise<number> {
+    const { api, onAnswer, path } = this.#options;
+    const [index, { signal }] = [this.#index, this.#task];
+    try {
+      const answer = await api.request({ path, signal, after: index === 0 ? undefined : { index, waitMs } });
+      signal.throwIfAborted();
+      onAnswer(answer, answer.index !== index);
+      this.isLoaded = true;
+      this.#setTrouble(undefined, index === 0);
+      // After a restore, the index is lower, and the next query waits for one above that.
+      this.#index = Math.max(1, answer.index);
+      return Math.max(pauseMsMin, answer.chars / charsPerPauseMs);
+    } catch (error) {
+      this.#index = 0;
+      if (!signal.aborted) this.#setTrouble(`cannot read ${path} of Consul: ${messageOf(error)}`, false);
+      throw error;
     }
   }
 

@@ -1,10 +1,11 @@
-// A copy of all objects of one kind: a complete list, and then a watch. After any failure it lists again,
-// and until that list is complete, it keeps what it had.
+// A copy of all objects of one kind: a complete list, and then a watch. After a failure it lists again,
+// and until that list is complete, it keeps what it had. If the API server is only overloaded, it resumes the
+// watch, because a list would add to the load.
 
 import { type KubernetesApi, KubernetesError } from '../../common/kubernetes/api-client.ts';
-import { createBackoff } from '../../common/runtime/backoff.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { Metadata, Resource } from './objects.ts';
 
 const pageObjects = 100;
@@ -14,16 +15,15 @@ const watchSecondsMin = 30;
 const watchLeewayMs = 10_000;
 /** A watch that ends sooner has failed, whatever it says. */
 const watchLastsMs = 1_000;
-const pauses = { minMs: 200, maxMs: 5_000 } as const;
+const retry = { minMs: 200, maxMs: 5_000 } as const;
 
 export interface CollectionOptions<T> extends RoleEnvironment {
   readonly api: KubernetesApi;
   readonly resource: Resource<T>;
   /** Undefined for the whole cluster. */
   readonly namespace?: string | undefined;
-  readonly signal: AbortSignal;
   /** Runs before each list and each watch, which fail if it rejects. */
-  readonly verify: () => Promise<void>;
+  readonly verify: (signal: AbortSignal) => Promise<void>;
   /** Called with the groups in which something has changed, and with undefined if that may be any. */
   readonly onChange: (groups: readonly string[] | undefined) => void;
   readonly onTrouble: () => void;
@@ -36,7 +36,12 @@ interface Page {
 
 interface WatchEvent {
   readonly type: string;
-  readonly object: { readonly metadata: Metadata; readonly code?: number; readonly message?: string };
+  readonly object: {
+    readonly metadata: Metadata;
+    readonly code?: number;
+    readonly message?: string;
+    readonly details?: { readonly retryAfterSeconds?: number };
+  };
 }
 
 /** The path of the objects, with a query to which more can be appended. */
@@ -52,12 +57,23 @@ export class Collection<T> {
   isDenied = false;
   readonly #options: CollectionOptions<T>;
   readonly #path: string;
+  readonly #task: Task;
   #objects: Objects<T> | undefined;
+  /** The version at which the next watch begins; undefined if a list must come first. */
+  #version: string | undefined;
+  /** Failures since the last watch that ended well. */
+  #failures = 0;
 
   constructor(options: CollectionOptions<T>) {
     this.#options = options;
     this.#path = pathOf(options.resource, options.namespace);
-    void this.#follow();
+    const name = `read the ${options.resource.plural} of Kubernetes`;
+    this.#task = new Task(options, { name, retry, isReported: () => true, run: () => this.#follow() });
+    void this.#task.runNow();
+  }
+
+  close(): void {
+    void this.#task.stop();
   }
 
   get isListed(): boolean {
@@ -72,26 +88,30 @@ export class Collection<T> {
     return [...(this.#objects?.byGroup.get(group)?.values() ?? [])];
   }
 
-  async #follow(): Promise<void> {
-    const { clock, log, random, resource, signal } = this.#options;
-    const backoff = createBackoff({ ...pauses, random });
-    while (!signal.aborted) {
-      try {
-        for (let version = await this.#list(); ; backoff.reset()) version = await this.#watch(version);
-      } catch (error) {
-        if (signal.aborted) return;
-        const hasExpired = error instanceof KubernetesError && error.code === 410 && backoff.failures < 3;
-        if (hasExpired) log.info(`the watch of ${resource.plural} has expired; listing them again`);
-        else this.#report(error);
-        await new Promise<void>((resolve) => clock.after(backoff.nextMs(), resolve));
-      }
+  /** Resolves with 0, because the next watch begins at once. */
+  async #follow(): Promise<number> {
+    const { log, resource } = this.#options;
+    try {
+      this.#version ??= await this.#list();
+      await this.#watch(this.#version);
+      this.#failures = 0;
+      return 0;
+    } catch (error) {
+      const status = error instanceof KubernetesError ? error.status : undefined;
+      if (status !== 429) this.#version = undefined;
+      const hasExpired = status === 410 && this.#failures < 3;
+      this.#failures++;
+      if (hasExpired) log.info(`the watch of ${resource.plural} has expired; listing them again`);
+      else if (!this.#task.isStopped) this.#report(error);
+      throw error;
     }
   }
 
   /** Resolves with the version of the list. Without a version in the request, it is the newest. */
   async #list(): Promise<string> {
-    const { api, onChange, resource, signal, verify } = this.#options;
-    await verify();
+    const { api, onChange, resource, verify } = this.#options;
+    const { signal } = this.#task;
+    await verify(this.#task.signal);
     const objects = new Objects(resource);
     for (let next = ''; ; ) {
       const path = `${this.#path}&limit=${pageObjects}&continue=${encodeURIComponent(next)}`;
@@ -107,29 +127,34 @@ export class Collection<T> {
     }
   }
 
-  /** Resolves with the version that it has reached. */
-  async #watch(from: string): Promise<string> {
-    const { api, clock, onChange, random, signal, verify } = this.#options;
-    await verify();
+  async #watch(from: string): Promise<void> {
+    const { api, clock, onChange, random, verify } = this.#options;
+    await verify(this.#task.signal);
     const seconds = watchSecondsMin + random.below(watchSecondsMin / 2);
     const query = `watch=1&allowWatchBookmarks=true&timeoutSeconds=${seconds}&resourceVersion=${encodeURIComponent(from)}`;
     const beganMs = clock.monotonicMs();
-    let version = from;
     await api.watch(`${this.#path}&${query}`, {
-      signal,
+      signal: this.#task.signal,
       timeoutMs: seconds * 1000 + watchLeewayMs,
-      onOpen: () => this.#report(undefined),
+      onOpen: () => {
+        this.#task.worked();
+        this.#report(undefined);
+      },
       onEvent: (event) => {
         const { object, type } = event as WatchEvent;
-        if (type === 'ERROR') throw new KubernetesError(object.code ?? 500, object.message ?? 'the watch has failed');
-        version = object.metadata.resourceVersion ?? version;
+        if (type === 'ERROR')
+          throw new KubernetesError(
+            object.code ?? 500,
+            object.message ?? 'the watch has failed',
+            1000 * (object.details?.retryAfterSeconds ?? 0),
+          );
+        this.#version = object.metadata.resourceVersion ?? this.#version;
         if (type === 'BOOKMARK') return;
         const groups = type === 'DELETED' ? this.#objects!.delete(object) : this.#objects!.set(object);
         if (groups.length > 0) onChange(groups);
       },
     });
     if (clock.monotonicMs() - beganMs < watchLastsMs) throw new Error('the watch has ended at once');
-    return version;
   }
 
   #report(error: unknown): void {
@@ -139,7 +164,7 @@ export class Collection<T> {
     if (trouble === this.trouble) return;
     const [wasDenied, isOver] = [this.isDenied, trouble === undefined];
     this.trouble = trouble;
-    this.isDenied = error instanceof KubernetesError && error.code === 403;
+    this.isDenied = error instanceof KubernetesError && error.status === 403;
     onTrouble();
     if (isOver || this.isDenied !== wasDenied) onChange(undefined);
   }

@@ -2,7 +2,6 @@
 // instances. The kinds of objects arrive independently, so a Service is unknown until those that it
 // depends on are complete and agree.
 
-import { setMaxListeners } from 'node:events';
 import type { KubernetesApi } from '../../common/kubernetes/api-client.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Instance } from '../../registry/model/instance.ts';
@@ -53,7 +52,8 @@ export function scopesOf({ onlyNamespaces }: KubernetesSettings): readonly (stri
 
 export class KubernetesFeed implements Feed {
   readonly #options: KubernetesFeedOptions;
-  readonly #closing = new AbortController();
+  /** All collections; undefined after `close`. */
+  #open: Collection<unknown>[] | undefined = [];
   readonly #scopes: ReadonlyMap<string | undefined, Scope>;
   /** Undefined if only some namespaces are read. */
   readonly #namespaces: Collection<kube.Annotations> | undefined;
@@ -67,8 +67,6 @@ export class KubernetesFeed implements Feed {
   constructor(options: KubernetesFeedOptions) {
     const { listener, settings } = options;
     this.#options = options;
-    // Each watch listens to it, and Node.js would warn of more than ten.
-    setMaxListeners(0, this.#closing.signal);
     const changed = (origins: readonly string[]): void => listener.changed(origins);
     this.#scopes = new Map(
       scopesOf(settings).map((namespace) => [
@@ -127,7 +125,8 @@ export class KubernetesFeed implements Feed {
   }
 
   close(): void {
-    this.#closing.abort();
+    for (const collection of this.#open ?? []) collection.close();
+    this.#open = undefined;
   }
 
   #essential(): readonly Collection<unknown>[] {
@@ -139,14 +138,11 @@ export class KubernetesFeed implements Feed {
     changed: (groups: readonly string[]) => void,
     namespace?: string,
   ): Collection<T> {
-    const { listener, verify } = this.#options;
-    const { signal } = this.#closing;
-    return new Collection({
+    const { listener } = this.#options;
+    const collection = new Collection({
       ...this.#options,
       resource,
       namespace,
-      signal,
-      verify: () => verify(signal),
       onChange: (groups) => {
         if (groups !== undefined) return changed(groups);
         listener.changedAll();
@@ -154,6 +150,8 @@ export class KubernetesFeed implements Feed {
       },
       onTrouble: () => listener.changedState(),
     });
+    if (this.#open?.push(collection) === undefined) collection.close();
+    return collection;
   }
 
   #optInOf(service: kube.KubeService, inquiry: Inquiry): OptIn | undefined {

@@ -42,7 +42,7 @@ export class KubernetesSource implements Source {
       const namespace = await this.#options.api.get('/api/v1/namespaces/kube-system', signal);
       return (namespace as { readonly metadata?: { readonly uid?: string } }).metadata?.uid;
     } catch (error) {
-      if (error instanceof KubernetesError && (error.code === 403 || error.code === 404)) return undefined;
+      if (error instanceof KubernetesError && (error.status === 403 || error.status === 404)) return undefined;
       throw error;
     }
   }

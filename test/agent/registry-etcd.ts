@@ -12,14 +12,7 @@ import {
   RangeRequest,
   type RangeResponse,
 } from '../../common/wire/api/generated/messages.ts';
-import { journalPrefix } from '../../registry/journal/journal-batch.ts';
-import { addressesPrefix } from '../../registry/model/address-hints.ts';
-import { notesPrefix } from '../../registry/model/change-note.ts';
-import { backlogKey, indexedKey, progressKey } from '../../registry/model/keeper-keys.ts';
 import { parseInstance } from '../../registry/model/key-layout.ts';
-import { labelHashesPrefix, labelsPrefix } from '../../registry/model/service-labels.ts';
-import { namesPrefix } from '../../registry/model/service-names.ts';
-import { callersPrefix } from '../../registry/model/usage-keys.ts';
 import { Etcd } from '../harness/etcd.ts';
 import type { Scope } from '../harness/rollcall.ts';
 
@@ -47,14 +40,10 @@ export class RegistryEtcd extends Etcd {
     return Object.fromEntries(kvs.map(({ key, value }) => [key.toString(), value.toString()]));
   }
 
-  /**
-   * All that agents have registered. The journal, notes, usage reports and what the keeper wrote outlive them.
-   */
+  /** The keys that end with a lease, and those of no declared kind. */
   async registered(): Promise<Readonly<Record<string, string>>> {
-    const indexes = [namesPrefix(), labelsPrefix(), labelHashesPrefix(), addressesPrefix('/rollcall/'), indexedKey('')];
-    const lasting = [journalPrefix(), notesPrefix(), callersPrefix(), progressKey(), backlogKey(), ...indexes];
     const keys = Object.entries(await this.keys('/rollcall/'));
-    return Object.fromEntries(keys.filter(([key]) => !lasting.some((prefix) => key.startsWith(prefix))));
+    return Object.fromEntries(keys.filter(([key]) => (kindOf(key)?.lifetime ?? 'lease') === 'lease'));
   }
 
   async revision(): Promise<number> {

@@ -13,7 +13,7 @@ import { Catalog } from '../../registry/catalog/catalog.ts';
 import type { Freshness } from '../../registry/catalog/source.ts';
 import { journalEntry } from '../../registry/model/journal-entry.ts';
 import { rollcallLayout } from '../../registry/model/key-layout.ts';
-import { readerRecordsOf } from '../../registry/presence/reader-presence.ts';
+import { readerRecordsOf } from '../../registry/model/reader-record.ts';
 import { emptyOverview, withUpdate } from '../../ui/model/overview.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';

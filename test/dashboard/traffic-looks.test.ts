@@ -3,8 +3,8 @@
 import test from 'ava';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { lookIdleMs, TrafficLooks } from '../../dashboard/traffic-looks.ts';
+import { looksPrefix } from '../../registry/model/key-kinds.ts';
 import { lookedAtMax } from '../../registry/model/proxy-reports.ts';
-import { looksPrefix } from '../../registry/model/usage-keys.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { shop, trafficKeys } from '../ui/used-site.ts';

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { silentLogger } from '../../common/log.ts';
+import { seededRandom } from '../../common/runtime/random.ts';
 import { Member, MemberListResponse } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { BootstrapNames } from '../../dns/bootstrap.ts';
@@ -18,6 +19,7 @@ test('clients find a cluster that has just come up as soon as its members have t
   const feed = memberFeed({
     service: { memberList } as unknown as Service,
     bootstrap,
+    random: seededRandom(1),
     clock,
     log: silentLogger,
   });

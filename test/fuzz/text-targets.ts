@@ -23,7 +23,7 @@ import { parseNote } from '../../registry/model/change-note.ts';
 import { dnsLabel } from '../../registry/model/dns-label.ts';
 import { parseHeldRecord } from '../../registry/model/held-record.ts';
 import { parseLeaseRecord } from '../../registry/model/lease-record.ts';
-import { parseReaderRecord } from '../../registry/presence/reader-presence.ts';
+import { parseReaderRecord } from '../../registry/model/reader-record.ts';
 import { decodeMembers } from '../../server/bootstrap/remote-cluster.ts';
 import { parseUrlsMap } from '../../server/bootstrap/urls-map.ts';
 import { type FuzzTarget, jsonTarget, target, textTarget } from './target.ts';

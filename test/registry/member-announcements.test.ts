@@ -4,7 +4,7 @@ import { silentLogger } from '../../common/log.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { Member, MemberListResponse } from '../../common/wire/api/generated/messages.ts';
 import { MemberAnnouncements } from '../../registry/member-announcements.ts';
-import { keeperKey } from '../../registry/model/keeper-keys.ts';
+import { keeperKey } from '../../registry/model/key-kinds.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
 import { SimulatedClock } from '../harness/simulated-clock.ts';
 

@@ -10,7 +10,7 @@ import { dataFormat } from '../../common/runtime/data-format.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { openRegistryCopy } from '../../registry/follow/registry-copy.ts';
 import { parseHeldRecord } from '../../registry/model/held-record.ts';
-import { defaultPrefix } from '../../registry/model/key-layout.ts';
+import { defaultPrefix } from '../../registry/model/key-kinds.ts';
 import { parseUsageRecord } from '../../registry/model/usage-record.ts';
 import { eventually } from '../harness/eventually.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';

@@ -32,4 +32,9 @@ export class ApiError extends Error {
     super(message, options);
     this.status = status;
   }
+
+  /** The name of the status, where Node's errors have theirs: `PERMISSION_DENIED`. */
+  get code(): string | undefined {
+    return Object.keys(Status)[this.status];
+  }
 }

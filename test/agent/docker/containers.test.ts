@@ -9,6 +9,7 @@ import { engineAt, explainConnectFailure } from '../../../agent/docker/engine-so
 import { inspectedContainer } from '../../../agent/docker/inspected-container.ts';
 import { DataFiles } from '../../../agent/store/data-files.ts';
 import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -220,7 +221,7 @@ test('one container whose state cannot be read does not affect the others', asyn
   await becomes('nginx');
   const texts = log.texts.join('\n');
   t.regex(texts, /status 500: locked/);
-  t.regex(texts, /larger than 1048576 bytes/);
+  t.regex(texts, /more than 1048576 bytes/);
   engine.set({ ...web, raw: (response) => response.writeHead(500).end() });
   engine.run(db);
   engine.emit('web', 'start');
@@ -244,7 +245,13 @@ test('while the engine is away, a container whose process has ended is removed',
 
 test('containers stay registered if agent and engine restart together, unless their process has ended', async (t) => {
   const directory = temporaryDirectory(t);
-  const files = new DataFiles({ disk: realDisk, directory, clock: realClock, log: silentLogger });
+  const files = new DataFiles({
+    random: seededRandom(1),
+    disk: realDisk,
+    directory,
+    clock: realClock,
+    log: silentLogger,
+  });
   t.teardown(() => files.close());
   const memory = (): Promise<ContainerMemory> => openContainerMemory(files, silentLogger);
   const engine = await startFakeEngine(t);

@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { ConsulUpstream } from '../../../agent/forward/consul-upstream.ts';
-import type { ConsulTls } from '../../../common/consul/consul-options.ts';
+import { consulTls } from '../../../common/consul/consul-options.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { certificates } from '../../harness/certificates.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
@@ -19,14 +19,16 @@ withOpenssl("over https, a host verifies Consul's certificate and shows its own"
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.teardown(() => void server.close());
   const url = new URL(`https://127.0.0.1:${(server.address() as AddressInfo).port}`);
-  const put = async (tls: ConsulTls): Promise<string> => {
+  const put = async (paths: { ca?: string; cert?: string; key?: string }): Promise<string> => {
+    const { ca = '', cert = '', key = '' } = paths;
+    const tls = consulTls({ consulCacert: ca, consulCert: cert, consulKey: key, consulTlsServerName: '' });
     const upstream = new ConsulUpstream({ url, tls, clock: new SimulatedClock(), log: silentLogger });
     const { signal } = new AbortController();
     const body = Buffer.from('b');
     return text(await upstream.send({ method: 'PUT', target: '/v1/kv/a', headers: {}, body, kind: 'other', signal }));
   };
-  t.is(await put(all), 'true');
-  await t.throwsAsync(put({ cert: all.cert, key: all.key }), { message: /does not answer: [^;]*certificate/ });
-  await t.throwsAsync(put({ ca: all.ca }), { name: 'Refusal' });
-  await t.throwsAsync(put({ ...all, key: 'nonsense' }), { message: /^--consul-cert and --consul-key: expected/ });
+  t.is(await put({ ...files, ca: authority.cert }), 'true');
+  await t.throwsAsync(put(files), { message: /does not answer: [^;]*certificate/ });
+  await t.throwsAsync(put({ ca: authority.cert }), { name: 'Refusal' });
+  await t.throwsAsync(put({ ...files, key: files.cert }), { message: /^--consul-cert and --consul-key: expected/ });
 });

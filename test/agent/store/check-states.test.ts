@@ -7,6 +7,7 @@ import { parseDefinitions } from '../../../agent/definitions/parse-definitions.t
 import { checkName, openCheckStates } from '../../../agent/store/check-states.ts';
 import { DataFiles } from '../../../agent/store/data-files.ts';
 import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
 import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
@@ -26,7 +27,13 @@ async function host(t: ExecutionContext) {
   t.teardown(() => rm(dataDir, { recursive: true, force: true }));
   const clock = new SimulatedClock();
   let [uptimeMs, wallMs] = [5_000, 1_700_000_000_000];
-  const files = new DataFiles({ disk: realDisk, directory: dataDir, clock, log: silentLogger });
+  const files = new DataFiles({
+    random: seededRandom(1),
+    disk: realDisk,
+    directory: dataDir,
+    clock,
+    log: silentLogger,
+  });
   const open = (id = 'home', reports = new Map<string, CheckMemory>()) =>
     openCheckStates({
       reported: reports,

@@ -13,6 +13,7 @@ import { silentLogger } from '../../../common/log.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { dataHome } from '../../../common/runtime/data-home.ts';
 import { makeDirectory } from '../../../common/runtime/durable-files.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
@@ -28,7 +29,7 @@ async function directory(t: ExecutionContext): Promise<string> {
 }
 
 function filesIn(t: ExecutionContext, path: string, clock: Clock = realClock): DataFiles {
-  const files = new DataFiles({ disk: realDisk, directory: path, clock, log: silentLogger });
+  const files = new DataFiles({ random: seededRandom(1), disk: realDisk, directory: path, clock, log: silentLogger });
   t.teardown(() => files.close());
   return files;
 }

@@ -50,6 +50,7 @@ function failure(name: string, revision: number): JournalEntry {
 test('a webhook gets the chosen events, signed, again after failures, and merged meanwhile', async (t) => {
   const { clock, got, done, webhook } = receiver((attempt) => (attempt === 1 ? 0 : attempt === 2 ? 503 : 200));
   webhook.add([failure('web-1', 5), journalEntry({ atMs: 5, event: 'registered', kind: 'node', name: 'host-b' })], 10);
+  await clock.runFor(1);
   for (let revision = 6; revision < 1_006; revision++) webhook.add([failure('web-2', revision)], 10 + revision);
   await clock.runFor(20_000);
   const requests = got.map(({ body }) => (JSON.parse(body) as { entries: JournalEntry[] }).entries);

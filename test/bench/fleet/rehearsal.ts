@@ -8,7 +8,7 @@ import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
-import { keeperKey } from '../../../registry/model/keeper-keys.ts';
+import { keeperKey } from '../../../registry/model/key-kinds.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import type { Cleanup } from '../cleanup.ts';

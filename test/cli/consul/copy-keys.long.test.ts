@@ -3,7 +3,8 @@
 import { createServer } from 'node:http';
 import type { ExecutionContext } from 'ava';
 import { keysCopiedKey, parseKeysRecord } from '../../../registry/model/copied-kv.ts';
-import { dataKey, dataPrefix, sessionKey } from '../../../registry/model/kv-layout.ts';
+import { dataPrefix } from '../../../registry/model/key-kinds.ts';
+import { dataKey, sessionKey } from '../../../registry/model/kv-layout.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { execute, memoryDirectory, startRollcall } from '../../harness/rollcall.ts';
 import { withTools } from '../../harness/tools.ts';

@@ -5,7 +5,7 @@ import { type AclFacts, aclFindings } from '../../../cli/doctor/acl-findings.ts'
 import { aclKey } from '../../../registry/acl/acl-records.ts';
 import { AclTable } from '../../../registry/acl/acl-table.ts';
 import type { LeaseRecord } from '../../../registry/model/lease-record.ts';
-import type { ReaderRecord } from '../../../registry/presence/reader-presence.ts';
+import type { ReaderRecord } from '../../../registry/model/reader-record.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { startRollcall, temporaryDirectory } from '../../harness/rollcall.ts';

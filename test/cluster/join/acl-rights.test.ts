@@ -5,11 +5,10 @@ import { mayWrite } from '../../../common/client/may-write.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
-import { aclModeKey } from '../../../registry/acl/acl-records.ts';
-import { aclUsePrefix, denialsPrefix, lastUseKey } from '../../../registry/acl/acl-use.ts';
+import { lastUseKey } from '../../../registry/acl/acl-use.ts';
 import { HostIdentity, type JoinedHostOptions } from '../../../registry/join/host-identity.ts';
 import { hostRecordKey } from '../../../registry/model/join-records.ts';
-import { queriesPrefix } from '../../../registry/model/routing-keys.ts';
+import { aclModeKey, denialsPrefix, queriesPrefix } from '../../../registry/model/key-kinds.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, foundCluster, hostNode, type Machine } from '../../harness/joined-cluster.ts';
 import { memoryDirectory } from '../../harness/rollcall.ts';
@@ -64,7 +63,7 @@ test.serial('a host that joined before ACLs gets the right to its reports by its
 
   t.is(status, 403);
   await eventually('both reports', async () =>
-    /denied\/old~.*tokens\/shop/s.test(await core.run('get', '--prefix', '--keys-only', aclUsePrefix)),
+    /denied\/old~.*tokens\/shop/s.test(await core.run('get', '--prefix', '--keys-only')),
   );
   t.deepEqual(await rightsOf(host, core), []);
 });

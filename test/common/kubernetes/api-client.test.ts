@@ -96,7 +96,7 @@ test('a watch delivers only whole events, and a silent server is given up', asyn
   await clientOf({}).watch('/watch', request);
   t.deepEqual(events, [{ n: 1 }, { n: 'é' }]);
   server.once('request', () => clock.advance(1_000));
-  await t.throwsAsync(clientOf({}).watch('/silent', request), { message: /has not answered within 1s/ });
+  await t.throwsAsync(clientOf({}).watch('/silent', request), { message: /no answer within 1s/ });
 });
 
 test('a kubeconfig that cannot be used as it is meant is refused, without its secrets', (t) => {
@@ -115,6 +115,6 @@ test('a kubeconfig that cannot be used as it is meant is refused, without its se
     t.true(error.message.includes(message) && !error.message.includes('secret'), error.message);
   }
   t.throws(() => findAccess({ kubeconfig: '', context: '' }, {}), {
-    message: '--kubeconfig: is required outside a pod',
+    message: '--kubeconfig: is required outside a pod, unless $KUBECONFIG is set',
   });
 });

@@ -1,8 +1,9 @@
 // Records of ACLs in short form, and their way into a cluster.
 
 import { randomUUID } from 'node:crypto';
-import { aclKey, aclModeKey, digestOf, noLinks, type Token } from '../../../registry/acl/acl-records.ts';
+import { aclKey, digestOf, noLinks, type Token } from '../../../registry/acl/acl-records.ts';
 import type { Rule } from '../../../registry/acl/rights.ts';
+import { aclModeKey } from '../../../registry/model/key-kinds.ts';
 
 export type Row = readonly [key: string, value: string];
 

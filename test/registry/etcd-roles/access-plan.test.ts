@@ -1,7 +1,6 @@
 import test from 'ava';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import { Permission, PermissionType } from '../../../common/wire/api/generated/messages.ts';
-import { aclPrefix } from '../../../registry/acl/acl-records.ts';
 import { type AccessStep, planAccess } from '../../../registry/etcd-roles/access-plan.ts';
 import {
   agentAccess,
@@ -9,6 +8,7 @@ import {
   sharedAccess,
   type WantedAccess,
 } from '../../../registry/etcd-roles/wanted-access.ts';
+import { aclPrefix } from '../../../registry/model/key-kinds.ts';
 
 const keeper = 'rollcall-keeper';
 const nothing = { roles: new Map(), users: new Map() };

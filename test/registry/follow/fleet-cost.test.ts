@@ -4,7 +4,7 @@ import test from 'ava';
 import { addressOctets } from '../../../common/host/address-octets.ts';
 import type { Need } from '../../../registry/catalog/source.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
-import { keeperKey } from '../../../registry/model/keeper-keys.ts';
+import { keeperKey } from '../../../registry/model/key-kinds.ts';
 import { settled } from '../../../registry/resolve/resolution.ts';
 import { World } from './world.ts';
 

@@ -226,17 +226,33 @@ test('changes cost a save every ten seconds, and a disk that fails one message',
   await t.throwsAsync(stat(dataDir), { code: 'ENOENT' });
 });
 
-test('without a usable directory there is no copy, and the process starts', async (t) => {
+test('without a usable directory the process starts, and saves once the directory can be made', async (t) => {
   const here = await host(t);
   await writeFile(join(here.dataDir, 'file'), '');
   const dataDir = join(here.dataDir, 'file', 'dns');
   const values = { dataDir, staleFor: minuteMs, endpoints: ['127.0.0.1:1'], discoverySrv: '' };
   const options = { service: here.etcd.service, clock: here.clock, log: here.log };
-  t.is(await openRegistryCopy({ ...options, values }), undefined);
+  const copy = await openRegistryCopy({ ...options, random: seededRandom(1), values });
   t.regex(
     here.log.texts.join('\n'),
-    /^warn: cannot save copies of the registry: the directory .* cannot be written.*$/,
+    /^warn: cannot save a copy of the registry.*the directory .* cannot be written.*$/,
   );
+  t.is(await copy?.read('/rollcall/'), undefined);
   t.is(await openRegistryCopy({ ...options, values: { ...values, dataDir: '' } }), undefined);
   t.is(here.log.lines.length, 1);
+  const { catalog, end } = await begin(here);
+  const subscriptions = { services: () => [] };
+  copy?.keep({
+    catalog,
+    subscriptions,
+    coverage: { isWhole: true, labels: [] },
+    isLoading: false,
+    lostForMs: 0,
+  } as never);
+  await rm(join(here.dataDir, 'file'));
+  await eventually('the copy is saved', async () => {
+    await here.clock.runFor(10_000);
+    return (await stat(join(dataDir, 'registry.gz')).catch(() => undefined)) !== undefined;
+  });
+  await end();
 });

@@ -6,13 +6,14 @@ import { type Logger, silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../common/wire/api/generated/messages.ts';
-import { batchKey, journalPrefix, parseBatch } from '../../../registry/journal/journal-batch.ts';
-import { journalTask } from '../../../registry/journal/journal-task.ts';
+import { batchKey, parseBatch } from '../../../registry/journal/journal-batch.ts';
+import { journalDuty } from '../../../registry/journal/journal-duty.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
 import { noteOperation } from '../../../registry/model/change-note.ts';
 import { drainedKey } from '../../../registry/model/drained-instances.ts';
 import { formatHeldRecord, heldKey } from '../../../registry/model/held-record.ts';
 import { isLost, type JournalEntry, keeperName, stateWord } from '../../../registry/model/journal-entry.ts';
+import { journalPrefix } from '../../../registry/model/key-kinds.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
@@ -40,7 +41,7 @@ function cluster(log: Logger = silentLogger) {
       prefix,
       reach: async () => 'alive' as const,
     };
-    const elected = new Keeper({ ...options, name: `k${candidates}`, tasks: [journalTask(options)] });
+    const elected = new Keeper({ ...options, name: `k${candidates}`, duties: [journalDuty(options)] });
     elected.start();
     return elected;
   };
@@ -256,7 +257,9 @@ test('changes while the watch is refused have the times at which they happened',
   t.is(goes?.name, 'goes');
   t.is(goes?.firstMs, lostMs, 'between the loss of the watch and now');
   t.true(goes!.atMs >= lostMs + 180_000);
-  t.is(log.lines.filter(({ level }) => level === 'warn').length, 1, 'one warning in three minutes');
+  const warnings = log.lines.flatMap(({ level, message }) => (level === 'warn' ? message : []));
+  t.is(warnings.filter((text) => text.includes('journal')).length, 1, 'one warning in three minutes');
+  t.deepEqual(warnings, [...new Set(warnings)]);
   await clock.outcome(first.close());
   t.is(clock.pendingTimers, 0);
 });

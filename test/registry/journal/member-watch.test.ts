@@ -1,4 +1,6 @@
 import test from 'ava';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { Member, MemberListResponse, StatusResponse } from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
@@ -24,6 +26,8 @@ function cluster() {
     new MemberWatch({
       service,
       clock,
+      random: seededRandom(1),
+      log: silentLogger,
       reach: async (host) => (dead.has(host) ? 'dead' : 'alive'),
       onEntries: (entries: readonly JournalEntry[]) => {
         for (const { event, name, cause } of entries) seen.push(`${event} ${name}: ${cause}`);

@@ -3,9 +3,9 @@ import { type Logger, silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
+import type { ChangeBatch, Duty } from '../../../registry/keeper/duty.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
-import type { ChangeBatch, KeeperTask } from '../../../registry/keeper/keeper-task.ts';
-import { keeperKey } from '../../../registry/model/keeper-keys.ts';
+import { keeperKey } from '../../../registry/model/key-kinds.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
@@ -18,7 +18,7 @@ function cluster() {
   const etcd = new ModelEtcd(clock);
   const seen: string[] = [];
   let candidates = 0;
-  const candidate = (service = etcd.service, log: Logger = silentLogger, ...others: KeeperTask[]) => {
+  const candidate = (service = etcd.service, log: Logger = silentLogger, ...others: Duty[]) => {
     const name = `k${++candidates}`;
     const task = {
       name: 'test',
@@ -28,7 +28,7 @@ function cluster() {
       },
     };
     const random = seededRandom(candidates);
-    const keeper = new Keeper({ service, clock, random, log, name, tasks: [task, ...others] });
+    const keeper = new Keeper({ service, clock, random, log, name, duties: [task, ...others] });
     keeper.start();
     return keeper;
   };
@@ -159,7 +159,7 @@ test('a candidate without permission leaves it to others', async (t) => {
 test('a follow-up that fails delays no decision, and the next keeper makes up for it', async (t) => {
   const { clock, etcd, seen, candidate } = cluster();
   const followed: string[] = [];
-  const followUp = (isBroken: boolean): KeeperTask => ({
+  const followUp = (isBroken: boolean): Duty => ({
     name: 'follow-up',
     isFollowUp: true,
     async handle({ changes }) {

@@ -1,4 +1,4 @@
-// A store in simulated time whose keeper, with all its tasks, can be stopped and started. Leases
+// A store in simulated time whose keeper, with all its duties, can be stopped and started. Leases
 // expire when the test says so, and every probe succeeds.
 
 import type { ExecutionContext } from 'ava';

@@ -1,8 +1,8 @@
 // Holds count only the instances that clients get.
 
 import test from 'ava';
-import { drainedKey, drainedNodesPrefix } from '../../../registry/model/drained-instances.ts';
-import { policiesPrefix } from '../../../registry/model/routing-keys.ts';
+import { drainedKey } from '../../../registry/model/drained-instances.ts';
+import { drainedNodesPrefix, policiesPrefix } from '../../../registry/model/key-kinds.ts';
 import { KeptStore } from './kept-store.ts';
 
 const warning = { status: 'warning' };

@@ -67,8 +67,8 @@ export class SilentWorld {
     const options = { service: this.etcd.service, clock, random, log: silentLogger, prefix: '/rollcall/' };
     const reach = async (_: string, port: number) => (this.deadPorts.has(port) ? 'dead' : 'alive') as 'dead' | 'alive';
     const failsCheck = async (_: string, { port }: HoldCheck) => this.failingPorts.has(port);
-    const tasks = [new HoldInstances({ ...options, reach, failsCheck })];
-    const keeper = new Keeper({ ...options, name: 'test', tasks });
+    const duties = [new HoldInstances({ ...options, reach, failsCheck })];
+    const keeper = new Keeper({ ...options, name: 'test', duties });
     this.#keepers.push(keeper);
     keeper.start();
     return keeper;

@@ -5,8 +5,9 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
 import { formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import type { OpenTraffic } from '../../../registry/model/reader-record.ts';
+import { parseReaderRecord } from '../../../registry/model/reader-record.ts';
 import { confirmationSpreadMs } from '../../../registry/presence/drain-progress.ts';
-import { type OpenTraffic, parseReaderRecord } from '../../../registry/presence/reader-presence.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -110,7 +110,7 @@ test('a cancelled request ends at once', async (t) => {
     controller.signal,
   );
   controller.abort();
-  t.is(await refusal(() => exchange), 'Error: given up');
+  t.is(await refusal(() => exchange), 'AbortError: The operation was aborted');
 });
 
 test('an endless response is cut off', async (t) => {

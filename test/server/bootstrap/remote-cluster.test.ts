@@ -169,8 +169,5 @@ test('over real HTTP, a complete response arrives, and a late one is cancelled',
     http,
   });
   t.deepEqual(members, [one]);
-  t.is(
-    await refusal(() => http({ method: 'GET', url: `${url}/slow`, timeoutMs: 50 })),
-    `Error: no answer from ${url}/slow within 50 ms`,
-  );
+  t.is(await refusal(() => http({ method: 'GET', url: `${url}/slow`, timeoutMs: 50 })), `Error: no answer within 50ms`);
 });

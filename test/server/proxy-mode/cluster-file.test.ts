@@ -1,5 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import test from 'ava';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { realClock } from '../../../common/runtime/real-clock.ts';
 import { ClusterFile, parseCluster } from '../../../server/proxy-mode/cluster-file.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
@@ -16,7 +18,7 @@ const known = {
 test('a proxy remembers its cluster in the place and format of etcd', async (t) => {
   const dataDir = temporaryDirectory(t);
   const log = new RecordingLogger();
-  const file = await ClusterFile.open(dataDir, log);
+  const file = await ClusterFile.open(dataDir, { clock: realClock, random: seededRandom(1), log });
   t.is(file.last, undefined);
   t.is(file.path, `${dataDir}/proxy/cluster`);
   file.save({ ...known, clientUrls: [] });
@@ -26,7 +28,7 @@ test('a proxy remembers its cluster in the place and format of etcd', async (t) 
     return (JSON.parse(text) as { ClientURLs?: string[] }).ClientURLs?.length === 1;
   });
   t.deepEqual((JSON.parse(await readFile(file.path, 'utf8')) as { PeerURLs: unknown }).PeerURLs, known.peerUrls);
-  t.deepEqual((await ClusterFile.open(dataDir, log)).last, known);
+  t.deepEqual((await ClusterFile.open(dataDir, { clock: realClock, random: seededRandom(1), log })).last, known);
   t.deepEqual(log.texts, []);
 });
 
@@ -41,11 +43,15 @@ test('the file of an etcd proxy is read', (t) => {
 
 test('a damaged file is reported and ignored', async (t) => {
   const dataDir = temporaryDirectory(t);
-  const { path } = await ClusterFile.open(dataDir, new RecordingLogger());
+  const { path } = await ClusterFile.open(dataDir, {
+    clock: realClock,
+    random: seededRandom(1),
+    log: new RecordingLogger(),
+  });
   for (const text of ['', '{', 'null', '[]', '{"PeerURLs":7}', '{"PeerURLs":["no url"]}', '{"PeerURLs":[{}]}']) {
     await writeFile(path, text);
     const log = new RecordingLogger();
-    t.is((await ClusterFile.open(dataDir, log)).last, undefined, text);
+    t.is((await ClusterFile.open(dataDir, { clock: realClock, random: seededRandom(1), log })).last, undefined, text);
     t.is(log.of('warn', 'cannot read the saved URLs of the members; ignoring them').length, 1, text);
   }
 });
@@ -54,7 +60,9 @@ test('a data directory that cannot be written is refused with one line', async (
   const file = `${temporaryDirectory(t)}/file`;
   await writeFile(file, '');
   t.regex(
-    await refusal(() => ClusterFile.open(file, new RecordingLogger())),
+    await refusal(() =>
+      ClusterFile.open(file, { clock: realClock, random: seededRandom(1), log: new RecordingLogger() }),
+    ),
     /^StartError: the directory .*\/file\/proxy cannot be written: [^\n]*$/,
   );
 });

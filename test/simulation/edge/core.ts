@@ -4,7 +4,8 @@
 import { prefixRange } from '../../../common/client/prefix-range.ts';
 import type { Random } from '../../../common/runtime/random.ts';
 import { CompactionRequest, type KeyValue, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
-import { defaultPrefix, registryRange } from '../../../registry/model/key-layout.ts';
+import { defaultPrefix } from '../../../registry/model/key-kinds.ts';
+import { registryRange } from '../../../registry/model/key-layout.ts';
 import { memberId } from '../../../server/cluster/member-ids.ts';
 import { loadMeta } from '../../../server/mvcc/mvcc-loader.ts';
 import { compactRevisionKey, currentRevisionKey } from '../../../server/mvcc/mvcc-store.ts';

@@ -1,7 +1,8 @@
 // The promises about hosts: an agent has the services that its clients gave it, and the store lists
 // a host as failed from the expiry of its lease until it returns.
 
-import { failedNodesPrefix, failedPrefix } from '../../../registry/model/failed-records.ts';
+import { failedPrefix } from '../../../registry/model/failed-records.ts';
+import { failedNodesPrefix } from '../../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../../registry/model/key-layout.ts';
 import type { RegistryChange } from '../../../registry/model/registry-change.ts';
 import { demand } from '../journal.ts';

@@ -4,7 +4,8 @@
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { drainedNodesPrefix, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import { formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import { drainedNodesPrefix } from '../../../registry/model/key-kinds.ts';
 import { drainProgress } from '../../../registry/presence/drain-progress.ts';
 import type { SimHost } from './host.ts';
 import { type Life, Machine } from './machine.ts';

@@ -4,7 +4,7 @@
 import { copyOfEvent } from '../../../common/client/event-copy.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { keeperKey, progressKey } from '../../../registry/model/keeper-keys.ts';
+import { keeperKey, progressKey } from '../../../registry/model/key-kinds.ts';
 import { registryRange } from '../../../registry/model/key-layout.ts';
 import { progressOf } from '../../../registry/model/progress.ts';
 import { changesOf, type RegistryChange } from '../../../registry/model/registry-change.ts';

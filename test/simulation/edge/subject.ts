@@ -2,9 +2,10 @@
 // deadline has passed. From then on, and for as long as it is true, it binds every reader that has
 // been in contact since, whatever happens to that reader later.
 
-import { drainedKey, drainedNodesPrefix } from '../../../registry/model/drained-instances.ts';
+import { drainedKey } from '../../../registry/model/drained-instances.ts';
 import { heldKey } from '../../../registry/model/held-record.ts';
 import { instanceSlot } from '../../../registry/model/instance-slot.ts';
+import { drainedNodesPrefix } from '../../../registry/model/key-kinds.ts';
 import { instanceKey, nodeKey } from '../../../registry/model/key-layout.ts';
 import type { SimHost } from './host.ts';
 import type { Offer } from './offer.ts';

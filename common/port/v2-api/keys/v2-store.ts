@@ -6,16 +6,16 @@ import {
   Compare,
   CompareCompareResult,
   CompareCompareTarget,
-  DeleteRangeRequest,
+  type DeleteRangeRequest,
   type KeyValue,
   PutRequest,
-  RangeRequest,
-  RequestOp,
+  type RequestOp,
   type ResponseHeader,
   TxnRequest,
   type TxnResponse,
 } from '../../../wire/api/generated/messages.ts';
 import type { Service } from '../../../wire/api/generated/service.ts';
+import { get, isAbsent, putWith, remove } from '../../../wire/api/txn.ts';
 import { callFor, type V2Caller } from '../v2-caller.ts';
 import { V2Error } from './v2-error.ts';
 import { directoryNode, fileNode, type V2Event } from './v2-node.ts';
@@ -48,7 +48,7 @@ export class V2Store {
 
   async get(path: string, { recursive }: { readonly recursive: boolean }): Promise<V2Answer> {
     const { header, responses } = await this.#txn({
-      success: [range({ key: this.keys.file(path) }), range({ ...this.keys.below(path), limit: listedMax + 1 })],
+      success: [get({ key: this.keys.file(path) }), get({ ...this.keys.below(path), limit: listedMax + 1 })],
     });
     const [file, below] = [rowsOf(responses[0]), rowsOf(responses[1])];
     const answer = { header: header!, isCreated: false };
@@ -66,14 +66,14 @@ export class V2Store {
   async put(path: string, value: string, prevExist: boolean | undefined): Promise<V2Answer> {
     refuseRoot(path);
     const key = this.keys.file(path);
-    const compare = [...this.#directoriesAbove(path), absent(this.keys.below(path))];
+    const compare = [...this.#directoriesAbove(path), isAbsent(this.keys.below(path))];
     if (prevExist !== undefined) {
       compare.push(Compare.create({ target: CREATE, result: prevExist ? GREATER : EQUAL, key }));
     }
     const put = PutRequest.create({ key, value: Buffer.from(value), prevKv: true });
     const answer = await this.#txn({
       compare,
-      success: [RequestOp.create({ requestPut: put }), range({ key })],
+      success: [putWith(put), get({ key })],
       failure: this.#explaining(path),
     });
     if (!answer.succeeded) throw this.#refusedPut(path, answer, prevExist);
@@ -89,8 +89,12 @@ export class V2Store {
     refuseRoot(path);
     if (prevExist === true) throw new V2Error('invalidField', 'a directory cannot be updated');
     const answer = await this.#txn({
-      compare: [...this.#directoriesAbove(path), absent({ key: this.keys.file(path) }), absent(this.keys.below(path))],
-      success: [RequestOp.create({ requestPut: PutRequest.create({ key: this.keys.marker(path) }) })],
+      compare: [
+        ...this.#directoriesAbove(path),
+        isAbsent({ key: this.keys.file(path) }),
+        isAbsent(this.keys.below(path)),
+      ],
+      success: [putWith({ key: this.keys.marker(path) })],
       failure: this.#explaining(path),
     });
     if (!answer.succeeded) throw this.#refusedPut(path, answer, prevExist);
@@ -111,7 +115,7 @@ export class V2Store {
     const file = await this.#txn({
       compare: [present(this.keys.file(path))],
       success: [deletion({ key: this.keys.file(path) })],
-      failure: [range({ ...this.keys.below(path), limit: 2 })],
+      failure: [get({ ...this.keys.below(path), limit: 2 })],
     });
     if (file.succeeded) return this.#deleted(path, file, (rows) => fileNode(path, rows[0]!));
     const below = rowsOf(file.responses[0]);
@@ -125,7 +129,7 @@ export class V2Store {
       rangeEnd: this.keys.below(path).rangeEnd,
     };
     const tree = await this.#txn({
-      compare: recursive ? [] : [absent(inner)],
+      compare: recursive ? [] : [isAbsent(inner)],
       success: [deletion(this.keys.below(path))],
     });
     if (!tree.succeeded) throw new V2Error('directoryNotEmpty', path, tree.header!.revision);
@@ -146,7 +150,7 @@ export class V2Store {
 
   /** Comparisons that succeed if none of the parent directories is a file. */
   #directoriesAbove(path: string): Compare[] {
-    return directoriesAbove(path).map((directory) => absent({ key: this.keys.file(directory) }));
+    return directoriesAbove(path).map((directory) => isAbsent({ key: this.keys.file(directory) }));
   }
 
   /**
@@ -155,9 +159,9 @@ export class V2Store {
    */
   #explaining(path: string): RequestOp[] {
     return [
-      range({ key: this.keys.file(path) }),
-      range({ ...this.keys.below(path), limit: 1 }),
-      ...directoriesAbove(path).map((directory) => range({ key: this.keys.file(directory), keysOnly: true })),
+      get({ key: this.keys.file(path) }),
+      get({ ...this.keys.below(path), limit: 1 }),
+      ...directoriesAbove(path).map((directory) => get({ key: this.keys.file(directory), keysOnly: true })),
     ];
   }
 
@@ -176,8 +180,8 @@ export class V2Store {
     if (above.length === 0) return new V2Error('keyNotFound', path, index);
     const { responses } = await this.#txn({
       success: above.flatMap((directory) => [
-        range({ key: this.keys.file(directory), keysOnly: true }),
-        range({ ...this.keys.below(directory), limit: 1, keysOnly: true }),
+        get({ key: this.keys.file(directory), keysOnly: true }),
+        get({ ...this.keys.below(directory), limit: 1, keysOnly: true }),
       ]),
     });
     for (const [i, directory] of above.entries()) {
@@ -196,23 +200,14 @@ function refuseRoot(path: string): void {
   if (path === '/') throw new V2Error('rootReadOnly', '/');
 }
 
-function range(init: Partial<RangeRequest>): RequestOp {
-  return RequestOp.create({ requestRange: RangeRequest.create(init) });
-}
-
-function deletion(init: Partial<DeleteRangeRequest>): RequestOp {
-  return RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ ...init, prevKv: true }) });
-}
-
-/** Succeeds if the key, or the whole range, does not exist. */
-function absent(range: { readonly key: Buffer; readonly rangeEnd?: Buffer }): Compare {
-  return Compare.create({ target: CREATE, result: EQUAL, ...range, createRevision: 0 });
-}
-
 function present(key: Buffer): Compare {
   return Compare.create({ target: CREATE, result: GREATER, key, createRevision: 0 });
 }
 
 function rowsOf(response: TxnResponse['responses'][number] | undefined): readonly KeyValue[] {
   return response?.responseRange?.kvs ?? [];
+}
+
+function deletion(init: Partial<DeleteRangeRequest>): RequestOp {
+  return remove({ ...init, prevKv: true });
 }

@@ -1,11 +1,11 @@
-// The journal as a task of the keeper: written by one process for the whole cluster. It reads the
-// changes by itself (journal-writer.ts), because it may lag, and the other tasks must not.
+// The journal as a duty of the keeper: written by one process for the whole cluster. It reads the
+// changes by itself (journal-writer.ts), because it may lag, and the other duties must not.
 
+import type { Duty } from '../keeper/duty.ts';
 import type { Term } from '../keeper/election.ts';
-import type { KeeperTask } from '../keeper/keeper-task.ts';
 import { JournalWriter, type JournalWriterOptions } from './journal-writer.ts';
 
-export function journalTask(options: Omit<JournalWriterOptions, 'term'>): KeeperTask {
+export function journalDuty(options: Omit<JournalWriterOptions, 'term'>): Duty {
   let writer: JournalWriter | undefined;
   return {
     name: 'journal',

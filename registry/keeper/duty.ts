@@ -1,4 +1,4 @@
-// The work that only the keeper does, and the changes that it gets (change-stream.ts). A task may
+// The work that only the keeper does, and the changes that it gets (change-stream.ts). A duty may
 // see changes again that an earlier keeper has dealt with, and must change nothing that is newer.
 
 import type { Event } from '../../common/wire/api/generated/messages.ts';
@@ -20,7 +20,7 @@ export interface ChangeBatch {
   readonly changes: readonly RegistryChange[];
   /** The events themselves, for keys that are neither instances nor nodes. */
   readonly events: readonly Event[];
-  /** Changes before this batch are missing: the history is compacted, or the task fell too far behind. */
+  /** Changes before this batch are missing: the history is compacted, or the duty fell too far behind. */
   readonly followsGap: boolean;
   /**
    * What has happened since, within this batch or after it. It reaches at least to the keeper's
@@ -30,11 +30,11 @@ export interface ChangeBatch {
   readonly decisions: () => Decisions;
 }
 
-export interface KeeperTask {
+export interface Duty {
   /** For logs. */
   readonly name: string;
   /**
-   * Readers do not wait for this task. It gets each batch after the decisions about that batch are
+   * Readers do not wait for this duty. It gets each batch after the decisions about that batch are
    * written, and may lag behind.
    */
   readonly isFollowUp?: true;

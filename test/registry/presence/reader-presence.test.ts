@@ -1,7 +1,8 @@
 import test from 'ava';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { isReaderRecord, ReaderPresence } from '../../../registry/presence/reader-presence.ts';
+import { isReaderRecord } from '../../../registry/model/reader-record.ts';
+import { ReaderPresence } from '../../../registry/presence/reader-presence.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 

@@ -1,0 +1,20 @@
+// The metric of background tasks. It has the kind of each error and not its text, which may name
+// keys and files, and would make a new series whenever it changes.
+
+import type { TaskEnvironment } from '../runtime/task.ts';
+import type { MetricsRegistry } from './metrics.ts';
+
+export const taskMetric = 'rollcall_task_failing_seconds';
+
+export function registerTaskMetrics(metrics: MetricsRegistry, { clock, tasks }: TaskEnvironment): void {
+  metrics.readsSeries({
+    name: taskMetric,
+    help: 'For how long a background task has not worked, with the kind of its last error; 0 while it works.',
+    labels: ['task', 'error'],
+    read: () =>
+      (tasks?.all() ?? []).map(({ failure, name }) => [
+        [name, failure?.code ?? ''],
+        failure === undefined ? 0 : Math.max(0, clock.wallMs() - failure.sinceMs) / 1000,
+      ]),
+  });
+}
