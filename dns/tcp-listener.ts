@@ -1,11 +1,8 @@
-// DNS over TCP (RFC 7766), based on dns2's TCPServer (a net.Server that keeps a connection open
-// when the client half-closes it). We replace its `handle`, because dns2's codec is slow, and it
-// closes a connection at the first malformed message instead of sending FORMERR. Our version
-// handles messages split at any point, pipelining, an idle timeout, and a limit of connections that
-// closes the one that has been idle longest.
+// DNS over TCP (RFC 7766): messages split at any point, pipelining, an idle timeout, and a limit of
+// connections that closes the one that has been idle longest. CONTRIBUTING.md says why this is not
+// the server of dns2.
 
-import type { Socket } from 'node:net';
-import { TCPServer } from 'dns2';
+import { Server, type Socket } from 'node:net';
 import { bind } from '../common/port/listener/bind.ts';
 import { FrameReader } from './frame-reader.ts';
 import type { Responder } from './responder.ts';
@@ -43,7 +40,7 @@ const stopMsMax = 1_000;
 /** Further queries are not read while this many responses are still to come. */
 const lateMax = 100;
 
-export class TcpListener extends TCPServer {
+export class TcpListener extends Server {
   readonly #responder: Responder;
   readonly #stats: DnsStats;
   readonly #limits: TcpLimits;
@@ -52,14 +49,16 @@ export class TcpListener extends TCPServer {
   #isStopping = false;
 
   constructor(responder: Responder, stats: DnsStats, limits: TcpLimits) {
-    super();
+    // A client may end its side and still wait for responses.
+    super({ allowHalfOpen: true });
+    this.on('connection', (socket) => this.handle(socket));
     this.#responder = responder;
     this.#stats = stats;
     this.#limits = limits;
   }
 
-  /** Called by dns2's constructor for each connection. */
-  handle(socket: Socket): void {
+  /** Called for each connection. */
+  protected handle(socket: Socket): void {
     const stats = this.#stats;
     stats.tcpAccepted++;
     this.#connections.add(socket);

@@ -36,7 +36,7 @@ export class TlsListener extends TcpListener {
   }
 
   /** Called for each connection, before its handshake. */
-  override handle(socket: Socket): void {
+  protected override handle(socket: Socket): void {
     socket.on('error', () => socket.destroy());
     this.#acceptor.accept(socket);
   }

@@ -4,9 +4,8 @@
 import { isIP } from 'node:net';
 import { Packet } from 'dns2';
 import type { HostLookup } from '../../registry/resolve/host-addresses.ts';
-import { nameFromText } from '../name.ts';
-import { classIn, RecordType } from '../protocol.ts';
-import type { ForeignQuestion, Reply } from './upstream-query.ts';
+import { RecordType } from '../protocol.ts';
+import { type ForeignQuestion, ownQuestion, type Reply } from './upstream-query.ts';
 
 const addressTypes = [
   { type: RecordType.A, family: 4 },
@@ -21,11 +20,9 @@ export function withRecursors(
   return async (host) => {
     const known = await system(host).catch(() => []);
     if (known.length > 0) return known;
-    const name = Buffer.from(nameFromText(host), 'latin1');
     const found = await Promise.all(
       addressTypes.map(async (kind) => {
-        const octets = Buffer.concat([name, Buffer.of(0, 0, kind.type, 0, classIn)]);
-        const reply = await ask({ octets, type: kind.type, dnssecOk: false, checkingDisabled: false });
+        const reply = await ask(ownQuestion(host, kind.type));
         return reply === undefined ? undefined : addressesIn(reply, kind);
       }),
     );

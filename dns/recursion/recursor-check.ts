@@ -6,19 +6,17 @@
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
-import { type Name, nameOf } from '../name.ts';
-import { classIn, RecordType } from '../protocol.ts';
+import { type Name, nameFromText } from '../name.ts';
+import { RecordType } from '../protocol.ts';
 import type { Exchange } from './exchange.ts';
 import type { Recursor } from './recursor.ts';
-import { readReply, upstreamQuery } from './upstream-query.ts';
+import { ownQuestion, readReply, upstreamQuery } from './upstream-query.ts';
 
 /** How often recursors are checked that do not work, or are not known to. */
 const periodMs = 10_000;
 const timeoutMs = 3_000;
 /** How long a recursor may take for a question that needs no other server. */
 const probeMsMax = 1_500;
-/** The name servers of the root. */
-const rootQuestion = { octets: Buffer.of(0, 0, RecordType.NS, 0, classIn), type: RecordType.NS };
 /** Two labels, because some resolvers do not forward names with only one. */
 const lastLabel = 'rollcall-loop-check';
 
@@ -65,12 +63,11 @@ export class RecursorCheck {
 
   async #check(recursor: Recursor): Promise<void> {
     const { exchange, clock, random } = this.#options;
-    const name = nameOf(random.bits64().toString(36), lastLabel);
+    const text = `${random.bits64().toString(36)}.${lastLabel}`;
+    const name = nameFromText(text);
     const asked = { recursor, hasReturned: false };
     this.#asked.set(name, asked);
-    const tail = Buffer.of(0, 0, RecordType.A, 0, classIn);
-    const octets = Buffer.concat([Buffer.from(name, 'latin1'), tail]);
-    const question = { octets, type: RecordType.A, dnssecOk: false, checkingDisabled: false };
+    const question = ownQuestion(text, RecordType.A);
     const query = upstreamQuery(random.below(0x10000), question, false);
     const read = (message: Buffer) => readReply(message, query, question);
     try {
@@ -98,7 +95,7 @@ export class RecursorCheck {
 
   async #probe(recursor: Recursor): Promise<void> {
     const { exchange, clock, random } = this.#options;
-    const question = { ...rootQuestion, dnssecOk: false, checkingDisabled: false };
+    const question = ownQuestion('.', RecordType.NS);
     const query = upstreamQuery(random.below(0x10000), question, false);
     query[2] = 0;
     const read = (message: Buffer) => readReply(message, query, question);

@@ -2,6 +2,7 @@
 // kept in wire format, without their OPT record, which belongs to the connection between us and the
 // recursor.
 
+import { Packet } from 'dns2';
 import { optRecord } from '../edns.ts';
 import { nameOctetsMax } from '../name.ts';
 import { classIn, headerOctets, Rcode, RecordType } from '../protocol.ts';
@@ -45,6 +46,12 @@ const recursionAvailableBit = 0x80;
 const recursionDesiredBit = 0x01;
 const authenticatedBit = 0x20;
 const checkingDisabledBit = 0x10;
+
+/** A question that this process asks for itself. Throws if the name or one of its labels is too long. */
+export function ownQuestion(name: string, type: number): ForeignQuestion {
+  const octets = new Packet.Question(name, type, Packet.CLASS.IN).toBuffer();
+  return { octets, type, dnssecOk: false, checkingDisabled: false };
+}
 
 export function upstreamQuery(id: number, question: ForeignQuestion, hasEdns: boolean): Buffer {
   const header = Buffer.alloc(headerOctets);
