@@ -32,7 +32,7 @@ export interface AgentDashboardOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  readonly dns?: DnsNeighbor;
+  readonly dns?: () => DnsNeighbor | undefined;
   readonly command?: string;
   /** Those with which the agent itself reaches the cluster. */
   readonly commandAccess: CommandAccess;

@@ -142,7 +142,7 @@ async function startAll(
     log,
     tasks: new TaskList(),
     command,
-    dns: { port: ports.dns, domain: values.domain },
+    dns: () => running.find(({ dns }) => dns !== undefined)?.dns,
   };
   // Printed when all roles listen: until then, the ports may change.
   const ready: string[] = [];

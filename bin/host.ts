@@ -5,9 +5,14 @@ import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { checkJoinValues } from '../common/join/join-options.ts';
 import type { Closers } from '../common/runtime/closers.ts';
-import { type RoleEnvironment, type RunningRole, StartError, UsageError } from '../common/runtime/role.ts';
+import {
+  type DnsNeighbor,
+  type RoleEnvironment,
+  type RunningRole,
+  StartError,
+  UsageError,
+} from '../common/runtime/role.ts';
 import * as dns from '../dns/main.ts';
-import { readSettings } from '../dns/options.ts';
 import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
 import { JoinedHost } from '../registry/join/joined-host.ts';
@@ -89,15 +94,17 @@ export async function start(
     node: valuesOf('agent', given).node || ownNodeName(),
   });
   const values = { ...given, ...joined?.settings };
-  const neighbor = values.dns ? dnsNeighbor(values) : {};
+  // The agent, which has the dashboard, starts before the responder.
+  let neighbor: DnsNeighbor | undefined;
   const roles = partsOf(values).map((name) => async (last: Closers): Promise<PreparedRole> => {
     const fail = (error: unknown): never => {
       throw reworded(name, error);
     };
-    const own = { ...neighbor, ...environment, log: environment.log.child({ role: name }) };
+    const own = { ...environment, dns: () => neighbor, log: environment.log.child({ role: name }) };
     const prepared = await (async () => parts[name].prepare(values, own, last))().catch(fail);
     const start = async (shared: SharedParts): Promise<RunningRole> => {
       const role = await prepared.start(shared).catch(fail);
+      neighbor ??= role.dns;
       onStarted(name, role);
       const routes = Object.entries(role.routes ?? {}).map(([flag, declared]) => [withHostFlags(name, flag), declared]);
       return { ...role, routes: Object.fromEntries(routes) };
@@ -105,13 +112,8 @@ export async function start(
     return { ...prepared, name: prepared.name.replace(name, 'host'), start };
   });
   // `--drop-expired` is the agent's: it is about the services of this host.
-  return startRoles({ ...environment, values: { ...values, dropExpired: false }, roles, joined });
-}
-
-/** For the commands on the dashboard. */
-function dnsNeighbor(values: HostValues): Pick<RoleEnvironment, 'dns'> {
-  const [{ port = 0 } = {}] = readSettings(valuesOf('dns', values)).listen;
-  return port === 0 ? {} : { dns: { port, domain: values.domain[0]! } };
+  const running = await startRoles({ ...environment, values: { ...values, dropExpired: false }, roles, joined });
+  return { ...running, dns: neighbor };
 }
 
 /** The error of a part, with the names that its flags have here. */

@@ -11,10 +11,13 @@ import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { type Need, toRead, toWrite } from '../registry/acl/rights.ts';
 import { keyLabel, reads, wholeCatalog, writes } from '../registry/acl/route-needs.ts';
+import { labelOfService } from '../registry/model/dns-label.ts';
 import { dataPrefix, defaultPrefix } from '../registry/model/key-kinds.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
+import { dnsAnswer } from './dns-answer.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
 import { readKey, readLevel } from './key-reader.ts';
+import type { ServiceDetails } from './messages.ts';
 import { PageFiles } from './page-files.ts';
 import { rowsAt } from './past.ts';
 import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts';
@@ -27,7 +30,7 @@ export interface DashboardRoutesOptions {
   readonly callerOf: (request: IncomingMessage) => PageCaller;
   readonly clock: Clock;
   readonly log: Logger;
-  readonly dns?: DnsNeighbor;
+  readonly dns?: () => DnsNeighbor | undefined;
 }
 
 /** The page shows the whole registry with its history, so ACLs let a token see all of it or nothing. */
@@ -117,10 +120,10 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const leases = await leasesOf(caller.service, name, caller.call());
       const entries = dashboard.journal.history.lastEntriesOf(name);
       const troubles = dashboard.troubles.current.get(label)?.bySlot;
-      const details = serviceDetails({ catalog, entries, label, dns, leases, troubles, nowMs: clock.wallMs() });
+      const details = serviceDetails({ catalog, entries, label, leases, troubles, nowMs: clock.wallMs() });
       if (details === undefined)
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
-      return details;
+      return { ...details, dns: await dnsAnswer(labelOfService(details.name), dns?.()) } satisfies ServiceDetails;
     }),
   );
   router.get('/ui/data/callers/:label', overview, (context) =>

@@ -1,66 +1,47 @@
-// The records with which our DNS responder answers for a service, as dig prints them. The responder
-// itself (dns/) decides more: how many fit, and which comes first. A test compares the two.
+// Asks the DNS responder of this process about a service, and prints its records as dig does. The
+// responder decides everything about them. A process without one shows no records.
 
-import { isIP } from 'node:net';
+import type { Resource } from 'dns2';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
-import type { Selection } from '../registry/catalog/selection.ts';
-import { type ServiceEntry, transportOf } from '../registry/catalog/service-entry.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
-import { dnsLabel, instanceLabel, serviceOctetsMax } from '../registry/model/dns-label.ts';
-import { type Instance, weightOf } from '../registry/model/instance.ts';
 import type { DnsAnswer } from './messages.ts';
 
 const recordsMax = 50;
-/** `rollcall dns --ttl` has the same default. */
-const ttlSecondsDefault = 5;
+/** By their numbers (RFC 1035 section 4.1.1). */
+const statuses = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED'];
 
-/** SRV records if any instance listens on a port, otherwise addresses. */
-export function dnsAnswer(entry: ServiceEntry, dns: DnsNeighbor | undefined, answered = entry.whole()): DnsAnswer {
-  const { command, ...answer } = recordsOf(entry, answered, dns?.domain ?? defaultDomain);
-  return { ...answer, command: `dig @127.0.0.1 -p ${dns?.port ?? 'PORT'} +noall +answer ${command}` };
-}
+type RecordType = 'SRV' | 'A' | 'AAAA';
 
-/** `command`: only the name and the type. */
-function recordsOf(entry: ServiceEntry, answered: Selection, domain: string): DnsAnswer {
-  const label = dnsLabel(entry.name, serviceOctetsMax);
-  const known = [...entry.whole().members()].map(({ instance }) => instance);
-  const serving = answered.serving.map(({ instance }) => instance);
-  const first = serving.find(({ port }) => port !== 0) ?? known.find(({ port }) => port !== 0);
-  if (first === undefined) {
-    const name = `${label}.service.${domain}`;
-    return answerOf(
-      name,
-      'A',
-      serving.filter(({ address }) => isIP(address) === 4),
-      ({ address }) => address,
-    );
+/** The SRV records, or the addresses if the service has none, as when no instance has a port. */
+export async function dnsAnswer(label: string, dns: DnsNeighbor | undefined): Promise<DnsAnswer> {
+  const name = `${label}.service.${dns?.domain ?? defaultDomain}`;
+  const commandFor = (type: RecordType): string =>
+    `dig @${dns?.host ?? '127.0.0.1'} -p ${dns?.port ?? 'PORT'} +noall +answer ${name} ${type}`;
+  if (dns === undefined) return { command: commandFor('SRV'), lines: [], more: 0 };
+  for (const type of ['SRV', 'A', 'AAAA'] as const) {
+    const answer = await ask(dns, name, type);
+    if (answer.lines.length > 0 || answer.status !== 'NOERROR') return { command: commandFor(type), ...answer };
   }
-  const transport = transportOf(first);
-  const above = `${label}.instance.${domain}`;
-  const listening = serving.filter((instance) => instance.port !== 0 && transportOf(instance) === transport);
-  return answerOf(`_${label}._${transport}.service.${domain}`, 'SRV', listening, (instance) => {
-    const { priority, port } = instance;
-    return `${priority} ${weightOf(instance)} ${port} ${targetOf(instance, above)}.`;
-  });
+  return { command: commandFor('SRV'), lines: [], more: 0, status: 'NOERROR' };
 }
 
-function answerOf(
-  name: string,
-  type: string,
-  instances: readonly Instance[],
-  dataOf: (instance: Instance) => string,
-): DnsAnswer {
-  // A whole record set has the same TTL.
-  const ttl = Math.min(ttlSecondsDefault, ...instances.map(({ ttlSeconds }) => ttlSeconds ?? ttlSecondsDefault));
+async function ask(dns: DnsNeighbor, name: string, type: RecordType): Promise<Omit<DnsAnswer, 'command'>> {
+  // Core nodes and lone agents never need the library.
+  const { Packet } = await import('dns2');
+  const query = new Packet();
+  query.questions.push(new Packet.Question(name, Packet.TYPE[type], Packet.CLASS.IN));
+  const response = await dns.respond(query.toBuffer());
+  // A response may have thousands of records, so its header is made to count only those that are shown.
+  const count = response.readUInt16BE(6);
+  response.fill(0, 8, 12).writeUInt16BE(Math.min(count, recordsMax), 6);
+  const { answers, header } = Packet.parse(response);
   return {
-    command: `${name} ${type}`,
-    lines: instances.slice(0, recordsMax).map((instance) => `${name}. ${ttl} IN ${type} ${dataOf(instance)}`),
-    more: Math.max(0, instances.length - recordsMax),
+    lines: answers.map((record) => `${record.name}. ${record.ttl} IN ${type} ${dataOf(record)}`),
+    more: count - answers.length,
+    status: statuses[header.rcode] ?? String(header.rcode),
   };
 }
 
-/** A host name with dots is the target itself. */
-function targetOf(instance: Instance, above: string): string {
-  const { address } = instance;
-  return address.includes('.') && isIP(address) === 0 ? address : `${instanceLabel(instance)}.${above}`;
+function dataOf({ address, priority, weight, port, target }: Resource): string {
+  return address ?? `${priority} ${weight} ${port} ${target}.`;
 }

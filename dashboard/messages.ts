@@ -247,6 +247,8 @@ export interface DnsAnswer {
   readonly lines: readonly string[];
   /** How many records were left out. */
   readonly more: number;
+  /** As dig names it: `NOERROR`. Absent if the process has no responder, so that the answer is unknown. */
+  readonly status?: string;
 }
 
 export interface ServiceDetails {
@@ -257,8 +259,7 @@ export interface ServiceDetails {
   readonly instances: readonly InstanceDetails[];
   /** Those that disappeared in the last day, latest first. */
   readonly gone: readonly JournalEntry[];
-  /** Absent if all instances have disappeared. */
-  readonly dns?: DnsAnswer;
+  readonly dns: DnsAnswer;
   /** The command that shows the same. */
   readonly command: string;
 }

@@ -1,9 +1,8 @@
 // Everything about one service, for the page that shows it: its instances with the reason why each
-// is answered or not, those that disappeared, and the DNS answer.
+// is answered or not, and those that disappeared. dns-answer.ts adds the DNS answer.
 
 import { prefixRange } from '../common/client/prefix-range.ts';
 import { formatHostPort } from '../common/config/host-port.ts';
-import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { shellWord } from '../common/shell-word.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { RangeRequest } from '../common/wire/api/generated/messages.ts';
@@ -19,7 +18,6 @@ import { portTexts } from '../registry/model/named-ports.ts';
 import { isMaintenance, nodeMaintenanceId, problemOf } from '../registry/model/verdict.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import type { Trouble } from '../registry/usage/troubles.ts';
-import { dnsAnswer } from './dns-answer.ts';
 import type { InstanceAction } from './instance-actions.ts';
 import { type InstanceState, instanceStates, isUnchecked, severityOf, stateOf } from './instance-state.ts';
 import type { InstanceDetails, ServiceDetails } from './messages.ts';
@@ -34,7 +32,6 @@ export interface DetailsQuestion {
   /** Those about the service. */
   readonly entries: readonly JournalEntry[];
   readonly label: string;
-  readonly dns: DnsNeighbor | undefined;
   readonly nowMs: number;
   /** By the last part of their keys; absent where unknown. */
   readonly leases: ReadonlyMap<string, bigint>;
@@ -43,8 +40,8 @@ export interface DetailsQuestion {
 }
 
 /** Returns undefined if nothing is known about the service. */
-export function serviceDetails(question: DetailsQuestion): ServiceDetails | undefined {
-  const { catalog, dns, entries, label, leases, nowMs, troubles } = question;
+export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 'dns'> | undefined {
+  const { catalog, entries, label, leases, nowMs, troubles } = question;
   const entry = catalog.service(label);
   const answered = entry && asAnswered(entry, catalog.routing.policyOf(entry.label));
   const known = [...(answered?.members() ?? [])];
@@ -80,7 +77,6 @@ export function serviceDetails(question: DetailsQuestion): ServiceDetails | unde
       ...(foreign.has(explained.instance) ? { foreignLayout: foreign.get(explained.instance)! } : {}),
     })),
     gone: gone.slice(0, goneMax).map(({ end }) => end),
-    ...(entry === undefined ? {} : { dns: dnsAnswer(entry, dns, answered) }),
     command: `rollcall explain ${shellWord(name)}`,
   };
 }

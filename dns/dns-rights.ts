@@ -36,17 +36,22 @@ export class DnsRights {
 
   /**
    * Undefined if nothing is hidden. `unknown`: the rules or the token are missing, so no answer is certain.
-   * `queryToken`: the `Token` of the prepared query that is asked.
+   * `queryToken`: the `Token` of the prepared query that is asked. `isReported`: a client asks, so
+   * denials and the use of the host's token count.
    */
-  current(queryToken = ''): Limits | 'unknown' | undefined {
+  current(queryToken = '', isReported = true): Limits | 'unknown' | undefined {
     const acls = this.#acls;
     const { knowledge, mode } = acls.rules;
     if (mode === 'off') return undefined;
     if (knowledge === 'missing') return 'unknown';
-    const holder = acls.isDelegating(queryToken) ? acls.holderWith(queryToken) : acls.holderOf(undefined, 'dns');
-    if (holder === undefined) return acls.deny(undefined, undefined, 'DNS') ? 'unknown' : undefined;
-    if (seesEverything(holder.rights)) return undefined;
-    return { rights: holder.rights, isEnforced: mode === 'enforce', report: (need) => acls.deny(holder, need, 'DNS') };
+    const ofHost = (): Holder | undefined => (isReported ? acls.holderOf(undefined, 'dns') : acls.peek('dns'));
+    const holder = acls.isDelegating(queryToken) ? acls.holderWith(queryToken) : ofHost();
+    if (holder !== undefined && seesEverything(holder.rights)) return undefined;
+    const isEnforced = mode === 'enforce';
+    const report = (need?: Need): void => void (isReported && acls.deny(holder, need, 'DNS'));
+    if (holder !== undefined) return { rights: holder.rights, isEnforced, report };
+    report();
+    return isEnforced ? 'unknown' : undefined;
   }
 
   close(): void {

@@ -25,7 +25,10 @@ const link = 'rollcall';
 const linkAddress = '169.254.255.86/32';
 
 export function forwardingText(name: ForwarderName, settings: DnsSettings): string {
-  const lines = writers[name](settings, addressesFor(name, settings.listen));
+  if (settings.listen.some(({ port }) => port === 0)) {
+    throw new UsageError('--print-forwarding: --listen has port 0, so the port is not known yet');
+  }
+  const lines = writers[name](settings, addressesFor(name === 'coredns' ? 'remote' : 'local', settings.listen));
   return `${lines.join('\n')}\n`;
 }
 
@@ -136,14 +139,11 @@ function domainsOf({ all }: Zone, prefix: string): string[] {
  * The addresses that the resolver can reach: most resolvers are on this machine, but CoreDNS often
  * runs in a pod.
  */
-function addressesFor(name: ForwarderName, listen: readonly HostPort[]): readonly HostPort[] {
-  if (listen.some(({ port }) => port === 0)) {
-    throw new UsageError('--print-forwarding: --listen has port 0, so the port is not known yet');
-  }
+export function addressesFor(clients: 'local' | 'remote', listen: readonly HostPort[]): readonly HostPort[] {
   const addresses = listen.map(({ host, port }) => ({ host: specificHosts[host] ?? host, port }));
   const local = addresses.filter(({ host }) => isLoopback(host));
   const remote = addresses.filter(({ host }) => !isLoopback(host));
-  const [preferred, others] = name === 'coredns' ? [remote, local] : [local, remote];
+  const [preferred, others] = clients === 'remote' ? [remote, local] : [local, remote];
   return preferred.length > 0 ? preferred : others;
 }
 

@@ -25,12 +25,13 @@ import { BootstrapNames } from './bootstrap.ts';
 import { loadDatagramBatches } from './datagram-batches.ts';
 import { registerDnsMetrics } from './dns-metrics.ts';
 import { DnsRights } from './dns-rights.ts';
-import { forwardingText } from './forwarding.ts';
+import { addressesFor, forwardingText } from './forwarding.ts';
 import { openListeners } from './listeners.ts';
 import { LocalClients } from './local-clients.ts';
 import { memberFeed } from './member-feed.ts';
 import { openMetricsPort } from './metrics-port.ts';
 import { nameFromText } from './name.ts';
+import { neighborOf } from './neighbor.ts';
 import { type DnsSettings, type DnsValues, readSettings, refuseOwnAddress } from './options.ts';
 import { exchange } from './recursion/exchange.ts';
 import { Forwarder } from './recursion/forwarder.ts';
@@ -132,17 +133,18 @@ export async function serve(
   // random seed is sufficient.
   const orders = seededRandom(random.below(2 ** 31));
   const localClients = new LocalClients(clock, () => hostNetwork.addresses());
-  const responder = new Responder({
+  const answering = {
     view,
     clock,
     random: orders,
     stats,
     udpOctetsMax: values.udpSize,
-    isLocal: (address) => localClients.has(address),
+    isLocal: (address: string) => localClients.has(address),
     // Cloned machines share a name, and hosts in separate networks may share an address.
     host: [hostname(), ...hostNetwork.addresses().filter(isIPv4).toSorted()].join(' '),
     forwarder,
-  });
+  };
+  const responder = new Responder(answering);
   const tcpLimits = { connectionsMax: values.tcpConnections, idleMs: values.tcpIdle };
   const security = readSecurity(values, settings, { clock, log });
   const batches = await loadDatagramBatches();
@@ -175,10 +177,11 @@ export async function serve(
     await metricsPort.close();
     throw error;
   });
+  const plainAddresses = listeners.flatMap(({ address }) => (address.isSecure === true ? [] : [address]));
   if (threadsMax > 1) {
     threads = new AnsweringThreads({
       threadsMax,
-      addresses: listeners.flatMap(({ address }) => (address.isSecure === true ? [] : [address])),
+      addresses: plainAddresses,
       udpOctetsMax: values.udpSize,
       isRecursive: forwarder !== undefined,
       responder,
@@ -200,6 +203,7 @@ export async function serve(
       ),
       ...metricsPort.addresses.map((address) => `metrics ${urlOf(address)}`),
     ],
+    dns: neighborOf(answering, addressesFor('local', plainAddresses)[0]!),
     failed: new Promise(() => {}),
     get stats() {
       return threads?.stats ?? stats;

@@ -7,14 +7,18 @@ import type { TaskEnvironment } from './task.ts';
 
 /** A DNS responder that runs in the same process. */
 export interface DnsNeighbor {
+  /** Where the clients on this machine reach it. */
+  readonly host: string;
   readonly port: number;
   readonly domain: string;
+  /** The response that such a client gets to this query. The caller owns the buffer. */
+  respond(query: Buffer): Promise<Buffer>;
 }
 
 export interface RoleEnvironment extends TaskEnvironment {
-  /** For the commands on the dashboard; absent if there is none. */
-  readonly dns?: DnsNeighbor;
-  /** How a user calls this program, for the same commands; `rollcall` if absent. */
+  /** For the dashboard. The result is undefined while no responder of this process listens. */
+  readonly dns?: () => DnsNeighbor | undefined;
+  /** How a user calls this program, for the commands on the dashboard; `rollcall` if absent. */
   readonly command?: string;
 }
 
@@ -35,6 +39,8 @@ export interface RunningRole {
   readonly addresses: readonly string[];
   /** Its HTTP routes and their rights, by the option that opens their port (docs/access.md). */
   readonly routes?: Readonly<Record<string, readonly Declaration[]>>;
+  /** Present if the role answers DNS. */
+  readonly dns?: DnsNeighbor | undefined;
   /**
    * Resolves with the reason if the role cannot continue (for example after a failed fsync); never
    * rejects.

@@ -31,6 +31,10 @@ export class Loader<T> {
     else void this.#ask(path);
   }
 
+  reload(): void {
+    this.load(this.#wanted);
+  }
+
   async #ask(path: string): Promise<void> {
     const own = new AbortController();
     this.#request = own;

@@ -7,17 +7,22 @@ import { type Loaded, Loader } from './loaded.ts';
 export function usePolled<T>(path: string, periodMs: number): Loaded<T> {
   const loader = useMemo(() => new Loader<T>(), []);
   useEffect(() => () => loader.load(''), [loader]);
+  useEffect(() => loader.load(path), [loader, path]);
+  useReloads(loader, periodMs);
+  return loader.state.value;
+}
+
+/** Repeats the last question of `loader`. */
+export function useReloads(loader: Pick<Loader<unknown>, 'reload'>, periodMs: number): void {
   useEffect(() => {
     const ask = (): void => {
-      if (!document.hidden) loader.load(path);
+      if (!document.hidden) loader.reload();
     };
-    ask();
     const timer = setInterval(ask, periodMs);
     document.addEventListener('visibilitychange', ask);
     return () => {
       clearInterval(timer);
       document.removeEventListener('visibilitychange', ask);
     };
-  }, [loader, path, periodMs]);
-  return loader.state.value;
+  }, [loader, periodMs]);
 }

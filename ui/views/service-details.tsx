@@ -5,6 +5,7 @@ import { computed, useSignalEffect } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { ServiceDetails as Details, DnsAnswer } from '../../dashboard/messages.ts';
 import { Loader } from '../browser/loaded.ts';
+import { useReloads } from '../browser/polled.ts';
 import { eventFilter, flags, isLoaded, past, place, services } from '../browser/state.ts';
 import { hashOf } from '../model/place.ts';
 import { line, lines } from '../model/shown-text.ts';
@@ -13,6 +14,9 @@ import { Command } from './command.tsx';
 import { Entry } from './events.tsx';
 import { Instance } from './instance.tsx';
 import { Traffic } from './traffic.tsx';
+
+/** A policy, a token or another datacenter may change the DNS answer while the row stays the same. */
+const dnsPeriodMs = 5_000;
 
 const loader = new Loader<Details>();
 
@@ -79,7 +83,9 @@ function Content({ details }: { readonly details: Details }) {
           </ol>
         </>
       )}
-      {dns === undefined ? null : <Dns dns={dns} />}
+      <h3>DNS answer</h3>
+      <Command text={dns.command} />
+      {dns.status === undefined ? <NoResponder /> : <Records dns={dns} />}
       <p class="note">
         <a class="link" href={hashOf({ view: 'events', item: '' })} onClick={() => (eventFilter.value = name)}>
           What happened to {line(name)}
@@ -91,20 +97,21 @@ function Content({ details }: { readonly details: Details }) {
   );
 }
 
-function Dns({ dns: { command, lines: records, more } }: { readonly dns: DnsAnswer }) {
+function Records({ dns: { lines: records, more, status } }: { readonly dns: DnsAnswer }) {
+  useReloads(loader, dnsPeriodMs);
   return (
-    <>
-      <h3>DNS answer</h3>
-      <Command text={command} />
-      {/ -p PORT /.test(command) ? (
-        <p class="note">
-          PORT: where <code>rollcall dns</code> listens, 8600 by default.
-        </p>
-      ) : null}
-      <pre class="output">
-        {records.length === 0 ? ';; no records: no instance is available' : lines(records.join('\n'))}
-        {more === 0 ? '' : `\n;; and ${more} more`}
-      </pre>
-    </>
+    <pre class="output">
+      {records.length === 0 ? `;; no records, status: ${status}` : lines(records.join('\n'))}
+      {more === 0 ? '' : `\n;; and ${more} more`}
+    </pre>
+  );
+}
+
+function NoResponder() {
+  return (
+    <p class="note">
+      This process does not answer DNS, and the answer depends on the host that does. Open the dashboard of such a host,
+      or run the command there with its port (8600 by default) and its domain.
+    </p>
   );
 }
