@@ -1,5 +1,7 @@
-// Data that earlier releases wrote opens whole. Each file in fixtures/ is from write-fixture.ts.
+// Data that earlier releases wrote opens whole. Each file in fixtures/ is from write-fixture.ts,
+// or from write-joined-fixture.ts.
 
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -14,13 +16,17 @@ import { defaultPrefix } from '../../registry/model/key-kinds.ts';
 import { parseUsageRecord } from '../../registry/model/usage-record.ts';
 import { eventually } from '../harness/eventually.ts';
 import { ModelEtcd } from '../harness/model-etcd.ts';
-import { memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
+import { execute, memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
+import { missingTools, testUnless } from '../harness/tools.ts';
 import { base64, Installation, plain } from './installation.ts';
+import { type JoinedExpected, namespaceFlags } from './joined-site.ts';
 import { accessData, agentData, type Expected, history, routingData, storeData } from './stored-data.ts';
 
 const fixtures = join(import.meta.dirname, '../../../test/upgrade/fixtures');
 
-async function unpacked(t: ExecutionContext, name: string): Promise<{ at: Installation; expected: Expected }> {
+const named = (prefix: string): string[] => readdirSync(fixtures).filter((name) => name.startsWith(prefix));
+
+async function extracted<T>(t: ExecutionContext, name: string): Promise<{ directory: string; expected: T }> {
   const directory = memoryDirectory(t);
   const entries = extract();
   entries.end(gunzipSync(readFileSync(join(fixtures, name))));
@@ -31,7 +37,11 @@ async function unpacked(t: ExecutionContext, name: string): Promise<{ at: Instal
     if (entry.header.type === 'directory') mkdirSync(path, { recursive: true });
     else writeFileSync(path, Buffer.concat(chunks));
   }
-  const expected = JSON.parse(readFileSync(join(directory, 'expected.json'), 'utf8')) as Expected;
+  return { directory, expected: JSON.parse(readFileSync(join(directory, 'expected.json'), 'utf8')) as T };
+}
+
+async function unpacked(t: ExecutionContext, name: string): Promise<{ at: Installation; expected: Expected }> {
+  const { directory, expected } = await extracted<Expected>(t, name);
   const at = await Installation.at(t, { bin: rollcallBin, directory });
   at.rootPassword = expected.rootPassword;
   return { at, expected };
@@ -48,7 +58,7 @@ async function holdsStore(t: ExecutionContext, at: Installation, expected: Expec
   t.is(/authentication/.test(String(pointer)), hasUsers);
 }
 
-for (const name of readdirSync(fixtures)) {
+for (const name of named('format-')) {
   test(`${name}: a core node and an agent go on where they were killed`, async (t) => {
     const { at, expected } = await unpacked(t, name);
     await at.start('server');
@@ -95,7 +105,7 @@ async function savedCopy(directory: string, expected: Expected) {
   return { ...saved, services: services.sort() };
 }
 
-for (const name of readdirSync(fixtures).filter((each) => !each.startsWith('format-1'))) {
+for (const name of named('format-').filter((each) => !each.startsWith('format-1'))) {
   test(`${name}: the saved copy of the registry and the record of a hold are read`, async (t) => {
     const { at, expected } = await unpacked(t, name);
     const { services } = await savedCopy(join(at.directory, 'dns'), expected);
@@ -121,3 +131,18 @@ test('0.3.0: a usage report is read', async (t) => {
   const uses = rows.flatMap(({ value = '' }) => parseUsageRecord(Buffer.from(value, 'base64'))?.uses ?? []);
   t.true(uses.some(({ name, how }) => name === 'api' && how === 'api'));
 });
+
+const mayUnshare = spawnSync('unshare', [...namespaceFlags, 'true']).status === 0;
+const inNamespace = testUnless(mayUnshare ? missingTools('ip') : 'unshare may not make a network namespace');
+
+for (const name of named('joined-')) {
+  inNamespace.serial(`${name}: core nodes, hosts, ACLs, a query and a sync go on where they were killed`, async (t) => {
+    const { directory, expected } = await extracted<JoinedExpected>(t, name);
+    const script = [process.execPath, join(import.meta.dirname, 'open-joined-fixture.js'), directory];
+    const { code, stdout, stderr } = await execute('unshare', [...namespaceFlags, ...script], { timeoutMs: 200_000 });
+    t.is(code, 0, stderr);
+    const { ofCores, ofHost } = JSON.parse(stdout) as JoinedExpected;
+    t.deepEqual(ofCores, expected.ofCores);
+    t.like(ofHost, expected.ofHost as object);
+  });
+}

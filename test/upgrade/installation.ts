@@ -149,11 +149,13 @@ function succeeded<T>(what: string, { status, text, json }: Answer): T {
   return json as T;
 }
 
-/** Runs a script with a scope like that of a test. */
+/** Runs a script with a scope like that of a test. If it fails, the output of its processes is printed. */
 export async function withScope(script: (t: Scope) => Promise<void>): Promise<void> {
   const ends: (() => void | Promise<void>)[] = [];
+  const scope = { teardown: (end: (typeof ends)[number]) => void ends.push(end), passed: false, log: console.error };
   try {
-    await script({ teardown: (end) => ends.push(end) });
+    await script(scope);
+    scope.passed = true;
   } finally {
     for (const end of ends.reverse()) await end();
   }
