@@ -4,7 +4,7 @@
 const pauseMsMin = 10;
 const pauseMsMax = 250;
 /** Generous, because test machines are busy: a test that passes never waits this long. */
-const deadlineMs = 60_000;
+export const deadlineMs = 60_000;
 
 /** Thrown by a condition that can no longer become true: ends the wait at once. */
 export class Hopeless extends Error {}
