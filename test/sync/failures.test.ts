@@ -250,3 +250,26 @@ test('a rolling update never empties its service, whatever fails meanwhile', asy
   });
   await fc.assert(property, { numRuns: isQuick ? 5 : 40 });
 });
+
+test('after a 429, the sync waits as long as it is asked to, and resumes its watch without a list', async (t) => {
+  const world = new SyncWorld();
+  world.add('web', ['10.0.0.1']);
+  await world.start();
+  const tooMany = new KubernetesError(429, 'Too many requests', 20_000);
+  const requests: string[] = [];
+  let isOverloaded = true;
+  world.kube.fails = (path) => {
+    if (!path.includes('/endpointslices?') || path.endsWith('&limit=1')) return undefined;
+    requests.push(path.includes('watch=') ? 'watch' : 'list');
+    return isOverloaded ? tooMany : undefined;
+  };
+  world.kube.cut(tooMany);
+  world.add('web', ['10.0.0.2']);
+  await world.run(19);
+  t.deepEqual(requests, []);
+  await world.run(2);
+  isOverloaded = false;
+  await world.run(21);
+  t.deepEqual(requests, ['watch', 'watch']);
+  t.deepEqual(world.answers, ['web-shop 10.0.0.2:8080']);
+});

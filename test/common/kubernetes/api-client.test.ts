@@ -118,3 +118,28 @@ test('a kubeconfig that cannot be used as it is meant is refused, without its se
     message: '--kubeconfig: is required outside a pod, unless $KUBECONFIG is set',
   });
 });
+
+test('the files of $KUBECONFIG are merged: the first wins, and paths are relative to their own file', (t) => {
+  const [one, two] = [temporaryDirectory(t), temporaryDirectory(t)];
+  const first = { 'current-context': 'x', users: [{ name: 'u', user: { tokenFile: 'token' } }] };
+  const second = {
+    'current-context': 'y',
+    contexts: ['x', 'y'].map((name) => ({ name, context: { cluster: name, user: 'u' } })),
+    clusters: ['x', 'y'].map((name) => ({
+      name,
+      cluster: { server: `https://${name}`, 'certificate-authority': 'ca' },
+    })),
+    users: [{ name: 'u', user: { token: 'later' } }],
+  };
+  writeFileSync(join(one, 'config'), JSON.stringify(first));
+  writeFileSync(join(two, 'config'), JSON.stringify(second));
+  const pod = { KUBERNETES_SERVICE_HOST: 'pod', KUBERNETES_SERVICE_PORT: '443' };
+  const env = { ...pod, KUBECONFIG: `:${one}/missing:${one}/config:${two}/config` };
+  const access = findAccess({ kubeconfig: '', context: '' }, env)();
+  t.like(access, { server: { host: 'x' }, token: { path: join(one, 'token') }, authority: { path: join(two, 'ca') } });
+  t.is(findAccess({ kubeconfig: '', context: 'y' }, env)().server.host, 'y');
+  t.like(findAccess({ kubeconfig: join(two, 'config'), context: '' }, env)(), { token: { text: 'later' } });
+  const missing = { KUBECONFIG: `${one}/missing` };
+  t.is(findAccess({ kubeconfig: '', context: '' }, { ...pod, ...missing })().server.host, 'pod');
+  t.throws(() => findAccess({ kubeconfig: '', context: '' }, missing), { message: /^\$KUBECONFIG .*: no such file$/ });
+});

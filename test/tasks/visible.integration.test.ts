@@ -1,0 +1,45 @@
+// What an operator sees of a host that lacks a right, and what `node forget` leaves of it.
+
+import test from 'ava';
+import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
+import { agentMemoryKey } from '../../registry/model/keeper-keys.ts';
+import { callersPrefix, denialsPrefix, kindOf, readersPrefix } from '../../registry/model/key-kinds.ts';
+import { eventually } from '../harness/eventually.ts';
+import { foundCluster, hostNode } from '../harness/joined-cluster.ts';
+
+test.serial('doctor and the metrics name a task that is denied, until the right is granted', async (t) => {
+  t.timeout(240_000);
+  const [core] = await foundCluster(t, 1);
+  const host = await (await hostNode(t, 'a')).start(await core.token());
+  await host.register('web');
+  const keys = async () => (await core.run('get', '--prefix', '--keys-only', '/rollcall')).split('\n').filter(Boolean);
+  await eventually('its reports', async () => (await keys()).includes(`${callersPrefix()}a~host`));
+  t.deepEqual(
+    (await keys()).filter((key) => kindOf(key) === undefined),
+    [],
+  );
+
+  const own = [agentUser('a'), '--prefix', '/rollcall/answering/host-on-a~'];
+  const lease = (await keys()).find((key) => key.startsWith(readersPrefix()))!;
+  await core.run('del', lease);
+  await core.run('role', 'revoke-permission', ...own);
+  await core.run('node', 'drain', 'a', '--timeout=1s').catch(() => {});
+  const doctor = () => core.run('doctor').catch((error) => error.message);
+  const finding = /tasks: a has been unable to confirm drains for \w+: .*permission denied\n.*rollcall auth setup/;
+  await eventually('doctor names the task', async () => finding.test(await doctor()));
+  const metrics = async () => (await fetch(`http://${host.endpoint}/metrics`)).text();
+  t.regex(await metrics(), /^rollcall_task_failing_seconds\{error="PERMISSION_DENIED",task="confirm drains"\} [1-9]/m);
+  for (const task of ['register the instances', 'save the ACLs', 'save checks.json', 'read the member list']) {
+    t.true((await metrics()).includes(`{error="",task="${task}"} 0\n`), task);
+  }
+
+  await core.run('auth', 'setup', '--agent=a');
+  await eventually('it works again', async () => (await keys()).includes(lease) && !/tasks:/.test(await doctor()));
+
+  for (const key of [`${denialsPrefix}a~host`, `${denialsPrefix}ab~host`, agentMemoryKey('a'), agentMemoryKey('ab')]) {
+    await core.run('put', key, '{}');
+  }
+  await core.run('node', 'forget', 'a');
+  const ofNodes = (await keys()).filter((key) => kindOf(key)?.lifetime === 'node' && /\/ab?(~|$)/.test(key));
+  t.deepEqual(ofNodes, [`${denialsPrefix}ab~host`, agentMemoryKey('ab')]);
+});
