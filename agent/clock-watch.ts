@@ -2,7 +2,8 @@
 // but operators read its times, and certificates seem expired or not valid yet.
 
 import type { ServerFacts } from '../common/client/server-facts.ts';
-import type { Clock, Timer } from '../common/runtime/clock.ts';
+import type { TaskEnvironment } from '../common/runtime/task.ts';
+import { Task } from '../common/runtime/task.ts';
 import { formatDuration } from '../common/runtime/units.ts';
 
 const periodMs = 3_600_000;
@@ -11,8 +12,7 @@ const retryMs = 60_000;
 /** Servers tell the time in whole seconds, and their answer takes a moment. */
 const toleranceMs = 5_000;
 
-export interface ClockWatchOptions {
-  readonly clock: Clock;
+export interface ClockWatchOptions extends TaskEnvironment {
   readonly endpoints: () => readonly string[];
   readonly ask: (endpoint: string) => Promise<ServerFacts>;
   /** Undefined if the clock is right. */
@@ -20,26 +20,22 @@ export interface ClockWatchOptions {
 }
 
 /** Looks at once, then every hour. Returns a function that ends it. */
-export function watchClock({ clock, endpoints, ask, onResult }: ClockWatchOptions): () => void {
-  let timer: Timer | undefined;
-  let isClosed = false;
-  const look = async (): Promise<void> => {
+export function watchClock({ endpoints, ask, onResult, ...environment }: ClockWatchOptions): () => void {
+  const run = async (): Promise<number> => {
     const answers = await Promise.all(
       endpoints().map(async (endpoint) => {
         const { clockMs } = await ask(endpoint);
-        return clockMs === undefined ? [] : [{ endpoint, aheadMs: clock.wallMs() - clockMs }];
+        return clockMs === undefined ? [] : [{ endpoint, aheadMs: environment.clock.wallMs() - clockMs }];
       }),
     );
-    if (isClosed) return;
     const differences = answers.flat();
-    if (differences.length > 0) onResult(problemOf(differences));
-    timer = clock.after(differences.length > 0 ? periodMs : retryMs, () => void look());
+    if (differences.length === 0) return retryMs;
+    if (!task.isStopped) onResult(problemOf(differences));
+    return periodMs;
   };
-  void look();
-  return () => {
-    isClosed = true;
-    timer?.cancel();
-  };
+  const task = new Task(environment, { name: 'compare the clock with those of the core nodes', run });
+  void task.runNow();
+  return () => void task.stop();
 }
 
 interface Difference {

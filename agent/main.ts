@@ -225,14 +225,14 @@ async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
 
 /** What only informs others: webhooks, and the warning of a wrong clock. */
 function startReports(setup: Setup, { agent }: OpenedAgent): void {
-  const { client, clock, closers, data, hooks, identity, values } = setup;
+  const { client, closers, data, hooks, identity, values } = setup;
   closers.add(
     startWebhooks(hooks, { ...setup, service: client, node: identity.node, store: data.deliveries, post: postJson }),
   );
   const tls = readClientTls(values);
   closers.add(
     watchClock({
-      clock,
+      ...setup,
       endpoints: () => client.endpoints,
       ask: (endpoint) => serverFacts(endpoint, tls),
       onResult: (problem) => agent.publisher.setProblems('clock', problem === undefined ? [] : [problem]),

@@ -63,7 +63,15 @@ export function openApi(parts: ApiParts): AgentApi {
   const reviews = reviewReaders(access, parts);
   const bodies = new BodyReader(clock, requestBytesMax);
   const unread = new UnreadSockets(clock);
-  const kv = new ConsulKv({ service: client, clock, random, log, node, checks: () => ownChecks(agent) });
+  const kv = new ConsulKv({
+    service: client,
+    clock,
+    random,
+    log,
+    tasks: parts.tasks,
+    node,
+    checks: () => ownChecks(agent),
+  });
   agent.publisher.onChange = () => kv.keeper.checksChanged();
   const dashboard = agentDashboard({ ...parts, node, cluster: client, access, commandAccess: commandAccess(values) });
   const uses = registry.usage && new ReadUses(registry.usage, access);

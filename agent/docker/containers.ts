@@ -6,10 +6,10 @@
 // process is gone. An engine that is away, restarts or answers nonsense removes nothing, also while
 // the agent restarts: it remembers the containers whose processes it sees.
 
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { SourcedService } from '../definitions/definition-files.ts';
 import type { ContainerMemory } from './container-memory.ts';
@@ -32,19 +32,16 @@ const failuresMax = 8;
 const patienceMs = 1000;
 /** Pause after each round of calls, so that a flood of events costs little. */
 const roundPauseMs = 100;
-const retryMinMs = 500;
-const retryMaxMs = 15_000;
+const retry = { minMs: 500, maxMs: 15_000 } as const;
 
 export interface ContainerService extends SourcedService {
   /** The result of the container's HEALTHCHECK, if it has one. */
   readonly health: ContainerHealth | undefined;
 }
 
-export interface ContainersOptions {
+export interface ContainersOptions extends TaskEnvironment {
   readonly engine: Engine;
   readonly rules: ContainerRules;
-  readonly clock: Clock;
-  readonly log: Logger;
   /** What the last agent knew. */
   readonly memory?: ContainerMemory;
   /** Receives the services of all containers. Unchanged definitions are the same objects. */
@@ -63,6 +60,7 @@ interface Known extends ContainerServices {
 
 export class Containers {
   readonly #options: ContainersOptions;
+  readonly #task: Task;
   readonly #wakeup: Wakeup;
   readonly #unreadable: ThrottledLog;
   /** By id. */
@@ -71,7 +69,6 @@ export class Containers {
   readonly #changed = new Map<string, boolean>();
   /** More may have changed than the events say. */
   #mustList = false;
-  #closed = false;
   #isAway = false;
   /** Why the engine cannot be reached, if a second attempt has failed as well. */
   #outage: string | undefined;
@@ -87,7 +84,13 @@ export class Containers {
     this.firstListing = new Promise((resolve) => {
       this.#settleFirst = resolve;
     });
-    void this.#run();
+    this.#task = new Task(options, {
+      name: 'follow the container engine',
+      retry,
+      isReported: () => true,
+      run: () => this.#run(),
+    });
+    void this.#recall().then(() => this.#task.runNow());
   }
 
   /** Which ports can be reached depends on the address of the host. */
@@ -97,33 +100,28 @@ export class Containers {
   }
 
   close(): void {
-    this.#closed = true;
+    void this.#task.stop();
     this.#wakeup.wake();
   }
 
   async #run(): Promise<void> {
     const { clock, log } = this.#options;
-    let retryMs = retryMinMs;
-    await this.#recall();
-    while (!this.#closed) {
-      const startedMs = clock.monotonicMs();
-      try {
-        await this.#follow();
-      } catch (error) {
-        if (this.#closed) return;
-        if (this.#isAway) this.#outage = messageOf(error);
-        else {
-          const fields = { error: messageOf(error), keptContainers: this.#known.size };
-          log.warn('the container engine does not answer; its containers stay registered', fields);
-        }
-        this.#isAway = true;
+    const startedMs = clock.monotonicMs();
+    try {
+      await this.#follow();
+    } catch (error) {
+      if (this.#task.isStopped) return;
+      if (this.#isAway) this.#outage = messageOf(error);
+      else {
+        const fields = { error: messageOf(error), keptContainers: this.#known.size };
+        log.warn('the container engine does not answer; its containers stay registered', fields);
       }
-      if (clock.monotonicMs() - startedMs > retryMaxMs) retryMs = retryMinMs;
+      this.#isAway = true;
+      if (clock.monotonicMs() - startedMs > retry.maxMs) this.#task.resetPauses();
       await this.#removeEnded();
       this.#publish();
       this.#settleFirst();
-      await this.#wakeup.after(retryMs);
-      retryMs = Math.min(2 * retryMs, retryMaxMs);
+      throw error;
     }
   }
 
@@ -157,9 +155,10 @@ export class Containers {
       });
       this.#isAway = false;
       this.#outage = undefined;
+      this.#task.worked();
       this.#settleFirst();
       let listAtMs = clock.monotonicMs() + secondListMs;
-      while (!this.#closed) {
+      while (!this.#task.isStopped) {
         if (hasEnded) throw new Error('the stream of events has ended');
         if (this.#mustList || clock.monotonicMs() >= listAtMs) {
           await this.#list();
@@ -220,7 +219,7 @@ export class Containers {
     for (const id of ids) this.#changed.delete(id);
     let failures = 0;
     const inspect = async (id: string): Promise<void> => {
-      if (this.#closed || failures >= failuresMax) return;
+      if (this.#task.isStopped || failures >= failuresMax) return;
       try {
         await this.#inspectOne(id);
       } catch (error) {
@@ -230,7 +229,7 @@ export class Containers {
       }
     };
     const early = this.#options.clock.every(patienceMs, () => {
-      if (this.#closed) early.cancel();
+      if (this.#task.isStopped) early.cancel();
       else this.#publish();
     });
     await runBounded(
@@ -273,7 +272,7 @@ export class Containers {
   }
 
   #publish(): void {
-    if (this.#closed) return;
+    if (this.#task.isStopped) return;
     const { log, memory, onAddresses, onProblems, onServices } = this.#options;
     const services = new Map<string, ContainerService>();
     const problems = new Set<string>();

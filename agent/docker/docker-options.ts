@@ -4,7 +4,8 @@ import type { HostAddress } from '../../common/client/host-address.ts';
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { parseUnixUrl } from '../../common/config/unix-url.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
-import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
+import { UsageError } from '../../common/runtime/role.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { HostUsage } from '../../registry/usage/host-usage.ts';
 import type { DataFiles } from '../store/data-files.ts';
 import { openContainerMemory } from './container-memory.ts';
@@ -51,7 +52,7 @@ export function dockerSocket({ docker }: Values): string | undefined {
  */
 const firstListingMs = 3000;
 
-export interface ContainerParts extends Pick<RoleEnvironment, 'clock' | 'log'> {
+export interface ContainerParts extends TaskEnvironment {
   readonly node: string;
   readonly hostAddress: HostAddress;
   readonly files: DataFiles | undefined;
@@ -66,7 +67,7 @@ export interface ContainerParts extends Pick<RoleEnvironment, 'clock' | 'log'> {
 export async function startContainers(
   socket: string | undefined,
   { dockerExplicit: explicit, dockerInternal: internal }: Values,
-  { agent, clock, files, hostAddress, log, node, usage }: ContainerParts,
+  { agent, clock, files, hostAddress, log, node, random, tasks, usage }: ContainerParts,
 ): Promise<Containers | undefined> {
   if (socket === undefined) return undefined;
   const memory = files === undefined ? {} : { memory: await openContainerMemory(files, log) };
@@ -76,6 +77,8 @@ export async function startContainers(
     rules: { node, internal, explicit, hostAddress: () => hostAddress.current },
     clock,
     log,
+    random,
+    tasks,
     onServices: (services) => agent.setContainers(services),
     onAddresses(services) {
       if (usage === undefined) return;

@@ -5,10 +5,9 @@
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
-import type { Logger } from '../../common/log.ts';
-import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { Event, ResponseHeader } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { dataPrefix, kvPrefix, locksPrefix } from '../../registry/model/key-kinds.ts';
@@ -34,11 +33,8 @@ export interface Topic {
 /** Gets the revision of the last change; infinity if changes may have been missed. */
 export type ChangeListener = (revision: number) => void;
 
-export interface KvChangesOptions {
+export interface KvChangesOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** The session that held this key has ended, or released it. */
   readonly onUnlocked: (key: string, session: string) => void;
 }
@@ -47,13 +43,14 @@ export class KvChanges {
   readonly deletions = new RecentDeletions();
   readonly pulse: StorePulse;
   readonly #options: KvChangesOptions;
-  readonly #backoff: Backoff;
+  /** A run lasts until the watch must begin again. */
+  readonly #task: Task;
+  #endRun: (reason: Error) => void = () => {};
   readonly #keys = new Map<string, Set<ChangeListener>>();
   readonly #trees = new Map<string, Set<ChangeListener>>();
   /** Timers of locks to free, by key. */
   readonly #unlocked = new Map<string, Timer>();
   #watcher: Watcher | undefined;
-  #retry: Timer | undefined;
   #isStarted = false;
   /** The revision after which the watch began. */
   #since = 0;
@@ -65,13 +62,17 @@ export class KvChanges {
   #lostAtMs: number | undefined;
   /** Some changes were missed, and it is not known yet up to which revision. */
   #isBlind = false;
-  #isClosed = false;
 
   constructor(options: KvChangesOptions) {
     this.#options = options;
     this.#lostAtMs = options.clock.monotonicMs();
     this.pulse = new StorePulse(options.clock);
-    this.#backoff = createBackoff({ minMs: 100, maxMs: 10_000, random: options.random });
+    const run = (): Promise<never> =>
+      new Promise((_, reject) => {
+        this.#endRun = reject;
+        this.#watch(this.#isBlind ? 0 : this.#since + 1);
+      });
+    this.#task = new Task(options, { name: 'follow the key-value store', isPatient: true, run });
   }
 
   /** The revision that the watch has reached; 0 while that is not known. */
@@ -94,11 +95,11 @@ export class KvChanges {
    * listeners hear of every change after that.
    */
   follow(revision: number): boolean {
-    if (!this.#isStarted && !this.#isClosed) {
+    if (!this.#isStarted && !this.#task.isStopped) {
       this.#isStarted = true;
       this.#since = this.#revision = revision;
       this.deletions.reset(revision);
-      this.#watch(revision + 1);
+      void this.#task.runNow();
     }
     this.#greatest = Math.max(this.#greatest, revision);
     return revision >= this.#since;
@@ -140,15 +141,14 @@ export class KvChanges {
   }
 
   close(): void {
-    this.#isClosed = true;
+    void this.#task.stop();
     this.pulse.close();
     this.#watcher?.close();
-    this.#retry?.cancel();
     for (const timer of this.#unlocked.values()) timer.cancel();
   }
 
   #watch(startRevision: number): void {
-    const { clock, log, random, service } = this.#options;
+    const { clock, random, service } = this.#options;
     this.#watcher = createWatcher(service, {
       clock,
       random,
@@ -163,10 +163,7 @@ export class KvChanges {
         if (this.#isBlind || compactRevision > this.#since) this.restart();
         else this.#watch(this.#since + 1);
       },
-      onRefused: (error) => {
-        log.warn('cannot follow the key-value store; retrying', { error: error.message });
-        this.restart();
-      },
+      onRefused: (error) => this.restart(error),
     });
   }
 
@@ -176,7 +173,8 @@ export class KvChanges {
       this.restart();
       return;
     }
-    this.#backoff.reset();
+    this.#task.worked();
+    this.#task.resetPauses();
     this.#lostAtMs = undefined;
     if (this.#isBlind) this.#missed(revision);
   }
@@ -187,15 +185,13 @@ export class KvChanges {
   }
 
   /** Watches from now on, because nobody knows what was missed. */
-  restart(): void {
-    if (this.#isClosed) return;
+  restart(reason = new Error('changes were missed')): void {
     this.#watcher?.close();
     this.#watcher = undefined;
     this.#lost();
     this.#revision = 0;
     this.deletions.reset(0);
-    this.#retry?.cancel();
-    this.#retry = this.#options.clock.after(this.#backoff.nextMs(), () => this.#watch(0));
+    this.#endRun(reason);
   }
 
   #missed(revision: number): void {

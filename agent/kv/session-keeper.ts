@@ -4,10 +4,9 @@
 
 import { followKeys } from '../../common/client/follow-keys.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
-import type { Logger } from '../../common/log.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 import { nodeSessionsPrefix } from '../../registry/model/kv-layout.ts';
@@ -25,11 +24,8 @@ const settlingMs = 30_000;
 /** By default, an agent may not read sessions, and asks again after this time. */
 const deniedPauseMs = 300_000;
 
-export interface SessionKeeperOptions {
+export interface SessionKeeperOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly node: string;
   readonly sessions: Pick<SessionStore, 'end'>;
   /** The checks of this node and of its services, by id. */

@@ -12,9 +12,9 @@ import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-k
 import type { OptionValues } from '../../common/config/option.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
 import { silentLogger } from '../../common/log.ts';
-import { createBackoff } from '../../common/runtime/backoff.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { randomMark } from '../../common/runtime/random.ts';
+import { Task } from '../../common/runtime/task.ts';
 import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import { dnsLabel, labelProblem } from '../../registry/model/dns-label.ts';
 import { formatInstance, type Instance } from '../../registry/model/instance.ts';
@@ -180,7 +180,6 @@ interface Kept {
 /** Resolves with the exit code after a signal, once the instance is deregistered. */
 async function keepRegistered(session: Session, { instance, host }: Kept, ttlSeconds: number): Promise<number> {
   const { clock, random, out } = session;
-  const backoff = createBackoff({ minMs: putRetryMinMs, maxMs: putRetryMaxMs, random });
   const holder = { node: instance.node, holder: 'register' };
   let lastTrouble = '';
   /** Reports each problem once, however often the attempt is repeated. */
@@ -204,19 +203,16 @@ async function keepRegistered(session: Session, { instance, host }: Kept, ttlSec
         await session.client.deleteRange(DeleteRangeRequest.create({ key: keyOf(known.placed) }), session.call());
       }
       known = { placed, lease };
-      backoff.reset();
       lastTrouble = '';
       out.write(`registered ${describe(placed)} under lease ${hex16(lease)} (TTL ${ttlSeconds}s)\n`);
     } catch (error) {
       trouble(error);
-      clock.after(backoff.nextMs(), registerSoon);
+      throw error;
     }
   };
-  /** One attempt at a time, so that an old address is never put after the new one. */
-  let working = Promise.resolve();
-  const registerSoon = (): void => {
-    working = working.then(register);
-  };
+  const retry = { minMs: putRetryMinMs, maxMs: putRetryMaxMs };
+  const task = new Task({ clock, random, log: silentLogger }, { name: 'register the instance', retry, run: register });
+  const registerSoon = (): void => task.hurry();
   const keeper: LeaseKeeper = createLeaseKeeper(session.client, {
     clock,
     random,
@@ -231,6 +227,7 @@ async function keepRegistered(session: Session, { instance, host }: Kept, ttlSec
   });
   host.onChange(registerSoon);
   await new Promise<void>((resolve) => session.onInterrupt(resolve));
+  void task.stop();
   if (keeper.leaseId !== undefined) await sayGoodbye(session.client, instance.node, keeper.leaseId);
   await orExit(keeper.revoke(), undefined, 'could not deregister; the lease will expire by itself');
   out.write(`deregistered ${instance.service}/${instance.id}\n`);

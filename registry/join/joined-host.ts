@@ -72,6 +72,7 @@ export class JoinedHost implements JoinedAccess {
 
   close(): void {
     this.#upkeep.close();
+    this.rights.close();
   }
 
   /** An operator may have granted more than the token allows, so only the cluster can tell. */

@@ -4,8 +4,8 @@
 
 import { withCalls } from '../../common/client/with-calls.ts';
 import type { RightsAnswer } from '../../common/join/join-routes.ts';
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { TxnRequest } from '../../common/wire/api/generated/messages.ts';
@@ -13,10 +13,8 @@ import type { Service } from '../../common/wire/api/generated/service.ts';
 import { keyOfDrained } from '../model/drained-instances.ts';
 import { parseKey } from '../model/key-layout.ts';
 
-export interface RightsOptions {
+export interface RightsOptions extends TaskEnvironment {
   readonly node: string;
-  readonly clock: Clock;
-  readonly log: Logger;
   readonly ask: (services: readonly string[]) => Promise<RightsAnswer>;
 }
 
@@ -25,8 +23,7 @@ export const notAllowedText = 'the join token of this host does not allow this s
 /** Their names fit one request. */
 const batchMax = 100;
 const answersMax = 10_000;
-const aheadAttemptsMax = 5;
-const aheadPauseMs = 5_000;
+const retry = { minMs: 5_000, maxMs: 60_000 } as const;
 
 export class RightsOnDemand {
   readonly #options: RightsOptions;
@@ -35,12 +32,25 @@ export class RightsOnDemand {
   /** The services for the next request, which begins when the last one has ended. */
   #next: { readonly services: Set<string>; readonly done: Promise<void> } | undefined;
   #last: Promise<unknown> = Promise.resolve();
+  /** Services that were written without asking. */
+  readonly #unasked = new Set<string>();
+  readonly #task: Task;
 
   constructor(options: RightsOptions) {
     this.#options = options;
+    this.#task = new Task(options, {
+      name: 'ask for the rights to services',
+      retry,
+      isPatient: true,
+      run: () => this.#askAhead(),
+    });
   }
 
-  /** The same client. */
+  close(): void {
+    void this.#task.stop();
+  }
+
+  /** Returns a client that asks for missing rights. */
   over<Client extends Service>(client: Client): Client {
     return withCalls(client, {
       put: (request, call) => this.#run([request.key], () => client.put(request, call)),
@@ -59,7 +69,8 @@ export class RightsOnDemand {
     const services = keys.flatMap((key) => this.#serviceOf(key.toString()));
     try {
       const result = await write();
-      for (const service of services) if (!this.#answers.has(service)) this.#askAhead(service);
+      for (const service of services) if (!this.#answers.has(service)) this.#unasked.add(service);
+      if (this.#unasked.size > 0) this.#task.want();
       return result;
     } catch (error) {
       if (!isApiError(error, 'permissionDenied')) throw error;
@@ -74,12 +85,10 @@ export class RightsOnDemand {
    * Authentication may be off. When it is enabled, a lease with a key that this host may not write
    * could not be renewed any more.
    */
-  #askAhead(service: string, attemptsLeft = aheadAttemptsMax): void {
-    this.#answers.set(service, 'asked');
-    this.#ask(service).catch(() => {
-      if (attemptsLeft > 1) this.#options.clock.after(aheadPauseMs, () => this.#askAhead(service, attemptsLeft - 1));
-      else this.#answers.delete(service);
-    });
+  async #askAhead(): Promise<void> {
+    await Promise.all(
+      Array.from(this.#unasked, (service) => this.#ask(service).then(() => this.#unasked.delete(service))),
+    );
   }
 
   /** Empty unless it is an instance of this host, or its drain mark. */

@@ -24,6 +24,7 @@ function follow(t: ExecutionContext, engine: FakeEngine, replaced: Partial<Engin
   const log = new RecordingLogger();
   const seen: { current: readonly ContainerService[]; problems: readonly string[] } = { current: [], problems: [] };
   const containers = new Containers({
+    random: seededRandom(1),
     engine: { ...engineAt(engine.path, realClock), ...replaced },
     rules: { node: 'host-a', internal: false, explicit: false },
     clock: realClock,
