@@ -1,19 +1,19 @@
 // The keeper with all its duties. Every agent, DNS node and proxy creates one and is a candidate.
 
-import { journalDuty } from './journal/journal-duty.ts';
+import { JournalWriter } from './journal/journal-writer.ts';
 import type { Duty } from './keeper/duty.ts';
 import { FailedHosts } from './keeper/failed-hosts.ts';
 import { ForgetDrains } from './keeper/forget-drains.ts';
 import { ForgetUsage } from './keeper/forget-usage.ts';
 import { HoldInstances } from './keeper/hold-instances.ts';
 import { Keeper, type KeeperOptions } from './keeper/keeper.ts';
+import type { TermContext } from './keeper/keeper-calls.ts';
 import { ListAddresses } from './keeper/list-addresses.ts';
 import { ListLabels } from './keeper/list-labels.ts';
 import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { failsCheck } from './keeper/repeat-check.ts';
 import { tcpReach } from './keeper/tcp-reach.ts';
-import { defaultPrefix } from './model/key-kinds.ts';
 import { TroubleEntries } from './usage/trouble-entries.ts';
 import { TroubleFeed } from './usage/trouble-feed.ts';
 import { UsageCache } from './usage/usage-cache.ts';
@@ -22,18 +22,16 @@ export function createKeeper(
   options: Omit<KeeperOptions, 'duties'>,
   probes: Probes = { reach: tcpReach, failsCheck: (address, check) => failsCheck(address, check, options.clock) },
 ): Keeper {
-  const { prefix = defaultPrefix } = options;
-  const duties: readonly Duty[] = [
-    new HoldInstances({ ...options, ...probes, prefix }),
-    new ForgetDrains({ ...options, prefix }),
-    new FailedHosts({ ...options, prefix }),
-    new ListNames({ ...options, prefix }),
-    new ListLabels({ ...options, prefix }),
-    new ListAddresses({ ...options, prefix }),
-    new ForgetUsage({ ...options, prefix }),
-    journalDuty({
-      ...options,
-      prefix,
+  const duties = (context: TermContext): readonly Duty[] => [
+    new HoldInstances({ ...context, ...probes }),
+    new ForgetDrains(context),
+    new FailedHosts(context),
+    new ListNames(context),
+    new ListLabels(context),
+    new ListAddresses(context),
+    new ForgetUsage(context),
+    new JournalWriter({
+      ...context,
       reach: probes.reach,
       followErrors(open, onEntries) {
         const [usage, entries] = [new UsageCache(options), new TroubleEntries({ ...options, open, onEntries })];

@@ -4,19 +4,14 @@
 
 import type { FollowedKeys } from '../../common/client/follow-keys.ts';
 import { followKeys } from '../../common/client/follow-keys.ts';
-import type { Logger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { JournalEntry } from '../model/journal-entry.ts';
 import { defaultPrefix, journalPrefix } from '../model/key-kinds.ts';
 import { batchTime, parseBatch } from './journal-batch.ts';
 
-export interface JournalFeedOptions {
+export interface JournalFeedOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly prefix?: string;
   /**
    * Called with each new batch, oldest first. After a lost connection, none is missing or repeated.

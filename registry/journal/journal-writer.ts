@@ -6,10 +6,9 @@
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { watchUntilEnd } from '../../common/client/watch-task.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { Term } from '../keeper/election.ts';
+import type { Duty } from '../keeper/duty.ts';
+import type { TermContext } from '../keeper/keeper-calls.ts';
 import { type JournalEntry, subjectOf } from '../model/journal-entry.ts';
 import { registryPrefix } from '../model/keeper-keys.ts';
 import { registryRange } from '../model/key-layout.ts';
@@ -30,10 +29,7 @@ const pauseMaxMs = 60_000;
 /** How often the covered revision is saved while the store changes, but there are no entries. */
 const coveragePeriodMs = 300_000;
 
-export interface JournalWriterOptions extends TaskEnvironment {
-  readonly service: Service;
-  readonly prefix: string;
-  readonly term: Term;
+export interface JournalWriterOptions extends TermContext {
   /** Tries the client ports of members. */
   readonly reach: MemberWatchOptions['reach'];
   /** Starts reporting which instances fail for proxies. `open`: those of which the journal says so. */
@@ -43,7 +39,8 @@ export interface JournalWriterOptions extends TaskEnvironment {
   ) => { close(): void };
 }
 
-export class JournalWriter {
+export class JournalWriter implements Duty {
+  readonly name = 'write the journal';
   readonly #options: JournalWriterOptions;
   readonly #store: JournalStore;
   #reader: ChangeReader;
@@ -81,11 +78,8 @@ export class JournalWriter {
     this.#reader = new ChangeReader(prefix);
     this.#times = new ChangeTimes(clock, clock.wallMs());
     this.#following = new Task(options, { name: 'follow the registry for its journal', run: () => this.#follow() });
-    this.#writing = new Task(options, { name: 'write the journal', isPatient: true, run: () => this.#write() });
+    this.#writing = new Task(options, { name: this.name, isPatient: true, run: () => this.#write() });
     this.#members = new MemberWatch({ ...options, onEntries: (entries) => this.#add(entries) });
-  }
-
-  start(): void {
     void this.#following.runNow();
   }
 

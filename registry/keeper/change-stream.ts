@@ -9,13 +9,15 @@ import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { Task } from '../../common/runtime/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
+import { get, put, remove } from '../../common/wire/api/txn.ts';
+import { backlogKey, progressKey } from '../model/key-kinds.ts';
 import { registryRange } from '../model/key-layout.ts';
+import { formatProgress, progressOf } from '../model/progress.ts';
 import { changesOf, expiries, type RegistryChange } from '../model/registry-change.ts';
 import type { ChangeBatch, Decisions, Duty } from './duty.ts';
 import { FollowUp } from './follow-up.ts';
-import { duringTerm, keeperTask, type TermContext } from './keeper-calls.ts';
+import { duringTerm, keeperCall, keeperTask, type TermContext } from './keeper-calls.ts';
 import { NewestEvents, revisionOf } from './newest-events.ts';
-import { progressWrites, readProgress } from './saved-progress.ts';
 
 /** More events than this are not kept in memory: the watch starts again after those in progress. */
 const waitingEventsMax = 50_000;
@@ -89,6 +91,7 @@ export class ChangeStream {
     void this.#following.stop();
     void this.#working.stop();
     for (const followUp of this.#followUps) followUp.close();
+    for (const duty of this.#options.duties) duty.close?.();
     this.#saveTimer?.cancel();
   }
 
@@ -234,4 +237,36 @@ function batchLength(events: readonly m.Event[], available: number): number {
 
 function deletesLeasedInstance({ after, before, subject }: RegistryChange): boolean {
   return subject.kind === 'instance' && after === undefined && before?.lease !== 0n;
+}
+
+/**
+ * The progress key has the revision up to which the keeper has decided, for readers and for its successor.
+ * If follow-ups lag at that moment, the backlog key says where the successor must resume those.
+ */
+interface Progress {
+  readonly decided: number;
+  /** The revision up to which the follow-ups are done; at most `decided`. */
+  readonly followed: number;
+}
+
+/** Undefined if no keeper has saved any. */
+async function readProgress({ prefix, service, term }: TermContext): Promise<Progress | undefined> {
+  const success = [progressKey(prefix), backlogKey(prefix)].map((key) => get(key));
+  const { responses } = await service.txn(m.TxnRequest.create({ success }), keeperCall());
+  const [progress, backlog] = responses.map(({ responseRange }) => responseRange?.kvs[0]);
+  const decided = progress === undefined ? Number.NaN : progressOf(progress.value);
+  // A restored store may be older than the progress that was saved in it.
+  if (!(decided <= term.revision)) return undefined;
+  // A keeper of version 0.2 saves its progress and leaves the backlog as it is.
+  const isCurrent = backlog !== undefined && backlog.modRevision === progress?.modRevision;
+  const followed = isCurrent ? progressOf(backlog.value) : decided;
+  return { decided, followed: Number.isNaN(followed) ? decided : Math.min(followed, decided) };
+}
+
+/** They belong in one transaction. */
+function progressWrites({ decided, followed }: Progress, prefix: string): readonly m.RequestOp[] {
+  return [
+    put(progressKey(prefix), formatProgress(decided)),
+    followed < decided ? put(backlogKey(prefix), formatProgress(followed)) : remove(backlogKey(prefix)),
+  ];
 }

@@ -30,18 +30,17 @@ export interface ChangeBatch {
   readonly decisions: () => Decisions;
 }
 
+/** It is made for one term, and begins its work at once. */
 export interface Duty {
-  /** For logs. */
+  /** The name of its task: `list the names of services`. */
   readonly name: string;
   /**
    * Readers do not wait for this duty. It gets each batch after the decisions about that batch are
    * written, and may lag behind.
    */
   readonly isFollowUp?: true;
-  /** This process has become the keeper. */
-  begin?(term: Term): void;
   /** The next batch comes after the promise; if it rejects, the same batch comes again. */
   handle?(batch: ChangeBatch, term: Term): Promise<void>;
   /** This process is no longer the keeper. */
-  end?(): void;
+  close?(): void;
 }

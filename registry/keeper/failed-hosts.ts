@@ -13,8 +13,7 @@ import { agentHolder } from '../model/lease-record.ts';
 import type { RegistryChange } from '../model/registry-change.ts';
 import { hasKey } from '../model/service-names.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
-import type { Term } from './election.ts';
-import { type DutyOptions, duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
+import { duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
 import { callsOf } from './term-writes.ts';
 
 /** Every reader of the whole registry gets their records. */
@@ -43,28 +42,6 @@ interface FailedHost {
 export class FailedHosts implements Duty {
   readonly name = 'keep the records of failed hosts';
   readonly isFollowUp = true;
-  readonly #options: DutyOptions;
-  #list: FailedList | undefined;
-
-  constructor(options: DutyOptions) {
-    this.#options = options;
-  }
-
-  begin(term: Term): void {
-    this.#list = new FailedList({ ...this.#options, term });
-  }
-
-  async handle(batch: ChangeBatch): Promise<void> {
-    await this.#list?.handle(batch);
-  }
-
-  end(): void {
-    this.#list = undefined;
-  }
-}
-
-/** The work of one term. */
-class FailedList {
   readonly #context: TermContext;
   readonly #nodes: string;
   /** By node, the oldest first. */

@@ -24,10 +24,6 @@ export class ForgetDrains implements Duty {
     this.#prefix = prefix;
   }
 
-  end(): void {
-    this.#marks = undefined;
-  }
-
   async handle({ changes, events, followsGap }: ChangeBatch, term: Term): Promise<void> {
     const marks = this.#marks === undefined || followsGap ? await this.#read() : this.#marks;
     if (term.isOver) return;

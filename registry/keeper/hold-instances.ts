@@ -10,11 +10,10 @@ import { parseInstance } from '../model/key-layout.ts';
 import { expiries, type RegistryChange } from '../model/registry-change.ts';
 import { claimedAmong } from './claimed-addresses.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
-import type { Term } from './election.ts';
 import { readFormerKeys } from './former-keys.ts';
 import { longestTtl, lossesToHold } from './hold-decision.ts';
 import { Holds } from './holds.ts';
-import type { DutyOptions, TermContext } from './keeper-calls.ts';
+import type { TermContext } from './keeper-calls.ts';
 import { isProbeable, type Loss, RecentLosses, serviceOf } from './losses.ts';
 import { revisionOf } from './newest-events.ts';
 import type { Probes } from './probe-queue.ts';
@@ -29,29 +28,6 @@ const servicesLoggedMax = 5;
 
 export class HoldInstances implements Duty {
   readonly name = 'hold the instances of unreachable agents';
-  readonly #options: DutyOptions & Probes;
-  #holding: Holding | undefined;
-
-  constructor(options: DutyOptions & Probes) {
-    this.#options = options;
-  }
-
-  begin(term: Term): void {
-    this.#holding = new Holding({ ...this.#options, term });
-  }
-
-  async handle(batch: ChangeBatch): Promise<void> {
-    await this.#holding?.handle(batch);
-  }
-
-  end(): void {
-    this.#holding?.close();
-    this.#holding = undefined;
-  }
-}
-
-/** The work of one term. */
-class Holding {
   readonly #context: TermContext;
   readonly #holds: Holds;
   readonly #rules: ServingRules;

@@ -16,13 +16,10 @@ const timeoutMs = 5_000;
 /** Short, because readers may be waiting. */
 const retryPauses = { minMs: 50, maxMs: 1_000 } as const;
 
-export interface DutyOptions extends TaskEnvironment {
+/** The dependencies of work that ends with a term. */
+export interface TermContext extends TaskEnvironment {
   readonly service: Service;
   readonly prefix: string;
-}
-
-/** The dependencies of work that ends with a term. */
-export interface TermContext extends DutyOptions {
   readonly term: Term;
 }
 
@@ -37,7 +34,7 @@ export function duringTerm<T>(context: TermContext, name: string, step: () => Pr
 }
 
 /** `failures`: the number of failures before the last one. */
-export function pauseAfter(failures: number, { clock, random }: DutyOptions): Promise<void> {
+export function pauseAfter(failures: number, { clock, random }: TaskEnvironment): Promise<void> {
   return new Promise((resolve) => clock.after(backoffMs(failures, { ...retryPauses, random }), resolve));
 }
 

@@ -8,32 +8,32 @@ import { defaultPrefix } from '../model/key-kinds.ts';
 import { ChangeStream } from './change-stream.ts';
 import type { Duty } from './duty.ts';
 import { Election } from './election.ts';
+import type { TermContext } from './keeper-calls.ts';
 
 export interface KeeperOptions extends TaskEnvironment {
   readonly service: Service;
   /** Who this process is, for operators: `dns on host-a`. */
   readonly name: string;
   readonly prefix?: string;
-  readonly duties: readonly Duty[];
+  readonly duties: (context: TermContext) => readonly Duty[];
 }
 
 export class Keeper {
   readonly #election: Election;
-  #stream: ChangeStream | undefined;
 
   constructor(options: KeeperOptions) {
-    const { duties, prefix = defaultPrefix } = options;
+    const { prefix = defaultPrefix } = options;
+    let stream: ChangeStream | undefined;
     this.#election = new Election({
       ...options,
       onElected: (term) => {
-        for (const duty of duties) duty.begin?.(term);
-        this.#stream = new ChangeStream({ ...options, prefix, term });
-        void this.#stream.start();
+        const context = { ...options, prefix, term };
+        stream = new ChangeStream({ ...context, duties: options.duties(context) });
+        void stream.start();
       },
       onLost: () => {
-        this.#stream?.close();
-        this.#stream = undefined;
-        for (const duty of duties) duty.end?.();
+        stream?.close();
+        stream = undefined;
       },
     });
   }

@@ -10,8 +10,7 @@ import { indexedKey, keepsIndexes } from '../model/keeper-keys.ts';
 import { addressesPrefix, keeperKey, nodesPrefix, servicesPrefix } from '../model/key-kinds.ts';
 import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
-import type { Term } from './election.ts';
-import { type DutyOptions, duringTerm, eachBelow, type TermContext } from './keeper-calls.ts';
+import { duringTerm, eachBelow, type TermContext } from './keeper-calls.ts';
 import { callsOf } from './term-writes.ts';
 
 /** Nodes that have left stay in memory up to this number. */
@@ -20,38 +19,14 @@ const nodesMax = 200_000;
 export class ListAddresses implements Duty {
   readonly name = 'list the addresses of nodes and instances';
   readonly isFollowUp = true;
-  readonly #options: DutyOptions;
-  #list: AddressList | undefined;
-
-  constructor(options: DutyOptions) {
-    this.#options = options;
-  }
-
-  begin(term: Term): void {
-    this.#list = new AddressList({ ...this.#options, term }, this.name);
-  }
-
-  async handle(batch: ChangeBatch): Promise<void> {
-    await this.#list?.handle(batch);
-  }
-
-  end(): void {
-    this.#list = undefined;
-  }
-}
-
-/** The work of one term. */
-class AddressList {
   readonly #context: TermContext;
-  readonly #work: string;
   readonly #layout: KeyLayout;
   /** The address of each node. An instance there needs no hint. */
   readonly #nodes = new Map<string, string>();
   #isLoaded = false;
 
-  constructor(context: TermContext, work: string) {
+  constructor(context: TermContext) {
     this.#context = context;
-    this.#work = work;
     this.#layout = rollcallLayout(context.prefix);
   }
 
@@ -115,7 +90,7 @@ class AddressList {
   async #write(hints: ReadonlyMap<string, boolean>): Promise<void> {
     for (const part of callsOf(hints)) {
       const writes = part.map(([key, isWanted]): RequestOp => (isWanted ? put(key, '') : remove(key)));
-      await duringTerm(this.#context, this.#work, () => this.#context.term.write(writes));
+      await duringTerm(this.#context, this.name, () => this.#context.term.write(writes));
     }
   }
 }

@@ -13,45 +13,22 @@ import { indexedKey } from '../model/keeper-keys.ts';
 import { labelHashesPrefix, labelsPrefix, namesPrefix } from '../model/key-kinds.ts';
 import { formatBucket, formatLabelRecord, hashOfLabel, parseLabelRecord } from '../model/service-labels.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
-import type { Term } from './election.ts';
-import { type DutyOptions, eachBelow, keeperTask, type TermContext } from './keeper-calls.ts';
+import { eachBelow, keeperTask, type TermContext } from './keeper-calls.ts';
 import { callsOf } from './term-writes.ts';
 
 /** With more conditions, which etcd limits, readers are told to ask. */
 const conditionsMax = 60;
-
-export class ListLabels implements Duty {
-  readonly name = 'list the labels of services';
-  readonly isFollowUp = true;
-  readonly #options: DutyOptions;
-  #list: LabelList | undefined;
-
-  constructor(options: DutyOptions) {
-    this.#options = options;
-  }
-
-  begin(term: Term): void {
-    this.#list = new LabelList({ ...this.#options, term }, this.name);
-  }
-
-  async handle(batch: ChangeBatch): Promise<void> {
-    await this.#list?.handle(batch);
-  }
-
-  end(): void {
-    void this.#list?.task.stop();
-    this.#list = undefined;
-  }
-}
 
 interface Label {
   readonly names: Set<string>;
   deleted: number;
 }
 
-/** The work of one term. It writes beside the stream of changes, so that one write covers many. */
-class LabelList {
-  readonly task: Task;
+/** It writes beside the stream of changes, so that one write covers many. */
+export class ListLabels implements Duty {
+  readonly name = 'list the labels of services';
+  readonly isFollowUp = true;
+  readonly #task: Task;
   readonly #context: TermContext;
   #labels = new Map<string, Label>();
   /** The labels that have names, by bucket. */
@@ -67,9 +44,13 @@ class LabelList {
   /** The writes that were taken and have not succeeded yet. */
   #writes: readonly m.RequestOp[] = [];
 
-  constructor(context: TermContext, name: string) {
+  constructor(context: TermContext) {
     this.#context = context;
-    this.task = keeperTask(context, name, () => this.#writeAll());
+    this.#task = keeperTask(context, this.name, () => this.#writeAll());
+  }
+
+  close(): void {
+    void this.#task.stop();
   }
 
   async handle({ changes, events, followsGap, revision }: ChangeBatch): Promise<void> {
@@ -91,7 +72,7 @@ class LabelList {
       if (before?.lease !== 0n) this.#touch(label).add(before!.key.toString());
     }
     this.#decided = revision;
-    this.task.want();
+    this.#task.want();
   }
 
   async #load(): Promise<void> {
@@ -152,7 +133,7 @@ class LabelList {
   }
 
   async #writeAll(): Promise<void> {
-    while (!this.task.isStopped) {
+    while (!this.#task.isStopped) {
       if (this.#writes.length === 0) this.#writes = this.#takeWrites();
       if (this.#writes.length === 0) return;
       await this.#context.term.write(this.#writes);

@@ -7,17 +7,17 @@ import type { HeldRecord, SilentAgent } from '../model/held-record.ts';
 import type { Instance } from '../model/instance.ts';
 import { leasesPrefix } from '../model/key-kinds.ts';
 import { agentHolder, type LeaseRecord, parseLeaseRecord } from '../model/lease-record.ts';
-import { type DutyOptions, eachBelow } from './keeper-calls.ts';
+import { eachBelow, type TermContext } from './keeper-calls.ts';
 
 /** More are forgotten, the oldest first. */
 const agentsMax = 50_000;
 
 export class ReturnedAgents {
-  readonly #options: DutyOptions;
+  readonly #options: TermContext;
   /** The newest complete lease, by node and address. It counts even when it has ended. */
   readonly #complete = new Map<string, Pick<SilentAgent, 'hostName' | 'leaseRevision'>>();
 
-  constructor(options: DutyOptions) {
+  constructor(options: TermContext) {
     this.#options = options;
   }
 

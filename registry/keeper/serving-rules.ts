@@ -8,7 +8,7 @@ import type { Instance } from '../model/instance.ts';
 import { drainedNodesPrefix, policiesPrefix } from '../model/key-kinds.ts';
 import { everyService, policyName } from '../model/routing-keys.ts';
 import { parsePolicy, policyDefaults, type WarningRule } from '../model/service-policy.ts';
-import { type DutyOptions, eachBelow } from './keeper-calls.ts';
+import { eachBelow, type TermContext } from './keeper-calls.ts';
 import { revisionOf } from './newest-events.ts';
 
 /** Clients get the instance always, only if no other passes, or never. */
@@ -17,7 +17,7 @@ export type Standing = 'always' | 'last' | 'never';
 const standingOfWarnings: Readonly<Record<WarningRule, Standing>> = { use: 'always', last: 'last', skip: 'never' };
 
 export class ServingRules {
-  readonly #options: DutyOptions;
+  readonly #options: TermContext;
   readonly #policies: string;
   readonly #prefixes: readonly string[];
   /** The keys of the marks of instances and of nodes. */
@@ -26,7 +26,7 @@ export class ServingRules {
   readonly #warningRules = new Map<string, WarningRule>();
   #loadedRevision = 0;
 
-  constructor(options: DutyOptions) {
+  constructor(options: TermContext) {
     const { prefix } = options;
     this.#options = options;
     this.#policies = policiesPrefix(prefix);

@@ -7,7 +7,7 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
 import { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../common/wire/api/generated/messages.ts';
 import { batchKey, parseBatch } from '../../../registry/journal/journal-batch.ts';
-import { journalDuty } from '../../../registry/journal/journal-duty.ts';
+import { JournalWriter } from '../../../registry/journal/journal-writer.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
 import { noteOperation } from '../../../registry/model/change-note.ts';
 import { drainedKey } from '../../../registry/model/drained-instances.ts';
@@ -41,7 +41,11 @@ function cluster(log: Logger = silentLogger) {
       prefix,
       reach: async () => 'alive' as const,
     };
-    const elected = new Keeper({ ...options, name: `k${candidates}`, duties: [journalDuty(options)] });
+    const elected = new Keeper({
+      ...options,
+      name: `k${candidates}`,
+      duties: (context) => [new JournalWriter({ ...options, ...context })],
+    });
     elected.start();
     return elected;
   };

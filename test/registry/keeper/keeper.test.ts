@@ -28,7 +28,7 @@ function cluster() {
       },
     };
     const random = seededRandom(candidates);
-    const keeper = new Keeper({ service, clock, random, log, name, duties: [task, ...others] });
+    const keeper = new Keeper({ service, clock, random, log, name, duties: () => [task, ...others] });
     keeper.start();
     return keeper;
   };

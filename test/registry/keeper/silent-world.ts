@@ -6,6 +6,7 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { Datacenter } from '../../../registry/follow/datacenter.ts';
 import { HoldInstances } from '../../../registry/keeper/hold-instances.ts';
 import { Keeper } from '../../../registry/keeper/keeper.ts';
+import type { TermContext } from '../../../registry/keeper/keeper-calls.ts';
 import type { HoldCheck } from '../../../registry/model/hold-terms.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
@@ -67,7 +68,7 @@ export class SilentWorld {
     const options = { service: this.etcd.service, clock, random, log: silentLogger, prefix: '/rollcall/' };
     const reach = async (_: string, port: number) => (this.deadPorts.has(port) ? 'dead' : 'alive') as 'dead' | 'alive';
     const failsCheck = async (_: string, { port }: HoldCheck) => this.failingPorts.has(port);
-    const duties = [new HoldInstances({ ...options, reach, failsCheck })];
+    const duties = (context: TermContext) => [new HoldInstances({ ...context, reach, failsCheck })];
     const keeper = new Keeper({ ...options, name: 'test', duties });
     this.#keepers.push(keeper);
     keeper.start();
