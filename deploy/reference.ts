@@ -18,7 +18,7 @@ import {
 import { options as runOptions } from '../agent/run-options.ts';
 import { loadRole, roleNames, roles, roleTable, syncNames } from '../bin/roles.ts';
 import { markdownTable } from '../common/config/option-text.ts';
-import { keyKinds, prefixOf, restoreRule } from '../registry/model/key-kinds.ts';
+import { keyKinds } from '../registry/model/key-kinds.ts';
 import { metricTables } from './metrics-reference.ts';
 
 export interface GeneratedFile {
@@ -75,8 +75,8 @@ function pageWith(path: string, tables: ReadonlyMap<string, string>): GeneratedF
 
 function kindTable(): string {
   const rows = keyKinds.map((kind) => {
-    const { content, encoding, lifetime, rest = '', writers } = kind;
-    return `| \`${prefixOf(kind)}${rest}\` | ${encoding} | ${writers.join(', ')} | ${lifetime} | ${restoreRule(kind)} | ${content} |\n`;
+    const { content, encoding, lifetime, rest, writers } = kind;
+    return `| \`${kind.prefix}${rest}\` | ${encoding} | ${writers.join(', ')} | ${lifetime} | ${kind.restore} | ${content} |\n`;
   });
   return `| key | value | written by | lifetime | restore | content |\n|---|---|---|---|---|---|\n${rows.sort().join('')}`;
 }

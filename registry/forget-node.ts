@@ -14,7 +14,7 @@ import {
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { isAbsent, remove } from '../common/wire/api/txn.ts';
 import { goneForMs } from './journal/explanation.ts';
-import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys, prefixOf } from './model/key-kinds.ts';
+import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys } from './model/key-kinds.ts';
 import { nodeKey } from './model/key-layout.ts';
 
 /** Resolves with the prefixes of the records that stay, because this user may not delete them. */
@@ -38,7 +38,7 @@ export async function forgetNode(service: Service, node: string, call: () => Cal
     } catch (error) {
       if (!isApiError(error, 'permissionDenied')) throw error;
       const { count } = await service.range(RangeRequest.create({ ...ownKeys(kind, node), countOnly: true }), call());
-      if (count > 0) kept.push(prefixOf(kind));
+      if (count > 0) kept.push(kind.prefix);
     }
   }
   return kept;

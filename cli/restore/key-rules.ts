@@ -3,15 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import {
-  areaOf,
-  dataPrefix,
-  hostsPrefix,
-  keyKinds,
-  kindOf,
-  prefixOf,
-  restoreRule,
-} from '../../registry/model/key-kinds.ts';
+import { dataPrefix, hostsPrefix, keyKinds, kindOf } from '../../registry/model/key-kinds.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import { readStoredValue, storedValue } from '../../registry/model/kv-entry.ts';
 
@@ -45,15 +37,15 @@ export interface KeyStates {
 }
 
 /** These areas describe the running cluster, so an older value of an unknown kind would be false too. */
-const coordinationAreas = [...new Set(keyKinds.filter((kind) => restoreRule(kind) === 'never').map(areaOf))];
+const coordinationAreas = [...new Set(keyKinds.filter((kind) => kind.restore === 'never').map(({ area }) => area))];
 
 function isCoordination(key: string): boolean {
   if (!coordinationAreas.some((area) => key.startsWith(area))) return false;
   const kind = kindOf(key);
-  return kind === undefined || restoreRule(kind) === 'never';
+  return kind === undefined || kind.restore === 'never';
 }
 
-const guardedPrefixes = keyKinds.filter((kind) => restoreRule(kind) === 'named').map((kind) => prefixOf(kind));
+const guardedPrefixes = keyKinds.filter((kind) => kind.restore === 'named').map((kind) => kind.prefix);
 
 /** Whether a restore of this prefix may write or delete the key. */
 export function isRestored(key: string, prefix: string): boolean {
@@ -64,14 +56,13 @@ export function isRestored(key: string, prefix: string): boolean {
 /** Whether all keys with this prefix are for coordination. */
 export function hasOnlyCoordination(prefix: string): boolean {
   return (
-    isCoordination(prefix) &&
-    !keyKinds.some((kind) => restoreRule(kind) === 'always' && prefixOf(kind).startsWith(prefix))
+    isCoordination(prefix) && !keyKinds.some((kind) => kind.restore === 'always' && kind.prefix.startsWith(prefix))
   );
 }
 
 /** The prefixes of instances and nodes, in our layout and in those of other systems. */
 export function registrationPrefixes(foreign: readonly KeyLayout[]): readonly string[] {
-  const own = keyKinds.filter((kind) => restoreRule(kind) === 'registration').map((kind) => prefixOf(kind));
+  const own = keyKinds.filter((kind) => kind.restore === 'registration').map((kind) => kind.prefix);
   return [...own, ...foreign.map(({ prefix }) => Buffer.from(prefix).toString('latin1'))];
 }
 

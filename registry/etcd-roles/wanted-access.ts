@@ -11,7 +11,7 @@ import { PermissionType } from '../../common/wire/api/generated/messages.ts';
 import { instancePrefix } from '../model/instance-slot.ts';
 import type { SharedRights } from '../model/join-records.ts';
 import type { KeyKind, Writer } from '../model/key-kinds.ts';
-import { areaOf, authorityKey, defaultPrefix, keyKinds, ownKeys } from '../model/key-kinds.ts';
+import { authorityKey, defaultPrefix, keyKinds, ownKeys } from '../model/key-kinds.ts';
 import { nodeKey } from '../model/key-layout.ts';
 import { isSyncNode } from '../model/sync-records.ts';
 
@@ -136,12 +136,12 @@ function kindsOf(writer: Writer): readonly KeyKind[] {
 
 /** Whole areas, so that these users need no new right for a new kind of key. */
 function areasOf(writer: Writer): WantedPermission[] {
-  return [...new Set(kindsOf(writer).map(areaOf))].map(below);
+  return [...new Set(kindsOf(writer).map(({ area }) => area))].map(below);
 }
 
 function ownOf(writer: Writer, node: string, services: ReadonlySet<string>): WantedPermission[] {
   return kindsOf(writer).flatMap((kind) =>
-    (kind.own?.includes('SERVICE') ? [...services].sort() : ['']).map((service) => {
+    (kind.rest.includes('SERVICE') ? [...services].sort() : ['']).map((service) => {
       const { key, rangeEnd } = ownKeys(kind, node, service);
       return (rangeEnd.length === 0 ? only : below)(key.toString());
     }),

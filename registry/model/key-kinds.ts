@@ -6,9 +6,8 @@ import type { KeyRange } from '../../common/client/prefix-range.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 
 export const defaultPrefix = '/rollcall/';
-/** Not below the registry, which every host may read: people keep passwords in Consul's KV. */
+/** Not below the registry, which every host may read. People keep passwords in Consul's KV. */
 export const kvPrefix = '/rollcall-kv/';
-/** Not below the registry either. None of these keys holds a secret. */
 export const joinPrefix = '/rollcall-join/';
 
 /**
@@ -21,14 +20,12 @@ export const joinPrefix = '/rollcall-join/';
 export type Writer = 'agent' | 'sync' | 'keeper' | 'dns' | 'kv' | 'acl' | 'queries' | 'operator' | 'core';
 
 export interface KeyKind {
-  /** Default: the prefix of the registry. */
-  readonly root?: string;
-  /** After the root. Its first segment is the area. Without a slash at its end, it is one key. */
-  readonly path: string;
-  /** What follows the path, for readers of the manual. */
-  readonly rest?: string;
-  /** The part of `rest` that belongs to one host or sync; a star stands for any text. Default: all keys. */
-  readonly own?: string;
+  /** `/rollcall/registry/leases/`. Without a slash at its end, it is one key. */
+  readonly prefix: string;
+  /** What follows the prefix: `NODE~LEASE`. */
+  readonly rest: string;
+  /** `/rollcall/registry/`. */
+  readonly area: string;
   readonly encoding: 'JSON' | 'text' | 'bytes' | 'empty';
   readonly writers: readonly Writer[];
   /**
@@ -43,399 +40,191 @@ export interface KeyKind {
    * - `named`: only if its prefix is named, because old records would let somebody in again.
    * - `registration`: it is restored, but never deleted.
    */
-  readonly restore?: 'always' | 'named' | 'registration' | 'never';
+  readonly restore: 'always' | 'named' | 'registration' | 'never';
   readonly content: string;
 }
 
 const kinds: KeyKind[] = [];
-const byPrefix = new Map<string, KeyKind>();
 export const keyKinds: readonly KeyKind[] = kinds;
-
-export function prefixOf({ path, root }: KeyKind, prefix: string = defaultPrefix): string {
-  return (root ?? prefix) + path;
-}
-
-/** `/rollcall/registry/`; for a kind with a root of its own, that root. */
-export function areaOf({ path, root }: KeyKind): string {
-  return root ?? defaultPrefix + path.slice(0, path.indexOf('/') + 1);
-}
-
-export function restoreRule({ lifetime, restore }: KeyKind): NonNullable<KeyKind['restore']> {
-  return restore ?? (lifetime === 'data' ? 'always' : 'never');
-}
 
 /** Undefined for the keys of other programs, and of later releases. */
 export function kindOf(key: string): KeyKind | undefined {
-  let found: KeyKind | undefined;
-  for (const [prefix, kind] of byPrefix) {
-    const isOfKind = prefix.endsWith('/') ? key.startsWith(prefix) : key === prefix;
-    if (isOfKind && kind.path.length > (found?.path.length ?? 0)) found = kind;
-  }
-  return found;
+  const isOneKey = ({ prefix }: KeyKind): boolean => key === prefix;
+  return kinds.find(isOneKey) ?? kinds.find(({ prefix, rest }) => rest !== '' && key.startsWith(prefix));
 }
 
-/** The keys of this kind that belong to a node. */
-export function ownKeys(kind: KeyKind, node: string, service = ''): KeyRange {
-  const { own = '*' } = kind;
-  const rest = own.replace(/NODE|SERVICE|\*/g, (word) => ({ NODE: node, SERVICE: service })[word] ?? '');
-  const key = Buffer.from(prefixOf(kind) + rest);
-  return own.endsWith('*') ? prefixRange(key) : { key, rangeEnd: Buffer.alloc(0) };
+/** The keys of this kind that belong to a node: those that fit the pattern up to `NODE`. Without that, all. */
+export function ownKeys({ prefix, rest }: KeyKind, node: string, service = ''): KeyRange {
+  const [, own = '', separator] = /^(.*NODE)(.)?/.exec(rest) ?? [];
+  const words: Readonly<Record<string, string>> = { NODE: node, SERVICE: service, ROLE: 'host' };
+  const key = Buffer.from(prefix + own.replace(/[A-Z]+/g, (word) => words[word]!) + (separator ?? ''));
+  return own !== '' && separator === undefined ? { key, rangeEnd: Buffer.alloc(0) } : prefixRange(key);
 }
 
-function declare(kind: KeyKind): (prefix?: string) => string {
-  kinds.push(kind);
-  byPrefix.set(prefixOf(kind), kind);
-  return (prefix) => prefixOf(kind, prefix);
+/** `pattern` is below the registry unless it begins with a slash. Its variable part begins with a capital letter. */
+function declare(
+  pattern: string,
+  encoding: KeyKind['encoding'],
+  writers: KeyKind['writers'],
+  lifetime: KeyKind['lifetime'],
+  { content, restore = lifetime === 'data' ? 'always' : 'never' }: Pick<KeyKind, 'content'> & Partial<KeyKind>,
+): (prefix?: string) => string {
+  const path = /^[^A-Z]*/.exec(pattern)![0];
+  const root = path.startsWith('/') ? '' : defaultPrefix;
+  const area = root + path.slice(0, path.indexOf('/', 1) + 1);
+  const at = (prefix: string = root): string => prefix + path;
+  kinds.push({ prefix: at(), rest: pattern.slice(path.length), area, encoding, writers, lifetime, restore, content });
+  return at;
 }
 
-const ofKeeper = { writers: ['keeper'], lifetime: 'state' } as const;
-const ofKeeperLease = { writers: ['keeper'], lifetime: 'lease' } as const;
-const ofOperator = { encoding: 'JSON', writers: ['operator'], lifetime: 'data' } as const;
-const ofSession = { root: kvPrefix, writers: ['kv'], lifetime: 'lease' } as const;
-const ofJoining = { root: joinPrefix, encoding: 'JSON', writers: ['core'], lifetime: 'state' } as const;
-
-export const nodesPrefix = declare({
-  path: 'nodes/',
-  rest: 'NAME',
-  own: 'NODE',
-  encoding: 'JSON',
-  writers: ['agent'],
-  lifetime: 'lease',
+export const nodesPrefix = declare('nodes/NODE', 'JSON', ['agent'], 'lease', {
   restore: 'registration',
   content: 'a host: its `address`, `meta`, checks and `problems`',
 });
-export const notesPrefix = declare({
-  path: 'registry/notes/',
-  rest: 'NODE',
-  own: 'NODE',
-  encoding: 'JSON',
-  writers: ['agent', 'sync', 'operator'],
-  lifetime: 'node',
+export const notesPrefix = declare('registry/notes/NODE', 'JSON', ['agent', 'sync', 'operator'], 'node', {
   content: 'who made the change in the same revision, and why',
 });
-export const agentsPrefix = declare({
-  path: 'registry/agents/',
-  rest: 'NODE',
-  own: 'NODE',
-  encoding: 'JSON',
-  writers: ['agent'],
-  lifetime: 'node',
+export const agentsPrefix = declare('registry/agents/NODE', 'JSON', ['agent'], 'node', {
   content: 'what the agent could not save on its disk',
 });
-export const leasesPrefix = declare({
-  path: 'registry/leases/',
-  rest: 'NODE~LEASE',
-  own: 'NODE~*',
-  encoding: 'JSON',
-  writers: ['agent', 'sync'],
-  lifetime: 'lease',
+export const leasesPrefix = declare('registry/leases/NODE~LEASE', 'JSON', ['agent', 'sync'], 'lease', {
   content: 'who holds a lease; `"isComplete":true` once an agent has registered everything under it',
 });
-export const keeperKey = declare({
-  ...ofKeeperLease,
-  path: 'registry/keeper',
-  encoding: 'JSON',
+export const keeperKey = declare('registry/keeper', 'JSON', ['keeper'], 'lease', {
   content:
     '`name` and `since` of the keeper; `"isCatchingUp":true` until it has decided about all changes before its election; `"keepsIndexes":true` if it writes labels and addresses',
 });
-export const journalPrefix = declare({
-  ...ofKeeper,
-  path: 'journal/',
-  rest: 'TIME',
-  encoding: 'JSON',
+export const journalPrefix = declare('journal/TIME', 'JSON', ['keeper'], 'state', {
   content: 'a batch of the [history](history.md)',
 });
-export const readersPrefix = declare({
-  path: 'answering/',
-  rest: 'ROLE-on-NODE~LEASE',
-  own: 'host-on-NODE~*',
-  encoding: 'JSON',
-  writers: ['agent', 'keeper'],
-  lifetime: 'lease',
+export const readersPrefix = declare('answering/ROLE-on-NODE~LEASE', 'JSON', ['agent', 'keeper'], 'lease', {
   content: 'which drains a DNS responder or proxy has seen, and what fails for it',
 });
-export const syncsPrefix = declare({
-  path: 'registry/syncs/',
-  rest: 'NODE/…',
-  own: 'NODE/*',
-  encoding: 'JSON',
-  writers: ['sync', 'operator'],
-  lifetime: 'state',
+export const syncsPrefix = declare('registry/syncs/NODE/NAME', 'JSON', ['sync', 'operator'], 'state', {
   content:
     '`leader` is the elected copy of a sync, and `status` has its source and problems; a bridge also has the `nodes/` that it has copied, and the steps of a move',
 })();
-export const dataPrefix = declare({
-  root: kvPrefix,
-  path: 'data/',
-  rest: 'KEY',
-  encoding: 'bytes',
-  writers: ['kv'],
-  lifetime: 'data',
+export const dataPrefix = declare('/rollcall-kv/data/KEY', 'bytes', ['kv'], 'data', {
   content: "an entry of [Consul's KV](kv.md)",
 })();
-export const sessionsPrefix = declare({
-  ...ofSession,
-  path: 'sessions/',
-  rest: 'ID',
-  encoding: 'JSON',
+export const sessionsPrefix = declare('/rollcall-kv/sessions/ID', 'JSON', ['kv'], 'lease', {
   content: 'a session',
 })();
-export const nodesOfSessionsPrefix = declare({
-  ...ofSession,
-  path: 'nodes/',
-  rest: 'NODE/ID',
-  encoding: 'JSON',
+export const nodesOfSessionsPrefix = declare('/rollcall-kv/nodes/NODE/ID', 'JSON', ['kv'], 'lease', {
   content: 'a session, for the agent of its node',
 })();
-export const locksPrefix = declare({
-  ...ofSession,
-  path: 'locks/',
-  rest: 'ID/KEY',
-  encoding: 'empty',
+export const locksPrefix = declare('/rollcall-kv/locks/ID/KEY', 'empty', ['kv'], 'lease', {
   content: 'the session holds this key',
 })();
-export const delaysPrefix = declare({
-  ...ofSession,
-  path: 'delays/',
-  rest: 'KEY',
-  encoding: 'text',
+export const delaysPrefix = declare('/rollcall-kv/delays/KEY', 'text', ['kv'], 'lease', {
   content: 'nobody may lock this key yet',
 })();
-export const aclPrefix = declare({
-  path: 'acl/',
-  rest: 'LIST/ID',
-  encoding: 'JSON',
-  writers: ['acl', 'operator'],
-  lifetime: 'data',
+export const aclPrefix = declare('acl/LIST/ID', 'JSON', ['acl', 'operator'], 'data', {
   restore: 'named',
   content: 'a policy, role or token of the [ACLs](acls.md); change them only with `rollcall acl` or `consul acl`',
 })();
-export const aclModeKey = declare({
-  path: 'acl/mode',
-  encoding: 'text',
-  writers: ['acl', 'operator'],
-  lifetime: 'data',
+export const aclModeKey = declare('acl/mode', 'text', ['acl', 'operator'], 'data', {
   restore: 'never',
   content: '`off`, `log-only` or `enforce`',
 })();
-export const aclVersionKey = declare({
-  path: 'acl/version',
-  encoding: 'empty',
-  writers: ['acl', 'operator'],
-  lifetime: 'state',
+export const aclVersionKey = declare('acl/version', 'empty', ['acl', 'operator'], 'state', {
   content: 'every change of the ACLs puts it, and compares it',
 })();
-export const queriesPrefix = declare({
-  ...ofOperator,
-  path: 'routing/queries/',
-  rest: 'ID',
-  writers: ['queries', 'operator'],
+export const queriesPrefix = declare('routing/queries/ID', 'JSON', ['queries', 'operator'], 'data', {
   content: 'a [prepared query](queries.md)',
 });
-export const servicesPrefix = declare({
-  path: 'services/',
-  rest: 'SERVICE/SLOT',
-  own: 'SERVICE/NODE~*',
-  encoding: 'JSON',
-  writers: ['agent', 'sync'],
-  lifetime: 'lease',
+export const servicesPrefix = declare('services/SERVICE/NODE~ID~MARK', 'JSON', ['agent', 'sync'], 'lease', {
   restore: 'registration',
-  content: 'an instance',
+  content: 'an instance; other programs may choose any slot after the service',
 });
-export const allDrainedPrefix = declare({
-  path: 'registry/drained/',
-  rest: 'SERVICE/SLOT',
-  own: 'SERVICE/NODE~*',
-  encoding: 'JSON',
-  writers: ['agent', 'operator'],
-  lifetime: 'state',
-  content:
-    'the mark of a drained instance; with more than 100 readers, `spreadMs` is the time over which they spread their confirmations',
-});
-export const drainedNodesPrefix = declare({
-  ...ofOperator,
-  path: 'registry/drained-nodes/',
-  rest: 'NODE',
-  lifetime: 'state',
+export const allDrainedPrefix = declare(
+  'registry/drained/SERVICE/NODE~ID~MARK',
+  'JSON',
+  ['agent', 'operator'],
+  'state',
+  {
+    content:
+      'the mark of a drained instance; with more than 100 readers, `spreadMs` is the time over which they spread their confirmations',
+  },
+);
+export const drainedNodesPrefix = declare('registry/drained-nodes/NODE', 'JSON', ['operator'], 'state', {
   content: 'the mark of a drained node, which stays until the drain is taken back',
 });
-export const denialsPrefix = declare({
-  path: 'acl-use/denied/',
-  rest: 'NODE~ROLE',
-  own: 'NODE~*',
-  encoding: 'JSON',
-  writers: ['agent', 'dns'],
-  lifetime: 'node',
+export const denialsPrefix = declare('acl-use/denied/NODE~ROLE', 'JSON', ['agent', 'dns'], 'node', {
   content: 'what the ACLs of one process have denied lately',
 })();
-export const lastUsesPrefix = declare({
-  path: 'acl-use/tokens/',
-  rest: 'ACCESSOR',
-  encoding: 'text',
-  writers: ['agent', 'dns'],
-  lifetime: 'state',
+export const lastUsesPrefix = declare('acl-use/tokens/ACCESSOR', 'text', ['agent', 'dns'], 'state', {
   content: 'the day on which a token was last used, in UTC',
 })();
-export const callersPrefix = declare({
-  path: 'usage/callers/',
-  rest: 'NODE~ROLE',
-  own: 'NODE~*',
-  encoding: 'JSON',
-  writers: ['agent', 'keeper'],
-  lifetime: 'node',
+export const callersPrefix = declare('usage/callers/NODE~ROLE', 'JSON', ['agent', 'keeper'], 'node', {
   content: '[which services](usage.md) the clients of one process use',
 });
-export const trafficPrefix = declare({
-  path: 'usage/traffic/',
-  rest: 'NODE~ROLE',
-  own: 'NODE~*',
-  encoding: 'JSON',
-  writers: ['agent', 'keeper'],
-  lifetime: 'node',
+export const trafficPrefix = declare('usage/traffic/NODE~ROLE', 'JSON', ['agent', 'keeper'], 'node', {
   content: 'the latest traffic of a proxy, while somebody looks at it',
 });
-export const looksPrefix = declare({
-  path: 'usage/looks/',
-  rest: 'LEASE',
-  encoding: 'JSON',
-  writers: ['agent', 'keeper', 'operator'],
-  lifetime: 'lease',
+export const looksPrefix = declare('usage/looks/LEASE', 'JSON', ['agent', 'keeper', 'operator'], 'lease', {
   content: 'the service whose traffic somebody looks at',
 });
-export const membersKey = declare({
-  ...ofKeeperLease,
-  path: 'registry/members',
-  encoding: 'text',
+export const membersKey = declare('registry/members', 'text', ['keeper'], 'lease', {
   content: 'the member list as the keeper last read it; hosts read the list when this changes',
 });
-export const progressKey = declare({
-  ...ofKeeper,
-  path: 'registry/progress',
-  encoding: 'text',
+export const progressKey = declare('registry/progress', 'text', ['keeper'], 'state', {
   content: 'the revision up to which the keeper has decided about [holds](holds.md)',
 });
-export const backlogKey = declare({
-  ...ofKeeper,
-  path: 'registry/backlog',
-  encoding: 'text',
+export const backlogKey = declare('registry/backlog', 'text', ['keeper'], 'state', {
   content: 'the revision up to which its other duties are done, while they lag',
 });
-export const allHeldPrefix = declare({
-  ...ofKeeperLease,
-  path: 'registry/held/',
-  rest: 'SERVICE/SLOT',
-  encoding: 'JSON',
+export const allHeldPrefix = declare('registry/held/SERVICE/SLOT', 'JSON', ['keeper'], 'lease', {
   content: 'a held instance, with the revision of its expiry and its agent',
 });
-export const allFailedPrefix = declare({
-  ...ofKeeperLease,
-  path: 'registry/failed/',
-  rest: 'SERVICE/SLOT',
-  encoding: 'JSON',
+export const allFailedPrefix = declare('registry/failed/SERVICE/SLOT', 'JSON', ['keeper'], 'lease', {
   content: 'the last value of an instance of a [failed host](holds.md#failed-hosts)',
 });
-export const failedNodesPrefix = declare({
-  ...ofKeeperLease,
-  path: 'registry/failed-nodes/',
-  rest: 'NODE',
-  encoding: 'JSON',
+export const failedNodesPrefix = declare('registry/failed-nodes/NODE', 'JSON', ['keeper'], 'lease', {
   content: 'the last value of a failed host, under the same lease as its instances',
 });
-export const forgottenNodesPrefix = declare({
-  path: 'registry/forgotten-nodes/',
-  rest: 'NODE',
-  encoding: 'empty',
-  writers: ['operator'],
-  lifetime: 'lease',
+export const forgottenNodesPrefix = declare('registry/forgotten-nodes/NODE', 'empty', ['operator'], 'lease', {
   content: 'for a day after `node forget`, so that commands leave out what the history has about this node',
 });
-export const namesPrefix = declare({
-  ...ofKeeper,
-  path: 'registry/names/',
-  rest: 'SERVICE',
-  encoding: 'empty',
+export const namesPrefix = declare('registry/names/SERVICE', 'empty', ['keeper'], 'state', {
   content: 'the service has an instance or a hold, or the keeper has yet to decide about one',
 });
-export const labelsPrefix = declare({
-  ...ofKeeper,
-  path: 'registry/labels/',
-  rest: 'LABEL',
-  encoding: 'JSON',
+export const labelsPrefix = declare('registry/labels/LABEL', 'JSON', ['keeper'], 'state', {
   content:
     'the `names` of the services with this DNS label, and the revision up to which the keeper has `decided` about their deleted instances',
 });
-export const labelHashesPrefix = declare({
-  ...ofKeeper,
-  path: 'registry/label-hashes/',
-  rest: 'NN',
-  encoding: 'text',
+export const labelHashesPrefix = declare('registry/label-hashes/NN', 'text', ['keeper'], 'state', {
   content: 'four characters for each label',
 });
-export const addressesPrefix = declare({
-  ...ofKeeper,
-  path: 'registry/addresses/',
-  rest: 'HEX/KEY',
-  encoding: 'empty',
+export const addressesPrefix = declare('registry/addresses/HEX/KEY', 'empty', ['keeper'], 'state', {
   content: 'the record at `KEY` has this address; instances at the address of their node have no such key',
 });
-export const indexedPrefix = declare({
-  ...ofKeeper,
-  path: 'registry/indexed/',
-  rest: 'INDEX',
-  encoding: 'empty',
+export const indexedPrefix = declare('registry/indexed/INDEX', 'empty', ['keeper'], 'state', {
   content: 'a keeper has written all `labels`, or all `addresses`',
 });
-export const formatKey = declare({
-  ...ofKeeper,
-  path: 'registry/format',
-  encoding: 'text',
+export const formatKey = declare('registry/format', 'text', ['keeper'], 'state', {
   content: 'the [format of the keys](upgrading.md), if it is not 1',
 });
-export const datacentersPrefix = declare({
-  ...ofOperator,
-  path: 'routing/datacenters/',
-  rest: 'NAME',
+export const datacentersPrefix = declare('routing/datacenters/NAME', 'JSON', ['operator'], 'data', {
   content: 'another [datacenter](datacenters.md)',
 });
-export const policiesPrefix = declare({
-  ...ofOperator,
-  path: 'routing/policies/',
-  rest: 'SERVICE',
+export const policiesPrefix = declare('routing/policies/SERVICE', 'JSON', ['operator'], 'data', {
   content: 'where the clients of a service are sent',
 });
-export const authorityKey = declare({
-  ...ofJoining,
-  path: 'authority',
+export const authorityKey = declare('/rollcall-join/authority', 'JSON', ['core'], 'state', {
   content: 'the CAs of the cluster, which joined hosts may read',
 })();
-export const rotationKey = declare({
-  ...ofJoining,
-  path: 'rotate',
-  encoding: 'empty',
-  writers: ['operator'],
+export const rotationKey = declare('/rollcall-join/rotate', 'empty', ['operator'], 'state', {
   content: 'asks the leader to replace the CA',
 })();
-export const tokensPrefix = declare({
-  ...ofJoining,
-  path: 'tokens/',
-  rest: 'ID',
-  writers: ['core', 'operator'],
-  lifetime: 'data',
+export const tokensPrefix = declare('/rollcall-join/tokens/ID', 'JSON', ['core', 'operator'], 'data', {
   restore: 'never',
   content: 'a join token, with the digest of its secret',
 })();
-export const hostsPrefix = declare({
-  ...ofJoining,
-  path: 'hosts/',
-  rest: 'NODE',
-  own: 'NODE',
-  lifetime: 'node',
+export const hostsPrefix = declare('/rollcall-join/hosts/NODE', 'JSON', ['core'], 'node', {
   restore: 'named',
   content: 'the key and the rights of a joined host',
 })();
-export const coresPrefix = declare({
-  ...ofJoining,
-  path: 'cores/',
-  rest: 'NAME',
+export const coresPrefix = declare('/rollcall-join/cores/NAME', 'JSON', ['core'], 'state', {
   content: 'the key of a joined core node',
 })();

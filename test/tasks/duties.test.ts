@@ -18,9 +18,16 @@ const faults = {
 };
 
 /** Only a command, a client or a later release makes a host, a keeper or a sync write these. */
-const notWritten = ['registry/notes/', 'registry/drained/', 'usage/looks/', 'registry/format', 'registry/backlog'];
+const notWritten = [
+  '/rollcall/registry/notes/',
+  '/rollcall/registry/drained/',
+  '/rollcall/usage/looks/',
+  '/rollcall/registry/format',
+  '/rollcall/registry/backlog',
+];
 const kinds = keyKinds.filter(
-  ({ path, writers }) => writers.some((it) => ['agent', 'sync', 'keeper'].includes(it)) && !notWritten.includes(path),
+  ({ prefix, writers }) =>
+    writers.some((it) => ['agent', 'sync', 'keeper'].includes(it)) && !notWritten.includes(prefix),
 );
 
 async function run(prepare: (site: BusySite) => void): Promise<BusySite> {
@@ -41,7 +48,7 @@ test('without faults, each kind of key is written as it is declared, and no task
   t.deepEqual(site.failing, []);
   const stored = new Set([...site.etcd.rows.keys()].map(kindOf));
   t.deepEqual(
-    kinds.filter((kind) => !stored.has(kind)).map(({ path }) => path),
+    kinds.filter((kind) => !stored.has(kind)).map(({ prefix }) => prefix),
     [],
   );
   for (const [key, { lease, value }] of site.etcd.rows) {
@@ -49,19 +56,19 @@ test('without faults, each kind of key is written as it is declared, and no task
     t.truthy(kind, `${key} is of a declared kind`);
     const text = value.toString();
     t.is(text === '' ? 'empty' : /^[[{]/.test(text) ? 'JSON' : 'text', kind?.encoding, key);
-    if (!notWritten.includes(kind!.path) && kind!.path !== 'registry/syncs/')
+    if (!notWritten.includes(kind!.prefix) && kind!.prefix !== '/rollcall/registry/syncs/')
       t.is(lease !== 0n, kind?.lifetime === 'lease', key);
   }
 });
 
 for (const kind of kinds) {
   for (const [code, error] of Object.entries(faults)) {
-    test(`writes of ${kind.path} fail with ${code}, and are made once they work`, async (t) => {
+    test(`writes of ${kind.prefix} fail with ${code}, and are made once they work`, async (t) => {
       const site = await run((it) => {
         it.fault = (written) => (written.includes(kind) ? error() : undefined);
       });
       // An election is no task. Its vacancy is a finding of `doctor`.
-      const isElection = ['registry/keeper', 'registry/syncs/'].includes(kind.path);
+      const isElection = ['/rollcall/registry/keeper', '/rollcall/registry/syncs/'].includes(kind.prefix);
       if (!isElection)
         t.true(
           site.failing.some((text) => text.endsWith(code)),
@@ -72,7 +79,7 @@ for (const kind of kinds) {
       t.deepEqual(site.failing, []);
       // Only a keeper that has seen the expiry holds its instances.
       const expected = (await calmSite()).keys.filter(
-        (key) => kind.path !== 'registry/keeper' || !/held|failed|\/db|label-hashes|0a000003/.test(key),
+        (key) => kind.prefix !== '/rollcall/registry/keeper' || !/held|failed|\/db|label-hashes|0a000003/.test(key),
       );
       t.deepEqual(
         expected.filter((key) => !site.keys.includes(key)),
@@ -82,7 +89,7 @@ for (const kind of kinds) {
     });
   }
 
-  test(`a stop during a write of ${kind.path} ends all tasks`, async (t) => {
+  test(`a stop during a write of ${kind.prefix} ends all tasks`, async (t) => {
     const site = new BusySite();
     let isWriting = false;
     site.fault = (written) => {
