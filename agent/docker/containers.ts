@@ -6,6 +6,7 @@
 // process is gone. An engine that is away, restarts or answers nonsense removes nothing, also while
 // the agent restarts: it remembers the containers whose processes it sees.
 
+import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { runBounded } from '../../common/runtime/run-bounded.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
@@ -16,7 +17,6 @@ import type { ContainerMemory } from './container-memory.ts';
 import { type ContainerRules, type ContainerServices, containerServices } from './container-services.ts';
 import { containerEvent, type Engine, listedIds } from './engine.ts';
 import { type ContainerHealth, type InspectedContainer, inspectedContainer } from './inspected-container.ts';
-import { Wakeup } from './wakeup.ts';
 
 /** Further containers are not registered. */
 const containersMax = 1000;
@@ -310,4 +310,39 @@ function servicesByAddress(known: readonly Known[]): Map<string, string> {
   }
   const unique = [...names].filter(([address, { size }]) => address !== '' && size === 1);
   return new Map(unique.map(([address, [service]]) => [address, service!]));
+}
+
+/** A pause that an event can end early. */
+class Wakeup {
+  readonly #clock: Clock;
+  #isDue = false;
+  #wake: () => void = () => {};
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Ends the current call of `after`, or the next one. */
+  wake(): void {
+    this.#isDue = true;
+    this.#wake();
+  }
+
+  async after(delayMs: number): Promise<void> {
+    if (!this.#isDue) {
+      await new Promise<void>((resolve) => {
+        const timer = this.#clock.after(Math.max(0, delayMs), resolve);
+        this.#wake = () => {
+          timer.cancel();
+          resolve();
+        };
+      });
+    }
+    this.#isDue = false;
+  }
+
+  /** Waits for the whole time; a call of `wake` counts afterwards. */
+  pause(delayMs: number): Promise<void> {
+    return new Promise((resolve) => this.#clock.after(delayMs, resolve));
+  }
 }

@@ -7,8 +7,9 @@ import { HttpError } from '../../common/http/http-error.ts';
 import type { HttpResponse } from '../../common/http/send-request.ts';
 import { sendRequest } from '../../common/http/send-request.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { jsonIn } from '../../common/runtime/json-in.ts';
+import { isMapping } from '../definitions/field-reader.ts';
 import type { Engine, EventStream } from './engine.ts';
-import { imageOf, omitsImagePorts, saysGone, withImagePorts } from './podman.ts';
 
 /** For the headers of a response, and again for its body. */
 const timeoutMs = 5000;
@@ -97,7 +98,7 @@ function follow(response: IncomingMessage, clock: Clock, { onEnd, onEvent }: Eve
   let rest = '';
   let skipping = false;
   const take = (line: string): void => {
-    if (line.trim() !== '') onEvent(parsed(line));
+    if (line.trim() !== '') onEvent(jsonIn(line));
   };
   response.setEncoding('utf8');
   response.on('data', (text: string) => {
@@ -119,10 +120,27 @@ function follow(response: IncomingMessage, clock: Clock, { onEnd, onEvent }: Eve
   return { close: () => response.destroy() };
 }
 
-function parsed(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
-  }
+/** Podman answers 500, not 404, about a container that was removed during the request. */
+function saysGone(status: number, body: string): boolean {
+  return status === 500 && /"cause": *"no such container"/.test(body);
+}
+
+/** Before version 5.3, `ExposedPorts` of a container lacks the ports that its image exposes. */
+function omitsImagePorts(headers: Readonly<Record<string, unknown>>): boolean {
+  const [, major, minor] = /^(\d+)\.(\d+)/.exec(String(headers['libpod-api-version'])) ?? [];
+  return major !== undefined && (Number(major) < 5 || (Number(major) === 5 && Number(minor) < 3));
+}
+
+/** The id of the container's image. */
+function imageOf(container: unknown): string | undefined {
+  const image = isMapping(container) ? container.Image : undefined;
+  return typeof image === 'string' && /^sha256:[0-9a-f]+$/.test(image) ? image : undefined;
+}
+
+/** Adds the ports of the image to the response about a container. */
+function withImagePorts(container: unknown, image: unknown): unknown {
+  const exposed = isMapping(image) && isMapping(image.Config) ? image.Config.ExposedPorts : undefined;
+  if (!isMapping(container) || !isMapping(container.Config) || !isMapping(exposed)) return container;
+  const own = isMapping(container.Config.ExposedPorts) ? container.Config.ExposedPorts : {};
+  return { ...container, Config: { ...container.Config, ExposedPorts: { ...exposed, ...own } } };
 }

@@ -3,6 +3,7 @@
 import type { EndpointAddress } from '../../common/client/endpoint-address.ts';
 import { fetchText } from '../../common/http/send-request.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { jsonIn } from '../../common/runtime/json-in.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import { type AgentFacts, type RunAnswer, type RunReport, runPath } from '../api/run-messages.ts';
 import { isMapping } from '../definitions/field-reader.ts';
@@ -52,7 +53,7 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
     throw new AgentRefusal(`the agent at ${url} refuses it: ${reason}${advice}`);
   };
   const askFacts = async (question: Question): Promise<AgentFacts & { readonly standing?: unknown }> => {
-    const answer = parsed(await ask(question));
+    const answer = jsonIn(await ask(question));
     if (!isMapping(answer) || typeof answer.node !== 'string' || typeof answer.address !== 'string') throw stranger();
     return { ...answer, node: answer.node, address: answer.address, usesCredentials: answer.usesCredentials === true };
   };
@@ -66,14 +67,6 @@ export function localAgent({ address, tls, token }: AgentPlace): LocalAgent {
     },
     end: async (wrapper) => void (await ask({ method: 'DELETE', path: `${runPath}/${wrapper}` })),
   };
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 interface Question {

@@ -4,6 +4,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
+import { jsonIn } from '../../common/runtime/json-in.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { DeleteRangeRequest, PutRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
@@ -113,17 +114,13 @@ export class AgentMemory {
 }
 
 function readFacts(text: string): AgentFacts {
-  try {
-    const value: unknown = text === '' ? {} : JSON.parse(text);
-    if (!isMapping(value)) return {};
-    const owners = Object.entries(isMapping(value.owners) ? value.owners : {});
-    const { lease } = value;
-    return {
-      unsaved: readUnsavedChanges(value.unsaved),
-      leaseId: typeof lease === 'string' && /^[0-9a-f]{1,16}$/.test(lease) ? BigInt(`0x${lease}`) : undefined,
-      owners: Object.fromEntries(owners.filter((entry): entry is [string, string] => typeof entry[1] === 'string')),
-    };
-  } catch {
-    return {};
-  }
+  const value: unknown = jsonIn(text);
+  if (!isMapping(value)) return {};
+  const owners = Object.entries(isMapping(value.owners) ? value.owners : {});
+  const { lease } = value;
+  return {
+    unsaved: readUnsavedChanges(value.unsaved),
+    leaseId: typeof lease === 'string' && /^[0-9a-f]{1,16}$/.test(lease) ? BigInt(`0x${lease}`) : undefined,
+    owners: Object.fromEntries(owners.filter((entry): entry is [string, string] => typeof entry[1] === 'string')),
+  };
 }

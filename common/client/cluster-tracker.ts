@@ -4,10 +4,10 @@
 
 import type { Logger } from '../log.ts';
 import { silentLogger } from '../log.ts';
-import { type Backoff, createBackoff } from '../runtime/backoff.ts';
-import type { Clock, Timer } from '../runtime/clock.ts';
+import type { Clock } from '../runtime/clock.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import type { Random } from '../runtime/random.ts';
+import { Task } from '../runtime/task.ts';
 import type { Member, MemberListResponse } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import type { ClusterGuard, KnownCluster } from './cluster-guard.ts';
@@ -74,11 +74,8 @@ export class ClusterTracker {
   members: readonly Member[] = [];
   readonly #options: ClusterTrackerOptions;
   readonly #follower: MemberFollower;
-  readonly #lookupBackoff: Backoff;
-  #lookupTimer: Timer | undefined;
-  #refreshTimer: Timer | undefined;
-  #isLookingUp = false;
-  #isClosed = false;
+  /** Undefined without a discovery. */
+  readonly #lookups: Task | undefined;
   #configured: readonly EndpointAddress[];
   /**
    * Endpoints from the member list and from the previous one, because a member that was cut off may
@@ -93,11 +90,11 @@ export class ClusterTracker {
     const { clock, news, random, service } = options;
     this.#options = options;
     this.#configured = options.configured;
-    this.#lookupBackoff = createBackoff({
-      minMs: lookupMinMs,
-      maxMs: options.discovery?.retryMaxMs ?? lookupMaxDefaultMs,
-      random,
-    });
+    const { discovery } = options;
+    const retry = { minMs: lookupMinMs, maxMs: discovery?.retryMaxMs ?? lookupMaxDefaultMs };
+    const environment = { clock, random, log: silentLogger };
+    this.#lookups =
+      discovery && new Task(environment, { name: 'find endpoints', retry, run: () => this.#lookUp(discovery) });
     const pace = memberPace(clock, random, options.announcedPeriodMs);
     const onList = (response: MemberListResponse): number => {
       this.#listed(response);
@@ -110,20 +107,19 @@ export class ClusterTracker {
     // A member that was cut off from the others must not report members that were removed long ago.
     this.#follower = new MemberFollower({
       service,
-      clock,
-      random,
-      log: silentLogger,
+      ...environment,
       linearizable: true,
       onList,
       retry: pausesAfterFailure,
     });
     this.#remember();
-    if (options.discovery !== undefined && options.configured.length === 0) void this.#lookUp(options.discovery);
+    if (options.configured.length === 0) void this.#lookups?.runNow();
   }
 
   changed(endpoint: Endpoint): void {
     if (endpoint.state === 'ready') this.#follower.readIn(this.#options.random.next() * soonMs);
-    else if (endpoint.state === 'failed' && this.#hasNone()) this.#lookUpLater();
+    else if (endpoint.state === 'failed' && this.#hasNone() && !this.#lookups?.isRunning)
+      this.#lookups?.want(lookupMinMs);
   }
 
   clusterKnown(cluster: KnownCluster): void {
@@ -131,10 +127,8 @@ export class ClusterTracker {
   }
 
   close(): void {
-    this.#isClosed = true;
     this.#follower.close();
-    this.#lookupTimer?.cancel();
-    this.#refreshTimer?.cancel();
+    void this.#lookups?.stop();
   }
 
   #listed({ members }: MemberListResponse): void {
@@ -216,19 +210,9 @@ export class ClusterTracker {
     return endpoints.every(({ state, isLearned }) => (isLearned ? state !== 'ready' : state === 'failed'));
   }
 
-  #lookUpLater(): void {
-    const { clock, discovery } = this.#options;
-    if (discovery === undefined || this.#isLookingUp || this.#lookupTimer !== undefined || this.#isClosed) return;
-    this.#lookupTimer = clock.after(this.#lookupBackoff.nextMs(), () => void this.#lookUp(discovery));
-  }
-
-  async #lookUp(discovery: EndpointDiscovery): Promise<void> {
-    const { clock, log, pool, bareScheme } = this.#options;
-    const { name, find, refreshMs } = discovery;
-    this.#lookupTimer?.cancel();
-    this.#lookupTimer = undefined;
-    this.#refreshTimer?.cancel();
-    this.#isLookingUp = true;
+  /** Rejects while no endpoint is available. Resolves with the time until the next lookup, if there is one. */
+  async #lookUp({ name, find, refreshMs }: EndpointDiscovery): Promise<number | undefined> {
+    const { log, pool, bareScheme } = this.#options;
     let problem = 'there are none';
     let found: readonly EndpointAddress[] = [];
     try {
@@ -237,8 +221,7 @@ export class ClusterTracker {
     } catch (error) {
       problem = messageOf(error);
     }
-    this.#isLookingUp = false;
-    if (this.#isClosed) return;
+    if (this.#lookups?.isStopped) return undefined;
     if (found.length === 0) {
       const reason = `${name}: ${problem}`;
       if (pool.emptyReason !== reason) log.warn('no endpoints found', { name, error: problem });
@@ -248,11 +231,8 @@ export class ClusterTracker {
       this.#configured = found;
       this.#updatePool();
     }
-    if (this.#hasNone()) this.#lookUpLater();
-    else this.#lookupBackoff.reset();
-    if (refreshMs !== undefined) {
-      this.#refreshTimer = clock.after(refreshMs, () => void this.#lookUp(discovery));
-    }
+    if (this.#hasNone()) throw new Error(problem);
+    return refreshMs;
   }
 }
 

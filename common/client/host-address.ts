@@ -5,9 +5,8 @@
 
 import { type AddressFinding, findAddress, type MemberUrls } from '../host/find-address.ts';
 import type { HostNetwork } from '../host/host-network.ts';
-import type { Logger } from '../log.ts';
 import type { Clock, Timer } from '../runtime/clock.ts';
-import type { Random } from '../runtime/random.ts';
+import type { TaskEnvironment } from '../runtime/task.ts';
 import { Task } from '../runtime/task.ts';
 import { MemberListRequest } from '../wire/api/generated/messages.ts';
 import { ApiError, Status } from '../wire/api/status.ts';
@@ -47,7 +46,7 @@ export function addressDecided(host: HostAddress, clock: Clock, waitMs: number):
   });
 }
 
-export interface HostAddressOptions {
+export interface HostAddressOptions extends TaskEnvironment {
   readonly client: Pick<ClusterClient, 'endpointStatus' | 'memberList'>;
   /**
    * The client's sockets. Those that start at a lost address are closed, because they no longer
@@ -55,9 +54,6 @@ export interface HostAddressOptions {
    */
   readonly sockets?: OpenSockets;
   readonly network: HostNetwork;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** The option to use if there is no address: `--advertise`. */
   readonly flag: string;
 }

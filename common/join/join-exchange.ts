@@ -3,6 +3,7 @@
 import type { KeyObject } from 'node:crypto';
 import { parseHostPort } from '../config/host-port.ts';
 import { fetchText } from '../http/send-request.ts';
+import { objectIn } from '../runtime/json-in.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
 import { pemTls, publicTls } from '../tls/client-tls.ts';
 import { issueCertificate } from '../x509/issue-certificate.ts';
@@ -50,13 +51,4 @@ export async function exchange({ connectMs, endpoint, path, post }: Exchange): P
 function provingTls(key: KeyObject, ca: string): ClientTls {
   const proof = issueCertificate({ commonName: 'joining', names: [], usages: ['client'], fromMs: 0, toMs: 0, key });
   return pemTls({ cert: proof.certificate, key: proof.key, ca });
-}
-
-export function objectIn(bytes: Buffer | string): object | undefined {
-  try {
-    const parsed: unknown = JSON.parse(bytes.toString());
-    return typeof parsed === 'object' && parsed !== null ? parsed : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -7,8 +7,8 @@ import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { makeDirectory, removeFile, replaceFile, replaceFiles } from '../runtime/durable-files.ts';
 import { messageOf } from '../runtime/error-text.ts';
+import { objectIn } from '../runtime/json-in.ts';
 import { StartError } from '../runtime/role.ts';
-import { objectIn } from './join-exchange.ts';
 import type { MachineKind } from './join-token.ts';
 
 const stateFile = 'machine.json';

@@ -5,6 +5,7 @@ import { HttpError } from '../http/http-error.ts';
 import type { HttpResponse } from '../http/send-request.ts';
 import { sendRequest } from '../http/send-request.ts';
 import type { Clock } from '../runtime/clock.ts';
+import { jsonIn } from '../runtime/json-in.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
 import { pemTls } from '../tls/client-tls.ts';
 import { productVersion } from '../version.ts';
@@ -134,18 +135,12 @@ function contentOf(material: Material | undefined): string | undefined {
 }
 
 function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw new Error('the answer is not JSON, so it is not that of an API server');
-  }
+  const value = jsonIn(text);
+  if (value === undefined) throw new Error('the answer is not JSON, so it is not that of an API server');
+  return value;
 }
 
 /** A proxy in front of the API server answers with other texts than a `Status`. */
 function messageIn(text: string): string {
-  try {
-    return String((JSON.parse(text) as { readonly message?: unknown }).message ?? text);
-  } catch {
-    return text.replace(/\s+/g, ' ') || 'the request failed';
-  }
+  return String(Object(jsonIn(text)).message ?? (text.replace(/\s+/g, ' ') || 'the request failed'));
 }

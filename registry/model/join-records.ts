@@ -4,6 +4,7 @@
 import type { Authority } from '../../common/join/authority.ts';
 import type { MachineKind } from '../../common/join/join-token.ts';
 import { endpointsOf } from '../../common/join/machine-files.ts';
+import { objectIn } from '../../common/runtime/json-in.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
 import { coresPrefix, hostsPrefix, tokensPrefix } from './key-kinds.ts';
 
@@ -70,12 +71,7 @@ export type JoinRecord = Authority | TokenRecord | HostRecord | CoreRecord;
 
 /** Undefined if somebody has put something else under the key. */
 export function parseJoinRecord<T extends JoinRecord>(value: Buffer | undefined): T | undefined {
-  try {
-    const parsed: unknown = JSON.parse(value?.toString() ?? '');
-    return typeof parsed === 'object' && parsed !== null ? (parsed as T) : undefined;
-  } catch {
-    return undefined;
-  }
+  return objectIn(value) as T | undefined;
 }
 
 export function tokenState(token: TokenRecord, nowMs: number): 'valid' | 'revoked' | 'expired' | 'used up' {

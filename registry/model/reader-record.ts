@@ -3,6 +3,8 @@
 
 import { defaultPrefix, readersPrefix } from './key-kinds.ts';
 import type { Complaint } from './proxy-reports.ts';
+import type { Fields } from './stored-json.ts';
+import { fieldsOf, parseFields } from './stored-json.ts';
 import type { Reporter } from './usage-keys.ts';
 
 /** Instances in one record. Those with requests come first. */
@@ -83,30 +85,25 @@ export function readerOfKey(key: Buffer, prefix?: string): Reporter {
 
 /** Undefined if the value is not a record. */
 export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
-  try {
-    const fields = JSON.parse(value.toString()) as Fields;
-    const { lacksDataDir, lacksRights, lacksToken, name, problems, remotes, ttlSeconds } = fields;
-    const position = positionOf(fields);
-    if (typeof name !== 'string' || position === undefined) return undefined;
-    const record = { name, ...position, ttlSeconds: typeof ttlSeconds === 'number' ? ttlSeconds : 0 };
-    if (!Array.isArray(remotes)) return record;
-    const read = (remote: Fields): RemotePosition[] => {
-      const there = positionOf(remote);
-      return there === undefined ? [] : [{ ...there, clusterId: String(remote.clusterId) }];
-    };
-    const lacks: Partial<ReaderRecord> = {
-      ...(lacksDataDir === true && { lacksDataDir }),
-      ...(lacksToken === true && { lacksToken }),
-      ...(lacksRights === true && { lacksRights }),
-      ...(Array.isArray(problems) && { problems: problems.map(String) }),
-    };
-    return { ...record, remotes: remotes.flatMap(read), ...lacks };
-  } catch {
-    return undefined;
-  }
+  const fields = parseFields(value);
+  const { lacksDataDir, lacksRights, lacksToken, name, problems, remotes, ttlSeconds } = fields;
+  const position = positionOf(fields);
+  if (typeof name !== 'string' || position === undefined) return undefined;
+  const record = { name, ...position, ttlSeconds: typeof ttlSeconds === 'number' ? ttlSeconds : 0 };
+  if (!Array.isArray(remotes)) return record;
+  const read = (value: unknown): RemotePosition[] => {
+    const remote = fieldsOf(value);
+    const there = positionOf(remote);
+    return there === undefined ? [] : [{ ...there, clusterId: String(remote.clusterId) }];
+  };
+  const lacks: Partial<ReaderRecord> = {
+    ...(lacksDataDir === true && { lacksDataDir }),
+    ...(lacksToken === true && { lacksToken }),
+    ...(lacksRights === true && { lacksRights }),
+    ...(Array.isArray(problems) && { problems: problems.map(String) }),
+  };
+  return { ...record, remotes: remotes.flatMap(read), ...lacks };
 }
-
-type Fields = Partial<Record<string, unknown>>;
 
 function positionOf({ follows, open, revision }: Fields): ReadPosition | undefined {
   if (typeof revision !== 'number') return undefined;

@@ -1,6 +1,8 @@
 // Reads JSON that another host has written. Nothing about it is trusted: a field of the wrong type
 // counts as absent, and texts and lists are cut to their limits.
 
+import { jsonIn } from '../../common/runtime/json-in.ts';
+
 export type Fields = Partial<Record<string, unknown>>;
 
 const textCharsMax = 255;
@@ -10,12 +12,8 @@ export function fieldsOf(value: unknown): Fields {
 }
 
 /** Empty if it is no JSON object. */
-export function parseFields(value: Buffer): Fields {
-  try {
-    return fieldsOf(JSON.parse(value.toString()));
-  } catch {
-    return {};
-  }
+export function parseFields(value: Buffer | string | undefined): Fields {
+  return fieldsOf(jsonIn(value));
 }
 
 export function listOf(value: unknown, lengthMax: number): readonly unknown[] {

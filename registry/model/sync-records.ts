@@ -4,6 +4,7 @@
 
 import { labelProblem } from './dns-label.ts';
 import { syncsPrefix } from './key-kinds.ts';
+import { parseFields } from './stored-json.ts';
 
 /** The `holder` of a sync's lease. */
 export const syncHolder = 'sync';
@@ -49,19 +50,15 @@ export function formatSyncStatus({ term, source, trouble, problems, problemCount
 
 /** Undefined if the value is not a status. */
 export function parseSyncStatus(value: Buffer | undefined): SyncStatus | undefined {
-  try {
-    const fields = JSON.parse(String(value)) as Record<string, unknown>;
-    const { term, source, trouble, problems, problemCount, exports } = fields;
-    if (typeof term !== 'number') return undefined;
-    return {
-      term,
-      source: typeof source === 'string' ? source : undefined,
-      trouble: typeof trouble === 'string' ? trouble : undefined,
-      problems: Array.isArray(problems) ? problems.map(String) : [],
-      problemCount: Number(problemCount) || 0,
-      ...(exports === true && { exports }),
-    };
-  } catch {
-    return undefined;
-  }
+  const fields = parseFields(value);
+  const { term, source, trouble, problems, problemCount, exports } = fields;
+  if (typeof term !== 'number') return undefined;
+  return {
+    term,
+    source: typeof source === 'string' ? source : undefined,
+    trouble: typeof trouble === 'string' ? trouble : undefined,
+    problems: Array.isArray(problems) ? problems.map(String) : [],
+    problemCount: Number(problemCount) || 0,
+    ...(exports === true && { exports }),
+  };
 }

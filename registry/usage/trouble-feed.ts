@@ -3,9 +3,7 @@
 
 import type { FollowedKeys } from '../../common/client/follow-keys.ts';
 import { followKeys } from '../../common/client/follow-keys.ts';
-import { silentLogger } from '../../common/log.ts';
-import type { Clock } from '../../common/runtime/clock.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readersPrefix } from '../model/key-kinds.ts';
@@ -19,10 +17,8 @@ const gatherMs = 500;
 const recountMs = 120_000;
 const silenceMs = 60_000;
 
-export interface TroubleFeedOptions {
+export interface TroubleFeedOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly prefix?: string;
   readonly usage: UsageCache;
   /** Called with all troubles: once when they are known, and then whenever they change. */
@@ -39,10 +35,7 @@ export class TroubleFeed {
   constructor(options: TroubleFeedOptions) {
     const { prefix } = options;
     this.#options = options;
-    this.#task = new Task(
-      { log: silentLogger, ...options },
-      { name: 'sum up the complaints of proxies', run: () => this.#tell() },
-    );
+    this.#task = new Task(options, { name: 'sum up the complaints of proxies', run: () => this.#tell() });
     this.#reports = followKeys({
       ...options,
       silenceMs,

@@ -7,6 +7,7 @@ import { JoinDelayed } from '../../common/join/join-routes.ts';
 import { endpointUrl } from '../../common/join/machine-files.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { TaskOptions } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import { joinedEndpoints } from '../../registry/model/join-records.ts';
@@ -20,10 +21,10 @@ import type { HostConnections } from './host-connections.ts';
 import { JoinStore } from './join-store.ts';
 import { JoinView } from './join-view.ts';
 import { startKeeperThread } from './keeper-thread.ts';
-import { Upkeep } from './upkeep.ts';
+import { questionPauses, Upkeep } from './upkeep.ts';
 
 const upkeepEveryMs = 250;
-const retry = { minMs: upkeepEveryMs, maxMs: 1_000 } as const;
+const usualRetry = { minMs: upkeepEveryMs, maxMs: 1_000 } as const;
 
 const withoutLeader = 'it has no leader; if that lasts, see "When the majority is lost" in docs/recovery.md';
 
@@ -98,7 +99,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   // Each has a loop of its own, so that a slow cluster does not delay a certificate.
   const loops = [
     repeat('renew the certificates of this node', () => identity.renewIfDue(), options),
-    repeat('get the CA from another core node', () => upkeep.fetchKeys(), options),
+    repeat('get the CA from another core node', () => upkeep.fetchKeys(), options, questionPauses),
     repeat('keep the records of joined machines', follow, options),
   ];
   return {
@@ -126,8 +127,18 @@ function ownUrl({ listenClients }: ServerConfig): string {
 }
 
 /** An election makes steps fail for a moment, which is not worth a line in the log. */
-function repeat(name: string, step: () => Promise<void>, environment: RoleEnvironment): Task {
-  const task = new Task(environment, { name, retry, isPatient: true, run: () => step().then(() => upkeepEveryMs) });
+function repeat(
+  name: string,
+  step: () => Promise<unknown>,
+  environment: RoleEnvironment,
+  retry: Required<TaskOptions>['retry'] = usualRetry,
+): Task {
+  const task = new Task(environment, {
+    name,
+    retry,
+    isPatient: true,
+    run: () => step().then((pauseMs) => pauseMs ?? upkeepEveryMs),
+  });
   task.want(upkeepEveryMs);
   return task;
 }

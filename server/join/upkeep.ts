@@ -5,7 +5,7 @@ import { type Authority, signerOf, trustedPem } from '../../common/join/authorit
 import { askCluster } from '../../common/join/join-client.ts';
 import { type CoreAnswer, joinPaths } from '../../common/join/join-routes.ts';
 import { secretDigest, tokenIdOf } from '../../common/join/join-token.ts';
-import { createBackoff } from '../../common/runtime/backoff.ts';
+import { backoffMs } from '../../common/runtime/backoff.ts';
 import { newSecret } from '../../common/runtime/random.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
@@ -18,6 +18,8 @@ import type { EnteredCluster } from './enter-cluster.ts';
 import type { JoinStore } from './join-store.ts';
 import type { JoinView } from './join-view.ts';
 import { publish, rotateAuthority } from './rotation.ts';
+
+export const questionPauses = { minMs: 500, maxMs: 10_000 } as const;
 
 export interface UpkeepParts
   extends RoleEnvironment,
@@ -33,29 +35,29 @@ export class Upkeep {
   /** The cluster has its users, its CA, and the record of this node. */
   isSettled = false;
   readonly #parts: UpkeepParts;
-  readonly #backoff;
-  #nextQuestionMs = 0;
+  /** Questions in a row after which this node still had a reason to ask. */
+  #questions = 0;
   /** --cert-lifetime counts once for each start, so that two nodes with different values do not fight. */
   #wantedLifeMs: number | undefined;
 
   constructor(parts: UpkeepParts) {
     this.#parts = parts;
-    this.#backoff = createBackoff({ minMs: 500, maxMs: 10_000, random: parts.random });
     this.#wantedLifeMs = parts.certificateLifeMs;
   }
 
   /**
    * Asks the other core nodes for a key that this one lacks. A node without a leader asks too: the
-   * others may refuse it because the CA was replaced while it was off.
+   * others may refuse it because the CA was replaced while it was off. Resolves with the pause after a question.
    */
-  async fetchKeys(): Promise<void> {
-    const { clock, identity, node, view } = this.#parts;
+  async fetchKeys(): Promise<number | undefined> {
+    const { identity, node, random, view } = this.#parts;
     const { authority, keys, name, others } = identity.state;
     const newest = (view.authority.record?.serial ?? 0) > authority.serial ? view.authority.record! : authority;
     const lacksKey = newest === authority ? identity.signer.index > 0 : signerOf(newest, keys)?.index !== 0;
-    if (others.length === 0 || (!lacksKey && node.raft.leader !== 0n)) return this.#backoff.reset();
-    if (clock.monotonicMs() < this.#nextQuestionMs) return;
-    this.#nextQuestionMs = clock.monotonicMs() + this.#backoff.nextMs();
+    if (others.length === 0 || (!lacksKey && node.raft.leader !== 0n)) {
+      this.#questions = 0;
+      return undefined;
+    }
     const question = {
       endpoints: others,
       trust: trustedPem(authority),
@@ -64,6 +66,7 @@ export class Upkeep {
       body: { name },
     };
     await identity.learn(await askCluster<CoreAnswer>(question, this.#parts));
+    return backoffMs(this.#questions++, { ...questionPauses, random });
   }
 
   /**

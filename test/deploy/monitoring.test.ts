@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { registerAgentMetrics, registerProbeMetrics } from '../../agent/agent-metrics.ts';
 import { MetricsRegistry } from '../../common/metrics/metrics.ts';
+import { registerTaskMetrics } from '../../common/metrics/task-metrics.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { registerDnsMetrics } from '../../dns/dns-metrics.ts';
 import { createStats } from '../../dns/stats.ts';
@@ -44,6 +45,7 @@ function metricNames(): ReadonlySet<string> {
   registerRegistryMetrics(dns, { catalog: new Catalog([]), lostForMs: 0 });
   registerSiteMetrics(dns, { remotes: new Map(), placements: new Map() } as never);
   registerSyncMetrics(dns, 'prod', () => undefined);
+  registerTaskMetrics(dns, { clock: realClock } as never);
   const agent = new MetricsRegistry();
   registerAgentMetrics(agent, { services: () => [], registrar: () => undefined });
   registerProbeMetrics(agent, { gate: { running: 0, queued: 0 }, late: { count: 0 } } as unknown as Parameters<
