@@ -76,6 +76,7 @@ export class HostRegistry {
   #isReading = false;
   /** An agent shows the tasks that fail in the record of its node. */
   #hasAgent = false;
+  #problems: readonly string[] = [];
   #dnsLack: DnsLack | undefined;
   #leaving: Promise<unknown> | undefined;
 
@@ -106,7 +107,7 @@ export class HostRegistry {
     const storage = options.values.dataDir === '' ? ({ lacksDataDir: true } as const) : {};
     this.#presence = new ReaderPresence({ ...options, prefix, state: () => ({ ...this.#readerState(), ...storage }) });
     const reporter = reporterNamed(options.name);
-    options.tasks?.onChange(() => this.#hasAgent || this.#presence.changed());
+    options.tasks?.onChange(() => this.#setProblems(this.#hasAgent ? [] : taskProblems(options.tasks)));
     this.#reporter = values.reportUsage
       ? new UsageReporter({ ...options, prefix, reporter, datacenter: name })
       : undefined;
@@ -252,6 +253,11 @@ export class HostRegistry {
     if (spreads.length > 0) this.#presence.marked(Math.min(...spreads));
   }
 
+  #setProblems(problems: readonly string[]): void {
+    if (problems.join() !== this.#problems.join()) this.#presence.changed();
+    this.#problems = problems;
+  }
+
   #tell(): void {
     for (const listener of this.#listeners) listener();
   }
@@ -260,10 +266,9 @@ export class HostRegistry {
     const open = this.#answering.flatMap(({ openTraffic }) => openTraffic?.() ?? []);
     const openIn = (name: string | undefined) => openField(open.filter(({ datacenter }) => datacenter === name));
     const complaints = this.#answering.flatMap((role) => role.complaints?.() ?? []);
-    const problems = this.#hasAgent ? [] : taskProblems(this.#options.tasks);
     return {
       ...this.home.position,
-      ...(problems.length > 0 && { problems }),
+      ...(this.#problems.length > 0 && { problems: this.#problems }),
       ...(complaints.length > 0 && { complaints }),
       ...openIn(undefined),
       ...(this.#dnsLack && { [this.#dnsLack]: true }),

@@ -6,7 +6,7 @@
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { Task, untilDone } from '../common/runtime/task.ts';
-import { DeleteRangeRequest, TxnRequest } from '../common/wire/api/generated/messages.ts';
+import { TxnRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { remove } from '../common/wire/api/txn.ts';
 import { Election, type Term } from '../registry/keeper/election.ts';
@@ -190,8 +190,7 @@ export class SyncCopy {
     if (clock.monotonicMs() < this.#replacedAtMs + replaceEveryMs) return;
     this.#replacedAtMs = clock.monotonicMs();
     log.warn('replacing the leader, which cannot read the source', { reason: status?.trouble });
-    const requestDeleteRange = DeleteRangeRequest.create({ key: Buffer.from(syncLeaderKey(node)) });
-    const request = TxnRequest.create({ success: [remove(requestDeleteRange)] });
+    const request = TxnRequest.create({ success: [remove(syncLeaderKey(node))] });
     try {
       await this.#asLeader(before).txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
     } catch (error) {

@@ -91,7 +91,7 @@ export class KvStore {
     return this.#shared(`tree ${prefix}`, reading, (shared) => this.#settled(read, shared));
   }
 
-  /** The same without values, flags and locks. */
+  /** Like `tree`, without values, flags and locks. */
   names(prefix: string, reading: Reading = {}): Promise<KvEntries> {
     return this.#shared(`names ${prefix}`, reading, async (shared) => {
       const { rows, revision } = await readTree(this.#options.service, dataKey(prefix), { ...shared, keysOnly: true });
@@ -127,7 +127,7 @@ export class KvStore {
   }
 
   /**
-   * The same once, in one transaction with changes of others (`more`). Resolves with undefined if
+   * Tries the operations once, in one transaction with changes of others (`more`). Resolves with undefined if
    * something was changed at the same time.
    */
   async attempt(

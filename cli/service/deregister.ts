@@ -1,7 +1,7 @@
 // `service deregister`: removes one instance from the registry. Several hosts may use the same id;
 // then the last part of the key (`host-a~web-1~3s06d1go`) identifies the instance.
 
-import { DeleteRangeRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { remove } from '../../common/wire/api/txn.ts';
 import { holderText } from '../../registry/model/holder-text.ts';
 import { type LeaseRecord, leaseRecordKey, parseLeaseRecord } from '../../registry/model/lease-record.ts';
@@ -25,8 +25,7 @@ export const serviceDeregister = defineVerb({
       throw usageError('service deregister needs two arguments, the name of the service and the id of the instance');
     }
     const { key, slot, instances } = await findInstance(session, service, id);
-    const requestDeleteRange = DeleteRangeRequest.create({ key: Buffer.from(key) });
-    await changeWithNote(session, [remove(requestDeleteRange)], 'rollcall service deregister');
+    await changeWithNote(session, [remove(key)], 'rollcall service deregister');
     session.out.write(`deregistered ${service}/${id}\n`);
     const holder = await holderOf(
       session,

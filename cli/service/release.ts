@@ -1,7 +1,6 @@
 // `service release`: ends the hold of instances whose agents went silent, so that they are dropped
 // although they may still answer.
 
-import { DeleteRangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { remove } from '../../common/wire/api/txn.ts';
 import { changeWithNote } from '../change-author.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -30,8 +29,7 @@ export const serviceRelease = defineVerb({
       throw new ExitError(exitCodes.error, `no instance of "${service}" is held${name}${hint}`);
     }
     for (const { key, instance } of held) {
-      const requestDeleteRange = DeleteRangeRequest.create({ key: Buffer.from(key) });
-      await changeWithNote(session, [remove(requestDeleteRange)], 'rollcall service release');
+      await changeWithNote(session, [remove(key)], 'rollcall service release');
       session.out.write(`dropped ${service}/${instance.id}\n`);
     }
     return 0;

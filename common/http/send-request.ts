@@ -29,14 +29,14 @@ export interface OutgoingRequest extends HttpServer {
   readonly body?: string | Buffer | undefined;
   /** The time for the whole exchange. It may be infinite if the signal ends the request. */
   readonly timeoutMs: number;
-  /** The time for the connection and its handshake. With it, `timeoutMs` begins afterwards. */
+  /** The time for a connection of its own, with its handshake. With it, `timeoutMs` begins afterwards. */
   readonly connectMs?: number;
   /** The time for the body. With it, `timeoutMs` ends when the head has arrived. */
   readonly bodyMs?: number;
   readonly signal?: AbortSignal | undefined;
   /** Default: a connection of its own. */
   readonly pool?: ConnectionPool;
-  /** Called once a new connection is open. Nothing can have reached the server before that. */
+  /** Called once a connection of its own is open. Nothing can have reached the server before that. */
   readonly onConnected?: (socket: Socket) => void;
   readonly clock?: Clock;
 }
@@ -97,7 +97,7 @@ export function sendRequest(options: OutgoingRequest): Promise<HttpResponse> {
     };
     limit(connectMs === undefined ? 'answer' : 'connection', connectMs ?? timeoutMs);
     sent.once('socket', (socket) => {
-      if (sent.reusedSocket) return;
+      if (pool !== undefined) return;
       socket.once(url.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
         if (connectMs !== undefined) limit('answer', timeoutMs);
         onConnected?.(socket);

@@ -5,12 +5,12 @@
 import type { OpenStream } from '../../common/client/service-stream.ts';
 import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
-import {
+import type {
   RangeRequest,
-  type RangeStreamResponse,
-  type RequestOp,
-  type TxnRequest,
-  type TxnResponse,
+  RangeStreamResponse,
+  RequestOp,
+  TxnRequest,
+  TxnResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import type { SeenRevisions } from './seen-revisions.ts';
@@ -54,8 +54,7 @@ function linearizable(request: TxnRequest): TxnRequest {
 function withLinearizableRead(request: TxnRequest): TxnRequest {
   const [compared] = request.compare;
   if (compared === undefined) return request;
-  const requestRange = RangeRequest.create({ key: compared.key, countOnly: true });
-  const ops = [get(requestRange)];
+  const ops = [get({ key: compared.key, countOnly: true })];
   return { ...request, success: ops, failure: ops };
 }
 

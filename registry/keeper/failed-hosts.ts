@@ -80,10 +80,7 @@ export class FailedHosts implements Duty {
     }
     const present: string[] = [];
     for (const nodes of callsOf([...this.#hosts.keys()])) {
-      const success = nodes.map((node) => {
-        const requestRange = m.RangeRequest.create({ key: Buffer.from(nodeKey(node, prefix)), keysOnly: true });
-        return get(requestRange);
-      });
+      const success = nodes.map((node) => get({ key: Buffer.from(nodeKey(node, prefix)), keysOnly: true }));
       const { responses } = await service.txn(m.TxnRequest.create({ success }), keeperCall());
       present.push(...nodes.filter((_, index) => hasKey(responses[index]!)));
     }

@@ -33,7 +33,7 @@ async function sweep({ clock, prefix, service, term }: TermContext): Promise<voi
     const writtenMs = parseUsageRecord(value)?.writtenMs ?? 0;
     if (writtenMs < clock.wallMs() - usageAgeMaxMs) old.push(key.toString());
   });
-  // Those who look at traffic watch these keys and never read them, so none is missed.
+  // Viewers of traffic watch these keys and never read them, so none is missed.
   const below = trafficPrefix(prefix);
   await eachBelow(service, { below, keysOnly: true, revision }, ({ key }) => old.push(key.toString()));
   for (const part of callsOf(old))

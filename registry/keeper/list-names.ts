@@ -5,7 +5,7 @@
 
 import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import type { Task } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import { heldPrefix } from '../model/held-record.ts';
@@ -13,11 +13,13 @@ import { namesPrefix, servicesPrefix } from '../model/key-kinds.ts';
 import { anyKeyBelow, hasKey } from '../model/service-names.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import type { TermContext } from './keeper-calls.ts';
-import { eachBelow, keeperCall, keeperTask } from './keeper-calls.ts';
+import { eachBelow, keeperCall } from './keeper-calls.ts';
 
 /** Three reads for each, within etcd's 128 operations. */
 const readsPerName = 3;
 const namesPerCall = 40;
+/** After most failures, the keys of all instances are read again. */
+const retry = { minMs: 2_000, maxMs: 10_000 } as const;
 
 /** Names are bytes in latin1. */
 export class ListNames implements Duty {
@@ -28,7 +30,7 @@ export class ListNames implements Duty {
   /** Where a key makes its service exist. */
   readonly #places: readonly string[];
   readonly #names: string;
-  /** What the directory has; undefined until it has been read. */
+  /** What the directory has; undefined while it is being read. */
   #listed: Set<string> | undefined;
   /** Changes were missed, so the directory must be read again. */
   #isOutdated = false;
@@ -42,7 +44,7 @@ export class ListNames implements Duty {
     const { prefix } = context;
     const bytes = (text: string): string => Buffer.from(text).toString('latin1');
     this.#context = context;
-    this.#task = keeperTask(context, this.name, () => this.#work());
+    this.#task = new Task(context, { name: this.name, retry, isPatient: true, run: () => this.#work() });
     this.#places = [servicesPrefix(prefix), heldPrefix(undefined, prefix)].map(bytes);
     this.#names = bytes(namesPrefix(prefix));
   }
@@ -62,7 +64,7 @@ export class ListNames implements Duty {
       if (key.startsWith(this.#names)) this.#noteEntry(key.slice(this.#names.length), isPut);
       const name = this.#places.map((place) => nameBelow(place, key)).find(Boolean);
       if (name === undefined) continue;
-      if (!isPut || !this.#task.isIdle || !this.#listed?.has(name)) this.#doubtful.add(name);
+      if (!isPut || this.#task.isRunning || !this.#listed?.has(name)) this.#doubtful.add(name);
     }
     this.#task.want();
   }
@@ -71,7 +73,7 @@ export class ListNames implements Duty {
     try {
       while (!this.#task.isStopped) {
         if (this.#listed === undefined || this.#isOutdated) {
-          this.#isOutdated = false;
+          [this.#listed, this.#isOutdated] = [undefined, false];
           this.#listed = await this.#compare();
         } else if (this.#doubtful.size > 0) await this.#update(this.#listed);
         else break;
@@ -130,12 +132,8 @@ export class ListNames implements Duty {
     if (changed.length === 0) return;
     const writes = changed.map((name) => {
       const key = Buffer.from(this.#names + name, 'latin1');
-      return exist.has(name)
-        ? put(key, '')
-        : onlyIf(
-            this.#placesOf(name).map((place) => isAbsent(prefixRange(place))),
-            remove(key),
-          );
+      const isEmpty = this.#placesOf(name).map((place) => isAbsent(prefixRange(place)));
+      return exist.has(name) ? put(key, '') : onlyIf(isEmpty, remove(key));
     });
     const responses = await this.#context.term.write(writes);
     for (const [index, name] of changed.entries()) {
@@ -148,8 +146,7 @@ export class ListNames implements Duty {
   async #exist(names: readonly string[], decidedRevision: number): Promise<ReadonlySet<string>> {
     const success = names.flatMap((name) => {
       const reads = this.#placesOf(name).map((place) => anyKeyBelow(place));
-      const requestRange = m.RangeRequest.create({ ...reads[0]?.requestRange, revision: decidedRevision });
-      return [...reads, get(requestRange)];
+      return [...reads, get({ ...reads[0]?.requestRange, revision: decidedRevision })];
     });
     const { responses } = await this.#context.service.txn(m.TxnRequest.create({ success }), keeperCall());
     const readsOf = (index: number) => responses.slice(readsPerName * index, readsPerName * (index + 1));

@@ -30,7 +30,7 @@ const gatherMs = 400;
 const newUses = { burst: 5, perSecond: 1 / 20 } as const;
 /** For names that do not exist, and for uses that come back after a pause. */
 const otherNews = { burst: 8, perSecond: 1 / 120 } as const;
-/** That a use has ended waits for this long after the last write. */
+/** The report that a use has ended waits for this long after the last write. */
 const endedMs = inUseMs - idleMs - sweepMs;
 /** A shorter time without a report is a restart. */
 const gapMs = 3_600_000;
@@ -62,7 +62,7 @@ export class UsageReporter {
   readonly #budgets: Readonly<Record<'newUses' | 'otherNews', TokenBucket>>;
   readonly #task: Task;
   #sinceMs: number;
-  /** That of the stored record, as far as this process knows. */
+  /** The revision of the stored record, as far as this process knows. */
   #modRevision = 0;
   #written: Written | undefined;
   #timer: Timer | undefined;

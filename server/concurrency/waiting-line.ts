@@ -18,7 +18,6 @@ import {
   RangeRequest,
   RangeRequestSortOrder,
   RangeRequestSortTarget,
-  type RequestOp,
   type ResponseHeader,
   TxnRequest,
   type TxnResponse,
@@ -77,8 +76,8 @@ export class WaitingLine {
     // Joining costs more the longer the line is, so do not join for a client that has left.
     this.checkCancelled();
     const key = Buffer.concat([this.#prefix, Buffer.from(id.toString(16))]);
-    const own = rangeOp(RangeRequest.create({ key }));
-    const holder = rangeOp(inCreationOrder(this.#prefix, RangeRequestSortOrder.ASCEND));
+    const own = get(RangeRequest.create({ key }));
+    const holder = get(inCreationOrder(this.#prefix, RangeRequestSortOrder.ASCEND));
     const write = put(key, value, id);
     const response = await this.txn({
       compare: [createdAt(key, 0)],
@@ -120,7 +119,7 @@ export class WaitingLine {
       this.checkCancelled();
       const ahead = inCreationOrder(this.#prefix, RangeRequestSortOrder.DESCEND);
       ahead.maxCreateRevision = place.createRevision - 1;
-      const look = await this.txn({ success: [rangeOp(ahead), rangeOp(RangeRequest.create({ key: place.key }))] });
+      const look = await this.txn({ success: [get(ahead), get(RangeRequest.create({ key: place.key }))] });
       if (rangeKv(look, 1)?.createRevision !== place.createRevision) throw new PlaceLost();
       const before = rangeKv(look, 0);
       if (before === undefined) return look.header!;
@@ -183,10 +182,6 @@ export function inCreationOrder(prefix: Buffer, sortOrder: RangeRequestSortOrder
 export function createdAt(key: Buffer, createRevision: number): Compare {
   const { EQUAL: result } = CompareCompareResult;
   return Compare.create({ result, target: CompareCompareTarget.CREATE, key, createRevision });
-}
-
-function rangeOp(requestRange: RangeRequest): RequestOp {
-  return get(requestRange);
 }
 
 function rangeKv(response: TxnResponse, index: number): KeyValue | undefined {

@@ -59,7 +59,7 @@ export class JoinStore {
     const deletions = deleted === undefined ? [] : [m.DeleteRangeRequest.create({ key: Buffer.from(deleted) })];
     const request = m.TxnRequest.create({
       compare: [isUnchanged(requestPut.key, revision)],
-      success: [putWith(requestPut), ...deletions.map((requestDeleteRange) => remove(requestDeleteRange))],
+      success: [putWith(requestPut), ...deletions.map(remove)],
     });
     return (await this.service.txn(request, this.call())).succeeded;
   }
