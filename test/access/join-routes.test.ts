@@ -2,7 +2,6 @@
 // join routes give to which key. The declarations are also a table of docs/access.md.
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Agent, createServer, request } from 'node:https';
@@ -18,6 +17,7 @@ import { systemRandom } from '../../common/runtime/system-random.ts';
 import * as server from '../../server/main.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { coreNode } from '../harness/joined-cluster.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { startRole } from './start-role.ts';
 import { checkPage, declarationTable } from './table.ts';
 
@@ -41,7 +41,7 @@ test('without a certificate, only health and the join routes answer', async (t) 
   const agent = new Agent({ ca: core.file('tls/ca.pem') });
   const statusOf = async (method: string, path: string): Promise<number> => {
     const [host, port] = core.endpoint.split(':');
-    const [response] = await once(request({ agent, host, port, method, path }).end(), 'response');
+    const [response] = await nextEvent(request({ agent, host, port, method, path }).end(), 'response');
     return (response as IncomingMessage).resume().statusCode!;
   };
   const entrance = role.routes!['--init']!;
@@ -141,7 +141,7 @@ test('a secret goes only to a server that has proved the CA, and only with a rig
       response.end(JSON.stringify({ certificates, nowMs: Date.now() }));
     }).listen(0, '127.0.0.1');
     t.teardown(() => void listener.close());
-    await once(listener, 'listening');
+    await nextEvent(listener, 'listening');
     return `127.0.0.1:${(listener.address() as AddressInfo).port}`;
   };
   const other = newGeneration('other', Date.now());
@@ -169,7 +169,7 @@ test('a server that has proved nothing can neither end a join nor lead it elsewh
   const stranger = async (status: number, body: object): Promise<string> => {
     const listener = createServer({ cert, key }, (_, response) => response.writeHead(status).end(JSON.stringify(body)));
     t.teardown(() => void listener.close());
-    await once(listener.listen(0, '127.0.0.1'), 'listening');
+    await nextEvent(listener.listen(0, '127.0.0.1'), 'listening');
     return `127.0.0.1:${(listener.address() as AddressInfo).port}`;
   };
   const inOrder = { ...environment, random: { ...systemRandom, below: () => 0 } };

@@ -1,7 +1,6 @@
 // Walks every route that server, proxy and agent declare, in many spellings, with no token, a read
 // token and a revoked one. The declarations are also the tables of docs/access.md.
 
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
@@ -17,6 +16,7 @@ import * as server from '../../server/main.ts';
 import { runToEnd } from '../cli/verb-run.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { memoryDirectory, serverArgs, temporaryDirectory } from '../harness/rollcall.ts';
 import { portOf, startRole } from './start-role.ts';
 import { checkPage, declarationTable } from './table.ts';
@@ -211,7 +211,7 @@ async function send(port: number, method: string, path: string, headers: Headers
   });
   const key = Buffer.from('/private').toString('base64');
   sent.end(hasBody ? JSON.stringify({ key, success: [{ request_put: { key } }] }) : undefined);
-  const [response] = await once(sent, 'response');
+  const [response] = await nextEvent(sent, 'response');
   return response as IncomingMessage;
 }
 

@@ -2,7 +2,6 @@
 // and without a certificate. The proxy and the responder read a cluster with authentication.
 
 import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as secureRequest } from 'node:https';
@@ -15,6 +14,7 @@ import { buildQuery } from '../dns/harness/build-query.ts';
 import { decodeMessage } from '../dns/harness/decode-message.ts';
 import type { CertificateFiles } from '../harness/certificates.ts';
 import { eventually } from '../harness/eventually.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import type { SecuredCluster } from './secured-cluster.ts';
 import { portOf, startRole } from './start-role.ts';
 
@@ -106,7 +106,7 @@ export async function startServicePorts(t: ExecutionContext, cluster: SecuredClu
 async function startInstance(t: ExecutionContext): Promise<number> {
   const server = createServer((_, response) => response.end(instanceText));
   server.listen(0, host);
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   t.teardown(() => {
     server.closeAllConnections();
     server.close();
@@ -148,7 +148,7 @@ function send(port: number, method: string, path: string, client: PortClient) {
 
 async function get(port: number, path: string, client: PortClient): Promise<boolean> {
   try {
-    const [response] = (await once(send(port, 'GET', path, client), 'response')) as [IncomingMessage];
+    const [response] = (await nextEvent(send(port, 'GET', path, client), 'response')) as [IncomingMessage];
     let text = '';
     for await (const chunk of response) text += chunk;
     if (response.statusCode === 200 && text !== '') return true;
@@ -162,7 +162,7 @@ async function tunnel(port: number, target: string, client: PortClient): Promise
   const sent = send(port, 'CONNECT', target, client);
   // Node reports every answer to CONNECT as `connect`.
   try {
-    const [{ statusCode }, socket] = (await once(sent, 'connect')) as [IncomingMessage, Socket];
+    const [{ statusCode }, socket] = (await nextEvent(sent, 'connect')) as [IncomingMessage, Socket];
     socket.destroy();
     return statusCode === 200 || refusedWith(statusCode, '');
   } catch (error) {
@@ -191,7 +191,7 @@ async function askUdp(port: number, name: string): Promise<boolean> {
   const socket = createSocket('udp4');
   try {
     socket.send(buildQuery(name), port, host);
-    const [message] = (await once(socket, 'message', { signal: AbortSignal.timeout(20_000) })) as [Buffer];
+    const [message] = (await nextEvent(socket, 'message', { signal: AbortSignal.timeout(20_000) })) as [Buffer];
     return isAnswer(message);
   } finally {
     socket.close();

@@ -1,6 +1,5 @@
 // `rollcall host` as its users run it: real processes on loopback, with a core node of their own.
 
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
@@ -10,6 +9,7 @@ import { runToEnd } from '../cli/verb-run.ts';
 import { dnsClient } from '../harness/dns-client.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { memoryDirectory, serverArgs, spawnRollcall, startRollcall } from '../harness/rollcall.ts';
 import { startSecureMember } from '../harness/secure-member.ts';
 import { withOpenssl } from '../harness/tools.ts';
@@ -41,7 +41,7 @@ async function startCore(t: ExecutionContext): Promise<string> {
 async function startWeb(t: ExecutionContext): Promise<number> {
   const server = createServer((_, response) => response.end('hello')).listen(0, '127.0.0.1');
   t.teardown(() => server.close().closeAllConnections());
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   return (server.address() as AddressInfo).port;
 }
 
@@ -194,7 +194,7 @@ test('a host is ready only when all its ports listen', async (t) => {
   await eventually('readiness', async () => (await fetch(`${host.api}/readyz`).catch(() => undefined))?.ok === true);
   for (const port of [host.dns, host.proxy]) {
     const socket = connect(port, '127.0.0.1');
-    await t.notThrowsAsync(once(socket, 'connect'));
+    await t.notThrowsAsync(nextEvent(socket, 'connect'));
     socket.destroy();
   }
 });

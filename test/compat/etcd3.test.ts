@@ -7,6 +7,7 @@ import { Etcd3 } from 'etcd3';
 import { clientTargets } from '../harness/client-target.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { memoryDirectory, serverArgs, startRollcall } from '../harness/rollcall.ts';
 
 const hostsOf = new WeakMap<Etcd3, { readonly hosts: string }>();
@@ -102,11 +103,11 @@ test('an election has one leader, and the next one follows', async (t) => {
   const etcd = await connected(t);
   const election = etcd.election('chair', 10);
   const first = election.campaign('anna');
-  await new Promise((resolve) => first.on('elected', () => resolve(undefined)));
+  await nextEvent(first, 'elected');
   t.is(await election.leader(), 'anna');
   const second = election.campaign('bert');
   await first.resign();
-  await new Promise((resolve) => second.on('elected', () => resolve(undefined)));
+  await nextEvent(second, 'elected');
   t.is(await election.leader(), 'bert');
   await second.resign();
 });

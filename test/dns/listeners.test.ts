@@ -7,6 +7,7 @@ import { loadDatagramBatches } from '../../dns/datagram-batches.ts';
 import { type Listener, openListeners } from '../../dns/listeners.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePort } from '../harness/free-ports.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { buildQuery } from './harness/build-query.ts';
 import { type DecodedMessage, decodeMessage } from './harness/decode-message.ts';
 import { manyInstances, TestZone } from './harness/zone-view.ts';
@@ -52,7 +53,7 @@ async function openTcp(t: ExecutionContext, port: number, host = '127.0.0.1') {
   socket.on('close', () => {
     state.closed = true;
   });
-  await new Promise<void>((resolve) => socket.once('connect', resolve));
+  await nextEvent(socket, 'connect');
   const messages = (): DecodedMessage[] => {
     const found: DecodedMessage[] = [];
     const octets = Buffer.concat(chunks);

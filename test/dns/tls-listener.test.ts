@@ -8,6 +8,7 @@ import { UsageError } from '../../common/runtime/role.ts';
 import { options, type RunningDns } from '../../dns/main.ts';
 import { readSettings } from '../../dns/options.ts';
 import { type CertificateAuthority, certificates } from '../harness/certificates.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { withOpenssl, withTools } from '../harness/tools.ts';
 import { buildQuery } from './harness/build-query.ts';
 import { decodeMessage } from './harness/decode-message.ts';
@@ -61,7 +62,7 @@ withOpenssl('queries in one piece are all answered, also after the client has en
   }
   // An open connection does not keep the role from stopping.
   const idle = connect({ port, host: '127.0.0.1', ca, servername: 'localhost' });
-  await new Promise<void>((resolve) => idle.once('secureConnect', resolve));
+  await nextEvent(idle, 'secureConnect');
   idle.on('error', () => {});
   await role.stop();
   t.pass();

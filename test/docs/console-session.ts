@@ -2,12 +2,12 @@
 // the page shows. `$ ` begins a command and `> ` continues it; `…` in the output stands for any text.
 
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ExecutionContext } from 'ava';
 import { eventually, Hopeless } from '../harness/eventually.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { cleanEnvironment, memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
 
 interface Step {
@@ -47,7 +47,7 @@ export async function runSteps(t: ExecutionContext, steps: readonly Step[], env:
     stdio: ['pipe', 'pipe', 'ignore'],
     env: cleanEnvironment({ ...env, PATH: path, no_proxy: '', NO_PROXY: '' }),
   });
-  const closed = once(shell, 'close');
+  const closed = nextEvent(shell, 'close');
   // The shell has a process group of its own, and kills it when its input ends, even if we crash.
   shell.stdin.write("trap 'kill -KILL -- -$$' EXIT\n");
   t.teardown(async () => {

@@ -2,7 +2,6 @@
 // server has as processes on a LAN, with their commands, variables, Secrets and service accounts. It
 // reports no status, restarts nothing, and enforces no NetworkPolicy.
 
-import { once } from 'node:events';
 import { chmodSync, chownSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
@@ -10,6 +9,7 @@ import { Container } from './container.ts';
 import { eventually } from './eventually.ts';
 import type { Kubernetes } from './kubernetes.ts';
 import { Lan, type Machine } from './lan.ts';
+import { nextEvent } from './next-event.ts';
 import { type Output, type Running, type Scope, temporaryDirectory } from './rollcall.ts';
 import type { Route } from './service-relay.ts';
 
@@ -210,7 +210,7 @@ export class Kubelet {
       api.on('error', () => client.destroy()).pipe(client);
     });
     this.#scope.teardown(() => void server.close());
-    await once(server.listen(path), 'listening');
+    await nextEvent(server.listen(path), 'listening');
     return { path };
   }
 

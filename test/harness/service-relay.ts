@@ -2,8 +2,8 @@
 // JSON. It prints "ready" when it listens.
 
 import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
+import { nextEvent } from './next-event.ts';
 
 export interface Route {
   readonly protocol: 'TCP' | 'UDP';
@@ -20,7 +20,7 @@ function relayTcp({ host, port, targets }: Route): Promise<unknown> {
     client.on('error', () => target.destroy()).pipe(target);
     target.on('error', () => client.destroy()).pipe(client);
   });
-  return once(server.listen(port, host), 'listening');
+  return nextEvent(server.listen(port, host), 'listening');
 }
 
 function relayUdp({ host, port, targets }: Route): Promise<unknown> {
@@ -32,7 +32,7 @@ function relayUdp({ host, port, targets }: Route): Promise<unknown> {
     });
     socket.send(query, target.port, target.host);
   });
-  return once(server.bind(port, host), 'listening');
+  return nextEvent(server.bind(port, host), 'listening');
 }
 
 const routes = JSON.parse(process.argv[2]!) as readonly Route[];

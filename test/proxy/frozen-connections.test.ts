@@ -1,11 +1,11 @@
 // Clients that were connected before their instance froze, or before its host lost the network.
 // They get an error within the limit, and reach another instance when they connect again.
 
-import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import test from 'ava';
 import { freePorts } from '../harness/free-ports.ts';
 import { Lan, withLan } from '../harness/lan.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { rollcallBin, type Scope, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
 import { startRegisteredService } from './registered-service.ts';
 
@@ -21,7 +21,7 @@ const server = (name: string, host: string, port: number): string[] => [
 async function open(t: Scope, port: number): Promise<Socket> {
   const socket = connect(port, '127.0.0.1');
   t.teardown(() => void socket.destroy());
-  await once(socket, 'connect');
+  await nextEvent(socket, 'connect');
   return socket;
 }
 

@@ -1,8 +1,8 @@
 // gRPC servers and clients of grpc-js, through the HTTP port and through a TCP route.
 
-import { once } from 'node:events';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { nextEvent } from '../harness/next-event.ts';
 import { type Running, type Scope, spawnProgram } from '../harness/rollcall.ts';
 import { echoClient, say } from './http/echo-service.ts';
 import { checkChanges, type Protocol, startRegisteredService } from './registered-service.ts';
@@ -34,7 +34,7 @@ function protocolOn(t: ExecutionContext, proxyPort: number): Omit<Protocol, 'isR
       return {
         async again() {
           stream.write(Buffer.from('x'));
-          return portOf(String((await once(stream, 'data'))[0]));
+          return portOf(String((await nextEvent(stream, 'data'))[0]));
         },
         close() {
           stream.end();

@@ -1,6 +1,5 @@
 // The ports of Rollcall trust local programs, and a proxy is one. No client of a proxy reaches them.
 
-import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { createServer } from 'node:net';
 import test from 'ava';
@@ -9,6 +8,7 @@ import { isMarked } from '../../common/port/listener/port-marks.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { Lan, withLan } from '../harness/lan.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import {
   memoryDirectory,
   rollcallBin,
@@ -52,7 +52,7 @@ test('no protocol of the proxy carries a byte of a client to an own port, or one
   const session = connectHttp2(url);
   t.teardown(() => session.destroy());
   const call = session.request({ ':method': 'POST', ':authority': web, 'content-type': 'application/grpc' });
-  const [headers] = await once(call.end('stranger'), 'response');
+  const [headers] = await nextEvent(call.end('stranger'), 'response');
   t.regex(decodeURIComponent(headers['grpc-message']), refusal);
 
   for (const settings of ['', 'answer-timeout=1s']) {
@@ -124,12 +124,12 @@ testUnless(notLinux)('a process marks its port although the last one there still
   const last = createServer();
   await bind(last, { host: '127.0.0.1', port: api });
   void exchange(api, '');
-  const [lingering] = await once(last, 'connection');
+  const [lingering] = await nextEvent(last, 'connection');
   lingering.allowHalfOpen = true;
   last.close();
   await startRollcall(t, ['agent', `--http-addr=127.0.0.1:${api}`, endless]);
   lingering.destroy();
-  await once(last, 'close');
+  await nextEvent(last, 'close');
   t.true(await eventually('the mark of the agent', () => isMarked({ host: '127.0.0.1', port: api })));
 });
 

@@ -1,9 +1,9 @@
 // WebSocket servers and clients of ws, through the HTTP port and through a TCP route.
 
-import { once } from 'node:events';
 import { join } from 'node:path';
 import test from 'ava';
 import { WebSocket } from 'ws';
+import { nextEvent } from '../harness/next-event.ts';
 import { type Scope, spawnProgram } from '../harness/rollcall.ts';
 import { type Conversation, checkChanges, type Protocol, startRegisteredService } from './registered-service.ts';
 
@@ -13,11 +13,11 @@ function protocolOn(t: Scope, proxyPort: number): Protocol {
   const converse = async (): Promise<Conversation> => {
     const headers = { host: 'echo.service.rollcall.internal' };
     const socket = new WebSocket(`ws://127.0.0.1:${proxyPort}/`, { headers });
-    await once(socket, 'open');
+    await nextEvent(socket, 'open');
     return {
       async again() {
         socket.send('x');
-        return String((await once(socket, 'message'))[0]).split(':', 1)[0]!;
+        return String((await nextEvent(socket, 'message'))[0]).split(':', 1)[0]!;
       },
       close: () => socket.close(),
     };

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -7,6 +6,7 @@ import { ConsulUpstream } from '../../../agent/forward/consul-upstream.ts';
 import { consulTls } from '../../../common/consul/consul-options.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { certificates } from '../../harness/certificates.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { withOpenssl } from '../../harness/tools.ts';
 
@@ -16,7 +16,7 @@ withOpenssl("over https, a host verifies Consul's certificate and shows its own"
   const read = (path: string): string => readFileSync(path, 'utf8');
   const all = { ca: read(authority.cert), cert: read(files.cert), key: read(files.key) };
   const server = createServer({ ...all, requestCert: true }, (_, response) => response.end('true'));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await nextEvent(server.listen(0, '127.0.0.1'), 'listening');
   t.teardown(() => void server.close());
   const url = new URL(`https://127.0.0.1:${(server.address() as AddressInfo).port}`);
   const put = async (paths: { ca?: string; cert?: string; key?: string }): Promise<string> => {

@@ -1,7 +1,6 @@
 // What a forwarding host sends, and what it does when the other side is slow or fails. A server
 // that records requests stands for Consul; compat/consul-forward.test.ts uses the real one.
 
-import { once } from 'node:events';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
@@ -12,6 +11,7 @@ import { outlivesHost } from '../../../agent/forward/session-owner.ts';
 import { AccessTokens, readTokenLines } from '../../../common/port/serve/access-tokens.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { serving } from '../api/serving-agent.ts';
 
 interface Received {
@@ -27,14 +27,14 @@ async function forwarding(t: ExecutionContext, options: Parameters<typeof servin
     received.push({ request, response, body: await buffer(request) });
     if (!/index=|hang/.test(request.url!)) response.end('current');
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await nextEvent(server.listen(0, '127.0.0.1'), 'listening');
   t.teardown(() => void server.close().closeAllConnections());
   const forwardTo = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const host = await serving(t, {}, { ...options, forwardTo });
   /** Unlike `fetch`, it sends the path as it is. */
   const send = async (method: string, path: string, headers: Record<string, string> = {}, body?: Buffer) => {
     const sent = request({ host: '127.0.0.1', port: host.port, method, path, headers }).end(body);
-    const [answer] = (await once(sent, 'response')) as [IncomingMessage];
+    const [answer] = (await nextEvent(sent, 'response')) as [IncomingMessage];
     return { status: answer.statusCode, rawHeaders: answer.rawHeaders, text: await text(answer) };
   };
   const arrival = (at: number): Promise<Received> => eventually('the request', () => received[at]);
@@ -174,7 +174,7 @@ test('a blocking query ends at Consul when its client leaves', async (t) => {
   sent.end();
   const { response } = await arrival(0);
   sent.socket!.resetAndDestroy();
-  await once(response, 'close');
+  await nextEvent(response, 'close');
   t.deepEqual(agent.polls.keys(), []);
 });
 
@@ -193,7 +193,7 @@ test('a host that stops ends blocking queries with 500, or normally if it has a 
   for (const hasSuccessor of [false, true]) {
     const { agent, arrival, send } = await forwarding(t);
     const asked = send('GET', '/v1/kv/a?index=3');
-    const closed = once((await arrival(0)).response, 'close');
+    const closed = nextEvent((await arrival(0)).response, 'close');
     agent.polls.close({ hasSuccessor });
     t.like(
       await asked,

@@ -1,7 +1,6 @@
 // How hosts and the benchmark itself reach a cluster: its endpoints, its CA and its user. All hosts
 // share one user, whose role may read and write every key, so members check each call's permission.
 
-import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { createRoleClient } from '../../../common/client/role-client.ts';
@@ -10,6 +9,7 @@ import { defaultValues } from '../../../common/config/load-options.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import type { Cleanup } from '../cleanup.ts';
 
 export const user = 'host';
@@ -52,6 +52,6 @@ export function openCluster({ endpoints, cacert = '', hasUsers }: Access, cleanu
 export async function reservePort(cleanup: Cleanup): Promise<number> {
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   cleanup.teardown(() => server.close());
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   return (server.address() as AddressInfo).port;
 }

@@ -3,7 +3,6 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
-import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:http';
 import { join } from 'node:path';
@@ -11,6 +10,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { defaultDomain } from '../../../registry/model/default-domain.ts';
 import { freePorts } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { cleanEnvironment, temporaryDirectory } from '../../harness/rollcall.ts';
 import type { Cleanup } from '../cleanup.ts';
 import { rollcall } from '../products.ts';
@@ -94,14 +94,14 @@ export class RealHost {
       ...(access.hasUsers ? [`--user=${user}:${password}`] : []),
     ];
     const child = spawn(rollcall.command, args, { stdio: ['ignore', 'pipe', 'inherit'], env: cleanEnvironment() });
-    const ended = once(child, 'exit');
+    const ended = nextEvent(child, 'exit');
     const host = new RealHost(identity, child, { api, dns, http });
     cleanup.teardown(() => {
       host.#close();
       return ended;
     });
     // Its only output is the ready line.
-    await Promise.race([once(child.stdout, 'data'), ended]);
+    await Promise.race([nextEvent(child.stdout, 'data'), ended]);
     if (child.exitCode !== null)
       throw new Error(`${nodeName(identity.host)} ended at its start with ${child.exitCode}`);
     return host;
@@ -141,7 +141,7 @@ export class RealHost {
   /** One request through its proxy. It fails, because nothing listens at the instances. */
   async send(service: number): Promise<void> {
     const headers = { host: `${serviceName(service)}.service.${defaultDomain}` };
-    const [response] = await once(request({ host: '127.0.0.1', port: this.#httpPort, headers }).end(), 'response');
+    const [response] = await nextEvent(request({ host: '127.0.0.1', port: this.#httpPort, headers }).end(), 'response');
     await text(response);
   }
 

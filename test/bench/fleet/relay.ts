@@ -1,13 +1,13 @@
 // A TCP relay in front of one member. It changes no byte, counts them all, and notes each request
 // with its headers, its time and its answer. script.ts decides what the notes mean.
 
-import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { clientPreface, Flag, FrameType } from '../../../common/wire/http2/frame.ts';
 import { FrameSplitter } from '../../../common/wire/http2/frame-splitter.ts';
 import type { HeaderField } from '../../../common/wire/http2/header-field.ts';
 import { HpackDecoder } from '../../../common/wire/http2/hpack-decoder.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import type { Cleanup } from '../cleanup.ts';
 import { machineMs } from '../watch-orders.ts';
 import { MessageCutter, revisionOf } from './messages.ts';
@@ -68,7 +68,7 @@ export class Relay {
       server.close();
       relay.cut();
     });
-    await once(server.listen(ports.own, '127.0.0.1'), 'listening');
+    await nextEvent(server.listen(ports.own, '127.0.0.1'), 'listening');
     return relay;
   }
 

@@ -3,7 +3,6 @@
 // only in what they are meant to.
 
 import { Resolver } from 'node:dns/promises';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
@@ -11,6 +10,7 @@ import { DeleteRangeRequest, PutRequest } from '../../../common/wire/api/generat
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { callTimeoutMs, openClient } from '../filling.ts';
 import { missingOf, rollcall } from '../products.ts';
@@ -118,7 +118,7 @@ async function distant({ cleanup }: Run, endpoint: string): Promise<number> {
     relay(core, client);
   }).listen(0, '127.0.0.1');
   cleanup.teardown(() => void server.close());
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   return (server.address() as AddressInfo).port;
 }
 

@@ -1,7 +1,6 @@
 // What reports of use cost, and how soon they arrive. Two hosts get the same requests in short turns, and
 // one of them has `--report-usage=false`. Then a fleet of real hosts meets a failing instance.
 
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,6 +8,7 @@ import { join } from 'node:path';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { scattered } from '../numbered.ts';
 import { processSeconds, residentBytes } from '../processor-time.ts';
@@ -136,7 +136,7 @@ async function measureDelays(run: Run, core: Core): Promise<void> {
     const server = createServer((_, response) =>
       response.writeHead(id === 'canary' && ++count % failsEvery === 0 ? 500 : 200).end(),
     );
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await nextEvent(server.listen(0, '127.0.0.1'), 'listening');
     run.cleanup.teardown(() => server.close().closeAllConnections());
     await core.register('shop', id, { address: '127.0.0.1', port: (server.address() as AddressInfo).port });
   }

@@ -15,6 +15,7 @@ import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { Etcd, etcdctl } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { memoryDirectory, startRollcall } from '../../harness/rollcall.ts';
 import { withEtcd } from '../../harness/tools.ts';
 import { runToEnd } from '../verb-run.ts';
@@ -159,7 +160,7 @@ test('resolver: names that do not exist, or lead elsewhere', (t) => {
 test('a server that answers nonsense, or nothing, has no facts', async (t) => {
   const server = createServer((socket) => socket.end('nonsense')).listen(0, '127.0.0.1');
   t.teardown(() => server.close());
-  await new Promise((resolve) => server.once('listening', resolve));
+  await nextEvent(server, 'listening');
   const { port } = server.address() as { port: number };
   t.deepEqual(await serverFacts(`127.0.0.1:${port}`, defaultClientTls), {});
 });

@@ -1,6 +1,5 @@
 // The client with the credentials of a kubeconfig, against a TLS server that says what it was shown.
 
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -10,6 +9,7 @@ import test, { type ExecutionContext } from 'ava';
 import { ApiClient } from '../../../common/kubernetes/api-client.ts';
 import { findAccess } from '../../../common/kubernetes/find-access.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -34,7 +34,7 @@ async function site(t: ExecutionContext) {
     else if (request.url === '/watch') response.write('{"n":1}\n{"n":', () => response.end('"é"}\n{"cut":'));
     else response.end(JSON.stringify(name ?? request.headers.authorization ?? 'nobody'));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await nextEvent(server.listen(0, '127.0.0.1'), 'listening');
   t.teardown(() => void server.close().closeAllConnections());
   const cluster = {
     server: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,

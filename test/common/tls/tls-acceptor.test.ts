@@ -2,7 +2,6 @@
 // accepted, and how many resources an unauthenticated client can take.
 
 import type { X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
@@ -15,6 +14,7 @@ import { type ListenerTlsValues, readServerTls } from '../../../common/tls/serve
 import { TlsAcceptor } from '../../../common/tls/tls-acceptor.ts';
 import { type CertificateAuthority, type CertificateFiles, certificates } from '../../harness/certificates.ts';
 import { eventually } from '../../harness/eventually.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { withOpenssl } from '../../harness/tools.ts';
 import { rawConnection, startServer } from '../port/gateway/gateway-server.ts';
@@ -180,7 +180,7 @@ withOpenssl('a certificate can be refused after a lookup that takes a while', as
   const second = await secured(t, port, identity);
   // Sent before the lookup has ended.
   second.write('GET /version HTTP/1.1\r\nHost: x\r\n\r\n');
-  t.regex(String((await once(second, 'data'))[0]), /^HTTP\/1.1 200 OK/);
+  t.regex(String((await nextEvent(second, 'data'))[0]), /^HTTP\/1.1 200 OK/);
 });
 
 withOpenssl('plaintext is refused with a log line that says so, and a flood of it does not fill the log', async (t) => {
@@ -202,7 +202,7 @@ withOpenssl('a client that only looks whether the port is open is not reported',
   const { port } = await startTlsServer(t, listenerTls(await ca.issue('server')), log);
   const connected = async (): Promise<Socket> => {
     const socket = connect({ host: '127.0.0.1', port });
-    await once(socket, 'connect');
+    await nextEvent(socket, 'connect');
     return socket;
   };
   (await connected()).destroy();
@@ -232,7 +232,7 @@ withOpenssl('while clients change over, a client port takes every protocol with 
     await eventually('a plain answer', () => plain.received().startsWith(expected));
     const socket = await secured(t, port, trust);
     socket.write(sent, 'latin1');
-    t.true(String((await once(socket, 'data'))[0].toString('latin1')).startsWith(expected));
+    t.true(String((await nextEvent(socket, 'data'))[0].toString('latin1')).startsWith(expected));
   }
 });
 

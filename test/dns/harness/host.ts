@@ -2,11 +2,11 @@
 // own.
 
 import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ExecutionContext } from 'ava';
+import { nextEvent } from '../../harness/next-event.ts';
 import { missingTools } from '../../harness/tools.ts';
 
 const hostProgram = join(import.meta.dirname, 'host-program.js');
@@ -34,7 +34,7 @@ export async function startHost(
   t.teardown(async () => {
     if (child.exitCode !== null || child.signalCode !== null) return;
     child.kill('SIGKILL');
-    await once(child, 'exit');
+    await nextEvent(child, 'exit');
   });
   for await (const line of createInterface({ input: child.stdout })) if (line === 'ready') return child.pid!;
   throw new Error('the host has ended');

@@ -1,7 +1,6 @@
 // What instances learn about a client that came through the HTTP port: its address in a PROXY
 // protocol header, and whether it used TLS.
 
-import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { request } from 'node:https';
@@ -10,6 +9,7 @@ import test from 'ava';
 import { WebSocket, WebSocketServer } from 'ws';
 import { certificates } from '../../harness/certificates.ts';
 import { eventually } from '../../harness/eventually.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { withOpenssl } from '../../harness/tools.ts';
 import { echoClient, say, startEcho } from './echo-service.ts';
 import { ask, httpInstance, listening, rawInstance, startPort, web } from './port.ts';
@@ -29,7 +29,7 @@ test('every connection to an instance begins with a PROXY protocol header, if it
   const client = connect(port, '127.0.0.1');
   for (const path of ['first', 'second']) {
     client.write(`GET /${path} HTTP/1.1\r\nHost: ${web}\r\n\r\n`);
-    await once(client, 'data');
+    await nextEvent(client, 'data');
   }
   const { localPort } = client;
   client.destroy();
@@ -72,7 +72,7 @@ test('a gRPC client cannot forge X-Forwarded fields', async (t) => {
   const forged = { 'x-forwarded-for': '10.1.1.1', 'x-forwarded-host': 'evil.example', 'x-forwarded-proto': 'https' };
   const call = { ':method': 'POST', ':authority': web, 'content-type': 'application/grpc' };
   session.request({ ...call, ...forged }).on('error', () => {});
-  const [stream, headers] = await once(server, 'stream');
+  const [stream, headers] = await nextEvent(server, 'stream');
   stream.on('error', () => {});
   t.like(headers, { 'x-forwarded-for': '10.1.1.1, 127.0.0.1', 'x-forwarded-host': web, 'x-forwarded-proto': 'http' });
 });
@@ -90,8 +90,8 @@ withOpenssl('with TLS, the port serves HTTPS and WebSockets, and says so to inst
   const headers = { host: web };
   const tls = { rejectUnauthorized: false };
   const sent = request({ host: '127.0.0.1', port, headers, agent: false, ...tls }).end();
-  const [response] = (await once(sent, 'response')) as [IncomingMessage];
-  t.is(String((await once(response, 'data'))[0]), 'https');
+  const [response] = (await nextEvent(sent, 'response')) as [IncomingMessage];
+  t.is(String((await nextEvent(response, 'data'))[0]), 'https');
 
   const server = new WebSocketServer({ noServer: true });
   let accepted: Socket | undefined;
@@ -102,8 +102,8 @@ withOpenssl('with TLS, the port serves HTTPS and WebSockets, and says so to inst
   });
   serve(await listening(t, upgrading));
   const client = new WebSocket(`wss://127.0.0.1:${port}/`, { headers, ...tls });
-  t.is(String((await once(client, 'message'))[0]), 'https');
+  t.is(String((await nextEvent(client, 'message'))[0]), 'https');
   // A reset cannot be passed on through TLS; the connection still ends.
   accepted!.resetAndDestroy();
-  t.is((await once(client, 'close'))[0], 1006);
+  t.is((await nextEvent(client, 'close'))[0], 1006);
 });

@@ -1,11 +1,11 @@
 // Which requests share a connection to an instance, and what becomes of slow or silent clients.
 
-import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import test from 'ava';
 import { eventually } from '../../harness/eventually.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { ask, exchangeBytes, httpInstance, rawInstance, startPort, web } from './port.ts';
 
@@ -137,7 +137,7 @@ test('a client may leave a response unread until the idle timeout, in HTTP/1.1 a
     readers[0].write(`GET / HTTP/1.1\r\nHost: ${web}\r\nConnection: close\r\n\r\n`);
     for (const reader of readers) reader.on('error', () => {});
     t.teardown(() => void readers[0].destroy());
-    await settle(clock, Promise.all(readers.map((reader) => once(reader, 'readable'))));
+    await settle(clock, Promise.all(readers.map((reader) => nextEvent(reader, 'readable'))));
     return readers;
   };
   const patient = await begin();
@@ -159,23 +159,23 @@ test('connections without a complete head end after a minute, idle ones later', 
   const request = `GET / HTTP/1.1\r\nHost: ${web}\r\n\r\n`;
   for (const client of [slow, idle]) {
     client.write(request);
-    await once(client, 'data');
+    await nextEvent(client, 'data');
   }
   slow.write('GET / HTTP/1.1\r\n');
   idle.write(request);
-  await once(idle, 'data');
+  await nextEvent(idle, 'data');
   clock.advance(80_000);
-  await once(slow, 'close');
+  await nextEvent(slow, 'close');
   idle.write(request);
-  await once(idle, 'data');
+  await nextEvent(idle, 'data');
   clock.advance(6 * minuteMs);
-  await once(idle, 'close');
+  await nextEvent(idle, 'close');
   t.pass();
 });
 
 test('an HTTP/2 client may send PINGs as often as it likes', async (t) => {
   const session = connectHttp2((await startPort(t)).url);
   t.teardown(() => session.destroy());
-  await once(session, 'connect');
+  await nextEvent(session, 'connect');
   for (let count = 0; count < 10; count++) t.is(await new Promise((resolve) => session.ping(resolve)), null);
 });

@@ -1,8 +1,8 @@
-import { once } from 'node:events';
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:net';
 import test from 'ava';
 import { eventually } from '../../harness/eventually.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { ask, exchangeBytes, httpInstance, rawInstance, startPort, web } from './port.ts';
 
@@ -231,7 +231,7 @@ test('both sides learn that the other has gone', async (t) => {
   const client = connect(port, '127.0.0.1');
   client.write(`GET / HTTP/1.1\r\nHost: ${web}\r\n\r\n`);
   // The first part arrives although the response goes on.
-  await once(client, 'data');
+  await nextEvent(client, 'data');
   client.destroy();
   await eventually('the instance sees the end', () => hasClosed);
   serve(dying);
@@ -262,10 +262,10 @@ test('the client sends the body only when the instance wants it', async (t) => {
     headers: { host: web, expect: '100-continue', 'content-length': 4 },
   });
   sent.flushHeaders();
-  await once(sent, 'continue');
+  await nextEvent(sent, 'continue');
   t.true(isAsked);
   sent.end('body');
-  const [response] = (await once(sent, 'response')) as [IncomingMessage];
+  const [response] = (await nextEvent(sent, 'response')) as [IncomingMessage];
   t.is(response.statusCode, 200);
   response.resume();
   // Without the body, the connection is of no use any more.
@@ -300,7 +300,7 @@ test('the time for a response begins when the instance has the whole request', a
   };
   const slow = upload();
   // The instance responds to the fifth byte, before the client ends its request.
-  const answered = once(slow, 'response') as Promise<[IncomingMessage]>;
+  const answered = nextEvent(slow, 'response') as Promise<[IncomingMessage]>;
   for (let sent = 1; sent <= 5; sent++) {
     slow.write('x');
     await gets(sent);
@@ -314,7 +314,7 @@ test('the time for a response begins when the instance has the whole request', a
   const silent = upload();
   silent.write('x');
   await gets(1);
-  const timedOut = once(silent, 'response') as Promise<[IncomingMessage]>;
+  const timedOut = nextEvent(silent, 'response') as Promise<[IncomingMessage]>;
   clock.advance(11_000);
   const [refusal] = await timedOut;
   t.is(refusal.statusCode, 408);
@@ -374,6 +374,6 @@ test('a slow reader slows the instance down instead of filling memory', async (t
     bytes += data.length;
   });
   client.resume();
-  await once(client, 'end');
+  await nextEvent(client, 'end');
   t.true(bytes > total * chunk.length);
 });

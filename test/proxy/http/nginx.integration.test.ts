@@ -1,12 +1,12 @@
 // The whole path with real programs: nginx instances, registered by an agent, reached with curl and
 // node:http through the proxy while instances are killed, frozen, removed and added.
 
-import { once } from 'node:events';
 import { rename, writeFile } from 'node:fs/promises';
 import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import {
   execute,
   memoryDirectory,
@@ -37,7 +37,7 @@ async function startNginx(t: Scope, directory: string, port: number): Promise<Ru
 async function get(proxyPort: number): Promise<string> {
   const sent = request({ host: '127.0.0.1', port: proxyPort, agent: false, headers: { host: web } });
   sent.end();
-  const [response] = (await once(sent, 'response')) as [IncomingMessage];
+  const [response] = (await nextEvent(sent, 'response')) as [IncomingMessage];
   let text = response.statusCode === 200 ? '' : `status ${response.statusCode}: `;
   for await (const chunk of response) text += chunk;
   return text;

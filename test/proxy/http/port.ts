@@ -1,7 +1,6 @@
 // The HTTP port of a proxy in this process, on a catalog that the test sets, in front of servers
 // that the test writes.
 
-import { once } from 'node:events';
 import {
   createServer as createHttpServer,
   type IncomingMessage,
@@ -17,6 +16,7 @@ import { realClock } from '../../../common/runtime/real-clock.ts';
 import type { AccessRecord } from '../../../proxy/access-log.ts';
 import { type HttpPortValues, openHttpPort } from '../../../proxy/http/http-port.ts';
 import { Balancer } from '../../../proxy/routes/balancer.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import type { Scope } from '../../harness/rollcall.ts';
 import { type Registered, Registry } from '../routes/registry.ts';
@@ -138,7 +138,7 @@ export async function ask(
   const headers = { host: web, ...(options.headers as Record<string, string>) };
   const sent = request({ agent: false, ...options, host: '127.0.0.1', port, headers });
   sent.end(options.body);
-  const [response] = (await once(sent, 'response')) as [IncomingMessage];
+  const [response] = (await nextEvent(sent, 'response')) as [IncomingMessage];
   const chunks: Buffer[] = [];
   for await (const chunk of response) chunks.push(chunk as Buffer);
   const { statusCode, trailers } = response;

@@ -1,10 +1,10 @@
 // What is no longer a request with a response: gRPC, WebSocket and CONNECT, with real clients.
 
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { type ServiceError, status } from '@grpc/grpc-js';
 import test from 'ava';
 import { WebSocket, WebSocketServer } from 'ws';
+import { nextEvent } from '../../harness/next-event.ts';
 import { echoClient, say, startEcho } from './echo-service.ts';
 import { exchangeBytes, httpInstance, rawInstance, startPort, web } from './port.ts';
 
@@ -22,12 +22,12 @@ test('gRPC calls keep messages, trailers and errors', async (t) => {
   const stream = client.talk();
   for (const word of ['one', 'two']) {
     stream.write(Buffer.from(word));
-    const [answer] = await once(stream, 'data');
+    const [answer] = await nextEvent(stream, 'data');
     t.is(String(answer), `a: ${word}`);
   }
   stream.end();
   stream.resume();
-  await once(stream, 'end');
+  await nextEvent(stream, 'end');
 });
 
 test('gRPC calls of one connection are spread, and move when an instance stops', async (t) => {
@@ -54,7 +54,7 @@ test('a WebSocket passes messages both ways and finds a working instance', async
   const { port, serve } = await startPort(t);
   const server = new WebSocketServer({ port: 0, host: '127.0.0.1' });
   t.teardown(() => server.close());
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   server.on('connection', (socket) => {
     socket.send('welcome');
     socket.on('message', (data) => socket.send(`echo ${data}`));
@@ -62,14 +62,14 @@ test('a WebSocket passes messages both ways and finds a working instance', async
   const closed = await rawInstance(t, (socket) => socket.destroy());
   serve({ port: closed, priority: 0 }, (server.address() as { port: number }).port);
   const client = new WebSocket(`ws://127.0.0.1:${port}/chat`, { headers: { host: web } });
-  t.is(String((await once(client, 'message'))[0]), 'welcome');
+  t.is(String((await nextEvent(client, 'message'))[0]), 'welcome');
   client.send('hi');
-  t.is(String((await once(client, 'message'))[0]), 'echo hi');
+  t.is(String((await nextEvent(client, 'message'))[0]), 'echo hi');
   client.close(1000);
-  t.is((await once(client, 'close'))[0], 1000);
+  t.is((await nextEvent(client, 'close'))[0], 1000);
   serve(await httpInstance(t, (_request, response) => response.writeHead(401).end('no')));
   const refused = new WebSocket(`ws://127.0.0.1:${port}/`, { headers: { host: web } });
-  t.regex((await once(refused, 'error'))[0].message, /401/);
+  t.regex((await nextEvent(refused, 'error'))[0].message, /401/);
 });
 
 test('CONNECT leads to the port of an instance, whatever port it names', async (t) => {
@@ -84,7 +84,7 @@ test('CONNECT leads to the port of an instance, whatever port it names', async (
     text += chunk;
   });
   client.end(' and late');
-  await once(client, 'close');
+  await nextEvent(client, 'close');
   t.regex(text, /^HTTP\/1\.1 200 [^\r\n]+\r\n\r\nearly and late$/);
   serve(1);
   const answer = await exchangeBytes(port, `CONNECT ${web}:443 HTTP/1.1\r\nHost: ${web}\r\n\r\n`);
@@ -112,7 +112,7 @@ test('the access log has a line for every kind of request that fails', async (t)
   const { port, serve, lines } = await startPort(t);
   serve(1);
   await exchangeBytes(port, `CONNECT ${web}:443 HTTP/1.0\r\n\r\n`);
-  await once(new WebSocket(`ws://127.0.0.1:${port}/`, { headers: { host: web } }), 'error');
+  await nextEvent(new WebSocket(`ws://127.0.0.1:${port}/`, { headers: { host: web } }), 'error');
   await exchangeBytes(port, 'hello\r\n');
   for (const host of [web, 'example.com']) await t.throwsAsync(say(echoClient(t, `127.0.0.1:${port}`, host), 'x'));
   t.deepEqual(

@@ -6,6 +6,7 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { parseRoute, type Route } from '../../../proxy/routes/route.ts';
 import { RouteTable } from '../../../proxy/routes/route-table.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import type { Scope } from '../../harness/rollcall.ts';
 import { type Registered, Registry } from './registry.ts';
 
@@ -101,6 +102,6 @@ export async function openClient(t: Scope, port: number): Promise<Socket> {
   const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true });
   socket.on('error', () => {});
   t.teardown(() => void socket.destroy());
-  await new Promise<void>((resolve) => socket.once('connect', resolve));
+  await nextEvent(socket, 'connect');
   return socket;
 }

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import test from 'ava';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { spawnProgram } from '../../harness/rollcall.ts';
 import { echoAs, exchange, openClient, Routed, routeOf, startServer } from './routed.ts';
 
@@ -70,10 +70,10 @@ test('with an answer timeout, a slow instance keeps its client if it answers fir
   const routed = await Routed.start(t, instances, 'answer-timeout=100ms');
   const client = await openClient(t, routed.port);
   client.write('x');
-  t.is(String((await once(client, 'data'))[0]), 'slow');
+  t.is(String((await nextEvent(client, 'data'))[0]), 'slow');
   client.end();
-  t.is(String((await once(client, 'data'))[0]), ' end');
-  await once(client, 'close');
+  t.is(String((await nextEvent(client, 'data'))[0]), ' end');
+  await nextEvent(client, 'close');
   await eventually('no connection is left', () => [...routed.registry.balancer.services()][0]!.open === 0);
 });
 
@@ -85,13 +85,13 @@ test('with an answer timeout, an instance that dies before its answer is replace
   const routed = await Routed.start(t, ranked(dying, resetting, good), 'answer-timeout=1h');
   const unlucky = await openClient(t, routed.port);
   unlucky.resume().write('hello');
-  t.is((await once(unlucky, 'error'))[0].code, 'ECONNRESET', 'two instances at most');
+  t.is((await nextEvent(unlucky, 'error'))[0].code, 'ECONNRESET', 'two instances at most');
   routed.serve(ranked(dying, good));
   const client = await openClient(t, routed.port);
   client.write('hello');
   await eventually('the failure', () => [...routed.registry.balancer.services()][0]?.failed === 3);
   client.end();
-  t.is(String((await once(client, 'data'))[0]), 'good:hello');
+  t.is(String((await nextEvent(client, 'data'))[0]), 'good:hello');
   routed.serve([good]);
   const long = 'x'.repeat(300_000);
   t.deepEqual(await exchange(routed.port, long), { text: `good:${long}`, error: undefined });
@@ -126,7 +126,7 @@ test('a slow reader slows the sender down, and the proxy keeps little in between
     received += data.length;
   });
   accepted!.resume();
-  await once(accepted!, 'end');
+  await nextEvent(accepted!, 'end');
   t.is(received, 128 * mebibyte.length);
   t.is(service!.bytesSent, received);
 });
@@ -152,7 +152,7 @@ test('a reset is passed on in both directions', async (t) => {
   await eventually('both connections', () => accepted.length === 2);
   first.resetAndDestroy();
   await eventually('the reset at the instance', () => errors.includes('ECONNRESET'));
-  const failure = once(second, 'error');
+  const failure = nextEvent(second, 'error');
   second.resume();
   accepted.find((socket) => !socket.destroyed)!.resetAndDestroy();
   t.is(((await failure) as NodeJS.ErrnoException[])[0]!.code, 'ECONNRESET');
@@ -190,7 +190,7 @@ test('a connection without traffic is closed after the idle timeout', async (t) 
   const routed = await Routed.start(t, [port], 'idle-timeout=50ms');
   const client = await openClient(t, routed.port);
   client.resume();
-  await once(client, 'end');
+  await nextEvent(client, 'end');
   await eventually('the end at the instance', () => closed.length === 1);
   t.pass();
 });
@@ -200,10 +200,10 @@ test('with unmatched-timeout, a pool leaves the instance that has lost its tag',
   const [a, b] = [await named('a'), await named('b')];
   const routed = await Routed.start(t, [{ port: a, tags: ['primary'] }, b], 'tag=primary&unmatched-timeout=1ms');
   const client = await openClient(t, routed.port);
-  t.is(String((await once(client, 'data'))[0]), 'a');
+  t.is(String((await nextEvent(client, 'data'))[0]), 'a');
   routed.serve([a, { port: b, tags: ['primary'] }]);
-  t.is((await once(client, 'error'))[0].code, 'ECONNRESET');
-  t.is(String((await once(await openClient(t, routed.port), 'data'))[0]), 'b');
+  t.is((await nextEvent(client, 'error'))[0].code, 'ECONNRESET');
+  t.is(String((await nextEvent(await openClient(t, routed.port), 'data'))[0]), 'b');
 });
 
 test('a removed route stops listening, a changed one keeps its port, and connections go on', async (t) => {
@@ -218,7 +218,7 @@ test('a removed route stops listening, a changed one keeps its port, and connect
   t.is((await exchange(port, 'x')).text, 'b:x');
   await routed.table.replace([]);
   t.is((await exchange(port, 'x')).error, 'ECONNREFUSED');
-  const answer = once(client, 'data');
+  const answer = nextEvent(client, 'data');
   client.end('still here');
   t.is(String((await answer)[0]), 'a:still here');
 });
@@ -247,7 +247,7 @@ test('with the PROXY protocol, the instance learns the address of the client', a
   client.on('data', (chunk) => answer.push(chunk));
   const { localPort } = client;
   client.end('hello');
-  await once(client, 'end');
+  await nextEvent(client, 'end');
   const bytes = Buffer.concat(answer);
   t.is(bytes.toString('latin1', 2, 14), '\r\n\r\n\0\r\nQUIT\n');
   t.deepEqual([...bytes.subarray(14, 18)], [0x21, 0x11, 0, 12]);

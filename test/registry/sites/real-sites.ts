@@ -1,6 +1,5 @@
 // Core nodes, hosts and commands as real processes on loopback.
 
-import { once } from 'node:events';
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -8,6 +7,7 @@ import type { ExecutionContext } from 'ava';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { dnsClient } from '../../harness/dns-client.ts';
 import { freePorts } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { memoryDirectory, serverArgs, startRollcall } from '../../harness/rollcall.ts';
 
 export async function startCore(t: ExecutionContext): Promise<string> {
@@ -41,7 +41,7 @@ export async function startHost(t: ExecutionContext, core: string, ...flags: str
         (error: NodeJS.ErrnoException) => error.code,
       ),
     async through(name: string) {
-      const [response] = await once(
+      const [response] = await nextEvent(
         get({ port: services, host: '127.0.0.1', headers: { host: `${name}.rollcall.internal` } }),
         'response',
       );
@@ -53,7 +53,7 @@ export async function startHost(t: ExecutionContext, core: string, ...flags: str
 export async function startWeb(t: ExecutionContext, answer: string): Promise<number> {
   const server = createServer((_, response) => response.end(answer)).listen(0, '127.0.0.1');
   t.teardown(() => server.close().closeAllConnections());
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   return (server.address() as AddressInfo).port;
 }
 

@@ -1,7 +1,6 @@
 // Callers, errors and traffic with real processes: on etcd with least rights, under ACLs, with containers,
 // and beside a real Prometheus.
 
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, get, type RequestListener } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
@@ -12,6 +11,7 @@ import { startFakeEngine } from '../../agent/docker/fake-engine.ts';
 import { Etcd } from '../../harness/etcd.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { withConsulPrometheus } from '../../harness/prometheus.ts';
 import { memoryDirectory, spawnProgram, spawnRollcall } from '../../harness/rollcall.ts';
 import { withEtcd } from '../../harness/tools.ts';
@@ -21,7 +21,7 @@ import { commands, startCore, startHost, startWeb } from '../sites/real-sites.ts
 async function serve(t: ExecutionContext, listener: RequestListener): Promise<number> {
   const server = createServer(listener).listen(0, '127.0.0.1');
   t.teardown(() => server.close().closeAllConnections());
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   return (server.address() as AddressInfo).port;
 }
 
@@ -134,7 +134,10 @@ test('tokens, routes and containers name a caller, and ACLs filter what the API 
   await read('/v1/health/service/db', 'billing');
   const socket = connect(route, '127.0.0.1');
   t.teardown(() => socket.destroy());
-  const [response] = await once(get(`${host.url}/v1/catalog/service/db`, { localAddress: '127.0.0.9' }), 'response');
+  const [response] = await nextEvent(
+    get(`${host.url}/v1/catalog/service/db`, { localAddress: '127.0.0.9' }),
+    'response',
+  );
   response.resume();
   await outputWith(
     cli,

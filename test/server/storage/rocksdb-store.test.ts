@@ -2,7 +2,6 @@
 // and its location.
 
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
@@ -11,6 +10,7 @@ import type { ExecutionContext } from 'ava';
 import test from 'ava';
 import type { KeyValueStore } from '../../../server/storage/key-value-store.ts';
 import { explainLoadFailure, explainOpenFailure, openRocksdbStore } from '../../../server/storage/rocksdb-store.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 
 const writerProgram = fileURLToPath(new URL('./store-writer.js', import.meta.url));
 
@@ -126,7 +126,7 @@ test('after eight kills during writes, the store has a prefix of complete batche
     const writer = spawn(process.execPath, [writerProgram, directory, String(next)], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
-    const exited = once(writer, 'exit');
+    const exited = nextEvent(writer, 'exit');
     let text = '';
     writer.stdout.on('data', (chunk: Buffer) => {
       text += chunk.toString();
@@ -158,8 +158,8 @@ test('a second open of the same store is refused with a typed error, and works a
 test('another process with the store open is refused with the same typed error', async (t) => {
   const directory = await newDirectory(t);
   const writer = spawn(process.execPath, [writerProgram, directory, '0'], { stdio: ['ignore', 'pipe', 'inherit'] });
-  const exited = once(writer, 'exit');
-  await once(writer.stdout, 'data');
+  const exited = nextEvent(writer, 'exit');
+  await nextEvent(writer.stdout, 'data');
   const error = await t.throwsAsync(openRocksdbStore({ path: directory }), { name: 'DataDirectoryLocked' });
   writer.kill('SIGKILL');
   await exited;

@@ -1,10 +1,10 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import test from 'ava';
 import { createKoa } from '../../../../common/port/gateway/create-koa.ts';
 import { eventually } from '../../../harness/eventually.ts';
 import { RecordingLogger } from '../../../harness/recording-logger.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 
 test('a request that fails is logged, but not a client that leaves during a stream', async (t) => {
   const log = new RecordingLogger();
@@ -18,12 +18,12 @@ test('a request that fails is logged, but not a client that leaves during a stre
   });
   const server = createServer(app.callback()).listen(0, '127.0.0.1');
   t.teardown(() => server.close());
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   const { port } = server.address() as AddressInfo;
 
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   socket.write('GET /stream HTTP/1.1\r\nHost: x\r\n\r\n');
-  await once(socket, 'data');
+  await nextEvent(socket, 'data');
   socket.resetAndDestroy();
   await eventually('the server notices', () => closed === 1);
 

@@ -14,6 +14,7 @@ import { certificates } from '../../../harness/certificates.ts';
 import { eventually } from '../../../harness/eventually.ts';
 import { withOpenssl } from '../../../harness/tools.ts';
 import { listenerTls } from '../../tls/tls-port.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 
 async function start(t: ExecutionContext, alsoPlain: boolean) {
   const ca = await certificates(t);
@@ -47,7 +48,7 @@ withOpenssl(
     const silent = connect(port, '127.0.0.1');
     silent.on('error', () => {});
     silent.resume();
-    await new Promise((resolve) => silent.once('connect', resolve));
+    await nextEvent(silent, 'connect');
     await close();
     await eventually('the end of the silent connection', () => silent.closed);
     t.pass();
@@ -60,7 +61,7 @@ withOpenssl('while clients change over, one port takes connections with and with
   t.is(await answer(getPlain, { port }), '/x');
   const silent = connect(port, '127.0.0.1');
   silent.resume();
-  await new Promise((resolve) => silent.once('connect', resolve));
+  await nextEvent(silent, 'connect');
   await close();
   await eventually('the end of the silent connection', () => silent.closed);
   t.pass();

@@ -1,10 +1,10 @@
-import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import test from 'ava';
 import { inheritedSockets, KeptSockets } from '../../../../common/port/listener/kept-sockets.ts';
 import { RecordingLogger } from '../../../harness/recording-logger.ts';
 import { rollcallBin, spawnProgram, temporaryDirectory } from '../../../harness/rollcall.ts';
 import { withTools } from '../../../harness/tools.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 
 const place = { transport: 'tcp', host: '::1', port: 53 } as const;
 
@@ -63,7 +63,7 @@ test('a role that does not start leaves no socket to which clients would connect
 
 withTools('sh')('a client that connects before the next process has started gets its answer', async (t) => {
   const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  await nextEvent(server, 'listening');
   const { port } = server.address() as AddressInfo;
   const { fd } = (server as unknown as { _handle: { fd: number } })._handle;
   // Instead of systemd: the shell has the socket as descriptor 3, and becomes the agent.
@@ -75,7 +75,7 @@ withTools('sh')('a client that connects before the next process has started gets
   const client = connect(port, '127.0.0.1');
   t.teardown(() => void client.destroy());
   client.write('GET /v1/agent/self HTTP/1.0\r\n\r\n');
-  t.regex(String((await once(client, 'data'))[0]), /^HTTP\/1.1 200/);
+  t.regex(String((await nextEvent(client, 'data'))[0]), /^HTTP\/1.1 200/);
   t.regex(agent.output(), /ready/);
 
   // The next process takes over the port, so a client that waits for a change may ask again.

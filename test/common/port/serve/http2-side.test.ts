@@ -5,6 +5,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import test, { type ExecutionContext } from 'ava';
 import { eventually } from '../../../harness/eventually.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 import { SimulatedClock } from '../../../harness/simulated-clock.ts';
 import { base64, startServer, type TestServer } from '../gateway/gateway-server.ts';
 
@@ -176,7 +177,7 @@ test('a body that is too large is refused, whether its length was announced or n
 test('a client that waits for 100 (Continue) gets it', async (t) => {
   const server = await startServer(t);
   const answer = open(session(t, server), 'POST', '/v3/kv/put', { expect: '100-continue' });
-  await new Promise((resolve) => answer.stream.once('continue', resolve));
+  await nextEvent(answer.stream, 'continue');
   answer.stream.end(foo);
   await eventually('the answer', () => answer.closed);
   t.is(answer.headers[':status'], 200);

@@ -2,7 +2,6 @@
 // as clients, etcd as the server. Missing tools are skipped with a message.
 
 import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
@@ -18,6 +17,7 @@ import { createGrpcClient, type GrpcClient } from '../../../../common/wire/grpc/
 import type { GrpcServerOptions, StreamHandler, UnaryHandler } from '../../../../common/wire/grpc/server.ts';
 import { type Codec, encode } from '../../../../common/wire/protobuf/codec.ts';
 import { Etcd } from '../../../harness/etcd.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 import { withTools } from '../../../harness/tools.ts';
 import { type Handlers, message, testServer } from './hand-client.ts';
 import { bytesCodec, chat, download, echo, upload } from './text-codec.ts';
@@ -357,7 +357,7 @@ withTools('etcdctl')(
     t.teardown(() => watching.kill('SIGKILL'));
     // The output may arrive in pieces.
     let printed = '';
-    while (printed.length < 'PUT\nk\n'.length) printed += String((await once(watching.stdout, 'data'))[0]);
+    while (printed.length < 'PUT\nk\n'.length) printed += String((await nextEvent(watching.stdout, 'data'))[0]);
     t.regex(printed, /^PUT\nk\n/);
   },
 );

@@ -2,12 +2,12 @@
 // aspect, the port must be as transparent as a direct connection, or do what one of the others
 // does. The exceptions have their reasons in docs/proxy.md.
 
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { eventually } from '../../../harness/eventually.ts';
 import { freePorts } from '../../../harness/free-ports.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 import { memoryDirectory, spawnProgram } from '../../../harness/rollcall.ts';
 import { withTools } from '../../../harness/tools.ts';
 import { listening, startPort } from '../port.ts';
@@ -86,7 +86,7 @@ withTools('nginx', 'haproxy')('the HTTP port changes nothing that nginx and HAPr
   for (const port of [nginx, haproxy]) {
     await eventually('the others listen', () => {
       const socket = connect(port, '127.0.0.1');
-      return once(socket, 'connect').finally(() => socket.destroy());
+      return nextEvent(socket, 'connect').finally(() => socket.destroy());
     });
   }
   const own = await startPort(t);

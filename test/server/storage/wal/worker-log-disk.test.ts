@@ -2,7 +2,6 @@
 // failures of disk and thread.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
@@ -13,6 +12,7 @@ import type { LogAppend } from '../../../../server/storage/wal/log-entry.ts';
 import { createLog, openLog } from '../../../../server/storage/wal/open-log.ts';
 import { openWorkerLogDisk } from '../../../../server/storage/wal/worker-log-disk.ts';
 import type { WriteAheadLog } from '../../../../server/storage/wal/write-ahead-log.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 import { withTools } from '../../../harness/tools.ts';
 
 const writerProgram = fileURLToPath(new URL('./log-writer.js', import.meta.url));
@@ -35,7 +35,7 @@ function entryOf(index: number, bytes: number): NonNullable<LogAppend['entries']
 /** Reads this many acknowledgements of the writer, then kills it. Returns the last one. */
 async function killAfter(writer: ChildProcess, acknowledgements: number): Promise<number> {
   let text = '';
-  const exited = once(writer, 'exit');
+  const exited = nextEvent(writer, 'exit');
   writer.stdout!.on('data', (chunk: Buffer) => {
     text += chunk.toString();
     if (text.split('\n').length > acknowledgements) writer.kill('SIGKILL');
@@ -105,7 +105,7 @@ withTools('strace')('there is an fdatasync after every write and before every ac
     '1',
   ];
   const tracer = spawn('strace', command, { stdio: ['ignore', 'pipe', 'ignore'], detached: true });
-  const exited = once(tracer, 'exit');
+  const exited = nextEvent(tracer, 'exit');
   // The process group: strace and the writer that it runs.
   const kill = (): void => {
     if (tracer.exitCode === null && tracer.signalCode === null) process.kill(-tracer.pid!, 'SIGKILL');
