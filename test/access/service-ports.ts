@@ -191,7 +191,7 @@ async function askUdp(port: number, name: string): Promise<boolean> {
   const socket = createSocket('udp4');
   try {
     socket.send(buildQuery(name), port, host);
-    const [message] = (await nextEvent(socket, 'message', { signal: AbortSignal.timeout(20_000) })) as [Buffer];
+    const [message] = (await nextEvent(socket, 'message', 20_000)) as [Buffer];
     return isAnswer(message);
   } finally {
     socket.close();

@@ -9,6 +9,7 @@ import { TestCluster } from '../harness/cluster.ts';
 import { postJson } from '../harness/endpoints.ts';
 import { eventually } from '../harness/eventually.ts';
 import { grpcCalls, grpcOutcome } from '../harness/grpc-calls.ts';
+import { nextEvent } from '../harness/next-event.ts';
 
 test('a waiting lock survives the loss of the leader; calls that require a leader end if there is none', async (t) => {
   const cluster = await TestCluster.start(t, 3);
@@ -41,13 +42,13 @@ test('a waiting lock survives the loss of the leader; calls that require a leade
   const required = new grpc.Metadata();
   required.set('hasleader', 'true');
   const watch = here.bidi(methods.watch, {}, required);
-  const ended = new Promise<grpc.StatusObject>((resolve) => watch.on('status', resolve));
-  watch.on('error', () => {});
+  const ended = nextEvent(watch, 'error') as Promise<[grpc.ServiceError]>;
   watch.on('data', () => {});
   watch.write(WatchRequest.create({ createRequest: WatchCreateRequest.create({ key: name }) }));
   await cluster.members[other!]!.process!.end('SIGKILL');
-  t.is((await ended).details, 'etcdserver: no leader');
-  t.is((await ended).code, grpc.status.UNAVAILABLE);
+  const [error] = await ended;
+  t.is(error.details, 'etcdserver: no leader');
+  t.is(error.code, grpc.status.UNAVAILABLE);
   const stale = { ...line, serializable: true };
   t.is(await grpcOutcome(here.unary(methods.range, stale, {}, required)), 'UNAVAILABLE etcdserver: no leader');
   t.is((await here.unary(methods.range, stale)).count, 1);

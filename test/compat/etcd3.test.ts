@@ -106,8 +106,7 @@ test('an election has one leader, and the next one follows', async (t) => {
   await nextEvent(first, 'elected');
   t.is(await election.leader(), 'anna');
   const second = election.campaign('bert');
-  await first.resign();
-  await nextEvent(second, 'elected');
+  await Promise.all([nextEvent(second, 'elected'), first.resign()]);
   t.is(await election.leader(), 'bert');
   await second.resign();
 });

@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process';
 import type { ExecutionContext } from 'ava';
 import { etcdEndpoint } from '../harness/endpoints.ts';
 import { freePorts } from '../harness/free-ports.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { execute, memoryDirectory, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { withEtcd } from '../harness/tools.ts';
 
@@ -102,7 +103,7 @@ withEtcd('a request above 1.5 MiB is refused with etcd’s message', async (t) =
     stderr += chunk;
   });
   child.stdin.end(Buffer.alloc(1_700_000, 'x'));
-  const code = await new Promise((resolve) => child.once('close', resolve));
+  const [code] = await nextEvent(child, 'close');
   t.not(code, 0);
   t.regex(stderr, /etcdserver: request is too large/);
 });

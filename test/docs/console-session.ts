@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ExecutionContext } from 'ava';
 import { eventually, Hopeless } from '../harness/eventually.ts';
-import { nextEvent } from '../harness/next-event.ts';
+import { inTime } from '../harness/next-event.ts';
 import { cleanEnvironment, memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
 
 interface Step {
@@ -47,12 +47,12 @@ export async function runSteps(t: ExecutionContext, steps: readonly Step[], env:
     stdio: ['pipe', 'pipe', 'ignore'],
     env: cleanEnvironment({ ...env, PATH: path, no_proxy: '', NO_PROXY: '' }),
   });
-  const closed = nextEvent(shell, 'close');
+  const closed = new Promise((resolve) => shell.once('close', resolve));
   // The shell has a process group of its own, and kills it when its input ends, even if we crash.
   shell.stdin.write("trap 'kill -KILL -- -$$' EXIT\n");
   t.teardown(async () => {
     shell.stdin.end();
-    await closed;
+    await inTime('the end of the shell', closed);
   });
   const exitCodes = createInterface({ input: shell.stdout })[Symbol.asyncIterator]();
 

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { eventually, Hopeless } from './eventually.ts';
+import { inTime } from './next-event.ts';
 
 const compiled = join(import.meta.dirname, '..', '..');
 /**
@@ -132,7 +133,7 @@ export function spawnProgram(
     );
   const end = (signal: NodeJS.Signals): Promise<Exit> => {
     child.kill(signal);
-    return ended;
+    return inTime(`the end of ${argv.join(' ')} after ${signal}`, ended);
   };
   const report = (): string => {
     const how = exit === undefined ? 'still running' : `ended with ${exit.code ?? exit.signal}`;

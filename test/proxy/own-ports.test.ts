@@ -126,10 +126,11 @@ testUnless(notLinux)('a process marks its port although the last one there still
   void exchange(api, '');
   const [lingering] = await nextEvent(last, 'connection');
   lingering.allowHalfOpen = true;
+  const closed = nextEvent(last, 'close');
   last.close();
   await startRollcall(t, ['agent', `--http-addr=127.0.0.1:${api}`, endless]);
   lingering.destroy();
-  await nextEvent(last, 'close');
+  await closed;
   t.true(await eventually('the mark of the agent', () => isMarked({ host: '127.0.0.1', port: api })));
 });
 

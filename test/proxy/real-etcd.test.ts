@@ -15,6 +15,7 @@ import { Etcd, etcdctl } from '../harness/etcd.ts';
 import { eventually } from '../harness/eventually.ts';
 import { FaultLink } from '../harness/fault-link.ts';
 import { freePort } from '../harness/free-ports.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { withEtcd } from '../harness/tools.ts';
 
 const environment = { clock: realClock, random: systemRandom, log: silentLogger };
@@ -135,7 +136,7 @@ withEtcd('a watch over WebSocket works through the proxy', async (t) => {
   socket.on('message', (data) => {
     text += String(data);
   });
-  await new Promise((resolve, reject) => socket.once('open', resolve).once('error', reject));
+  await nextEvent(socket, 'open');
   socket.send(JSON.stringify({ create_request: { key: base64('s') } }));
   await eventually('the watch is created', () => text.includes('"created":true'));
   await json('/v3/kv/put', { key: base64('s'), value: base64('heard') });

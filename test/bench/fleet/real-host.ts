@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { defaultDomain } from '../../../registry/model/default-domain.ts';
 import { freePorts } from '../../harness/free-ports.ts';
-import { nextEvent } from '../../harness/next-event.ts';
+import { inTime, nextEvent } from '../../harness/next-event.ts';
 import { cleanEnvironment, temporaryDirectory } from '../../harness/rollcall.ts';
 import type { Cleanup } from '../cleanup.ts';
 import { rollcall } from '../products.ts';
@@ -94,11 +94,11 @@ export class RealHost {
       ...(access.hasUsers ? [`--user=${user}:${password}`] : []),
     ];
     const child = spawn(rollcall.command, args, { stdio: ['ignore', 'pipe', 'inherit'], env: cleanEnvironment() });
-    const ended = nextEvent(child, 'exit');
+    const ended = new Promise((resolve) => child.once('exit', resolve));
     const host = new RealHost(identity, child, { api, dns, http });
     cleanup.teardown(() => {
       host.#close();
-      return ended;
+      return inTime('the end of a host', ended);
     });
     // Its only output is the ready line.
     await Promise.race([nextEvent(child.stdout, 'data'), ended]);

@@ -71,9 +71,8 @@ test('with an answer timeout, a slow instance keeps its client if it answers fir
   const client = await openClient(t, routed.port);
   client.write('x');
   t.is(String((await nextEvent(client, 'data'))[0]), 'slow');
-  client.end();
-  t.is(String((await nextEvent(client, 'data'))[0]), ' end');
-  await nextEvent(client, 'close');
+  const [[last]] = await Promise.all([nextEvent(client, 'data'), nextEvent(client.end(), 'close')]);
+  t.is(String(last), ' end');
   await eventually('no connection is left', () => [...routed.registry.balancer.services()][0]!.open === 0);
 });
 

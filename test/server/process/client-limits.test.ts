@@ -13,6 +13,7 @@ import { methods } from '../../../common/wire/api/generated/service.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { grpcCalls } from '../../harness/grpc-calls.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { memoryDirectory, serverArgs, startRollcall } from '../../harness/rollcall.ts';
 
 const createRequest = WatchCreateRequest.create({ key: Buffer.from('a') });
@@ -43,9 +44,9 @@ test('streams and watches of clients that have gone are not counted any more', a
   await eventually('every stream is counted', async () => (await used()) === '6,5');
 
   const further = grpc.bidi(methods.watch);
-  const refusal = new Promise<Error>((resolve) => further.on('error', resolve));
+  const refusal = nextEvent(further, 'error');
   further.write(WatchRequest.create({ createRequest }));
-  t.regex((await refusal).message, /RESOURCE_EXHAUSTED: etcdserver: too many requests/);
+  t.regex((await refusal)[0].message, /RESOURCE_EXHAUSTED: etcdserver: too many requests/);
   t.is(await metric('refusals_total', 'streams'), 1);
 
   watches[0]!.cancel();

@@ -7,6 +7,7 @@ import { methods } from '../../../../common/wire/api/generated/service.ts';
 import { freePorts } from '../../../harness/free-ports.ts';
 import { grpcCalls } from '../../../harness/grpc-calls.ts';
 import { memoryDirectory, type Running, serverArgs, startRollcall } from '../../../harness/rollcall.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 
 test('core node and proxy end keepalives when they stop, instead of waiting for the client', async (t) => {
   const [client, peer, local] = (await freePorts(3)) as [number, number, number];
@@ -15,12 +16,12 @@ test('core node and proxy end keepalives when they stop, instead of waiting for 
   const proxy = await startRollcall(t, ['proxy', endpoints, `--listen-addr=127.0.0.1:${local}`]);
   const endOf = async (port: number, role: Running): Promise<string> => {
     const stream = grpcCalls(t, `127.0.0.1:${port}`).bidi(methods.leaseKeepAlive);
-    const error = new Promise<Error>((resolve) => stream.on('error', resolve));
-    const answered = new Promise((resolve) => stream.on('data', resolve));
+    const error = nextEvent(stream, 'error');
+    const answered = nextEvent(stream, 'data');
     stream.write(LeaseKeepAliveRequest.create({ id: 1n }));
     await answered;
     t.is((await role.end('SIGTERM')).code, 0);
-    return (await error).message;
+    return (await error)[0].message;
   };
   t.is(await endOf(local, proxy), '14 UNAVAILABLE: etcdserver: server stopped');
   t.is(await endOf(client, server), '14 UNAVAILABLE: etcdserver: server stopped');

@@ -154,8 +154,8 @@ test('a host header that differs from :authority and CONNECT are refused', async
   t.is(differs.headers[':status'], 400);
   t.regex(differs.body, /the host header differs from :authority/);
   const tunnel = client.request({ ':method': 'CONNECT', ':authority': 'one.example:80' });
-  const status = await new Promise((resolve) => tunnel.on('response', (fields) => resolve(fields[':status'])));
-  t.is(status, 501);
+  const [fields] = await nextEvent(tunnel, 'response');
+  t.is(fields[':status'], 501);
 });
 
 test('a body that is too large is refused, whether its length was announced or not', async (t) => {
