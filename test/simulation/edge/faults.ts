@@ -1,5 +1,6 @@
 // Disturbs machines and core, and ends each disturbance again. Each seed has its own selection.
 
+import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import type { SimMember } from '../member.ts';
 import type { DiskState } from './disk.ts';
 import type { SimHost } from './host.ts';
@@ -21,8 +22,10 @@ export interface EdgeFaultParts {
   readonly invariants: EdgeInvariants;
   /** By name; undefined lets the seed choose. */
   readonly only: readonly string[] | undefined;
+  /** Draws the time, kind and target of each fault, and nothing that depends on the state of the run. */
+  readonly schedule: Random;
   /** Makes a change on this host, which the next fault may interrupt. */
-  readonly provoke: (host: SimHost) => void;
+  readonly provoke: (host: SimHost, random: Random) => void;
 }
 
 export class EdgeFaults {
@@ -34,16 +37,18 @@ export class EdgeFaults {
   /** Waits for the next expiry of a lease. */
   #atExpiry: (() => void) | undefined;
   #isStopped = false;
+  /** For the details of the latest fault. */
+  #random = seededRandom(0);
 
   constructor(parts: EdgeFaultParts) {
     this.#parts = parts;
-    const { site, hosts, invariants, machines, readers } = parts;
-    const { core, random } = site;
+    const { site, hosts, invariants, machines, readers, schedule } = parts;
+    const { core } = site;
     const all: Record<string, (machine: Machine, member: SimMember) => unknown> = {
       kill: (machine) => this.#interrupt(machine, () => machine.kill()),
       'power loss': (machine) => this.#interrupt(machine, () => machine.losePower()),
       'long loss of a host': () => {
-        const host = hosts[random.below(hosts.length)]!;
+        const host = hosts[this.#random.below(hosts.length)]!;
         host.losePower();
         this.#later(() => host.start(), hostLossMs);
       },
@@ -53,20 +58,20 @@ export class EdgeFaults {
       partition: (machine) => this.#cut([machine]),
       'partition of all agents': () => this.#cut(hosts),
       'long partition of agents': () => this.#expire(undefined),
-      'refused calls': (machine) => this.#overload(random.below(2) === 0 ? [machine] : machines, 'refused'),
-      'slow calls': (machine) => this.#overload(random.below(2) === 0 ? [machine] : machines, 'slow'),
+      'refused calls': (machine) => this.#overload(this.#random.below(2) === 0 ? [machine] : machines, 'refused'),
+      'slow calls': (machine) => this.#overload(this.#random.below(2) === 0 ? [machine] : machines, 'slow'),
       'change of keeper': () => this.#depose(),
       'change of keeper at an expiry': () => this.#expire(() => this.#depose()),
       'busy core at an expiry': () =>
         this.#expire(() => {
           const { keeper } = invariants;
-          const isAlone = keeper !== undefined && random.below(2) === 0;
-          this.#overload(isAlone ? [keeper] : machines, random.below(3) === 0 ? 'slow' : 'refused');
+          const isAlone = keeper !== undefined && this.#random.below(2) === 0;
+          this.#overload(isAlone ? [keeper] : machines, this.#random.below(3) === 0 ? 'slow' : 'refused');
         }),
       'start of a reader at an expiry': () =>
         this.#expire(() => {
-          if (random.below(2) === 0) this.#depose();
-          const reader = readers[random.below(readers.length)]!;
+          if (this.#random.below(2) === 0) this.#depose();
+          const reader = readers[this.#random.below(readers.length)]!;
           reader.kill();
           reader.start();
         }),
@@ -81,13 +86,13 @@ export class EdgeFaults {
           if (file === 'checks.json') invariants.checksForgotten(machine);
         }),
       'deleted registrations': () => {
-        const host = hosts[random.below(hosts.length)]!;
+        const host = hosts[this.#random.below(hosts.length)]!;
         invariants.expectRecovery(host);
         host.kill();
         host.loseRegistrations();
         host.start();
       },
-      'clock jump': (machine) => machine.jumpClock(Math.floor((2 * random.next() - 1) * wallJumpMsMax)),
+      'clock jump': (machine) => machine.jumpClock(Math.floor((2 * this.#random.next() - 1) * wallJumpMsMax)),
       compaction: () => {
         if (core.leader !== undefined) invariants.compacted();
         core.compact();
@@ -109,8 +114,8 @@ export class EdgeFaults {
       },
       'backup or restore': () => (core.hasBackup ? this.#restore() : core.backUp()),
     };
-    this.#kinds = Object.entries(all).filter(([name]) => parts.only?.includes(name) ?? random.below(5) < 2);
-    if (this.#kinds.length > 0) this.#next([3_000, 6_000, 15_000][random.below(3)]!);
+    this.#kinds = Object.entries(all).filter(([name]) => parts.only?.includes(name) ?? schedule.below(5) < 2);
+    if (this.#kinds.length > 0) this.#next([3_000, 6_000, 15_000][schedule.below(3)]!);
   }
 
   stop(): void {
@@ -126,7 +131,7 @@ export class EdgeFaults {
     this.#atExpiry = undefined;
     if (task === undefined) return;
     // Before the keeper hears of it, or while it decides.
-    site.timeline.after(site.random.below(2) * site.random.next() * 30, () => {
+    site.timeline.after(this.#random.below(2) * this.#random.next() * 30, () => {
       if (this.#isStopped) return;
       task();
       invariants.look();
@@ -134,13 +139,14 @@ export class EdgeFaults {
   }
 
   #next(everyMs: number): void {
-    const { machines, site } = this.#parts;
-    const { core, journal, random, timeline } = site;
-    timeline.after(2 * random.next() * everyMs, () => {
+    const { machines, schedule, site } = this.#parts;
+    const { core, journal, timeline } = site;
+    timeline.after(2 * schedule.next() * everyMs, () => {
       if (this.#isStopped) return;
-      const [name, inject] = this.#kinds[random.below(this.#kinds.length)]!;
-      const machine = machines[random.below(machines.length)]!;
-      const member = core.members[random.below(core.size)]!;
+      const [name, inject] = this.#kinds[schedule.below(this.#kinds.length)]!;
+      const machine = machines[schedule.below(machines.length)]!;
+      const member = core.members[schedule.below(core.size)]!;
+      this.#random = seededRandom(schedule.below(2 ** 31));
       journal.note(`FAULT ${name} (${machine.name}, ${member.name})`);
       this.count++;
       void inject(machine, member);
@@ -150,13 +156,13 @@ export class EdgeFaults {
   }
 
   #later(task: () => void, delayMs?: number): void {
-    const { random, timeline } = this.#parts.site;
+    const { timeline } = this.#parts.site;
     const end = (): void => {
       if (this.#ends.delete(end)) task();
     };
     this.#ends.add(end);
     timeline.after(
-      this.#isStopped ? 0 : (delayMs ?? random.next() * durationsMs[random.below(durationsMs.length)]!),
+      this.#isStopped ? 0 : (delayMs ?? this.#random.next() * durationsMs[this.#random.below(durationsMs.length)]!),
       end,
     );
   }
@@ -165,8 +171,8 @@ export class EdgeFaults {
   #interrupt(machine: Machine, end: () => unknown): void {
     const { hosts, provoke, site } = this.#parts;
     const host = hosts.find((each) => each === machine);
-    if (host !== undefined && site.random.below(2) === 0) provoke(host);
-    site.timeline.after(site.random.next() * 30, () => void this.#restart(machine, end));
+    if (host !== undefined && this.#random.below(2) === 0) provoke(host, this.#random);
+    site.timeline.after(this.#random.next() * 30, () => void this.#restart(machine, end));
   }
 
   async #restart(machine: Machine, end: () => unknown): Promise<void> {
@@ -178,10 +184,10 @@ export class EdgeFaults {
 
   /** Cuts off some agents for longer than a lease time, and runs `task` at the first expiry. */
   #expire(task: (() => void) | undefined): void {
-    const { hosts, site } = this.#parts;
-    const spared = hosts[site.random.below(2 * hosts.length)];
+    const { hosts } = this.#parts;
+    const spared = hosts[this.#random.below(2 * hosts.length)];
     const silent = hosts.filter((host) => host !== spared);
-    this.#cut(silent, leaseTtlMs * (1 + site.random.next()));
+    this.#cut(silent, leaseTtlMs * (1 + this.#random.next()));
     this.#atExpiry = task;
   }
 
@@ -189,7 +195,7 @@ export class EdgeFaults {
     const { invariants, site } = this.#parts;
     const { keeper } = invariants;
     if (keeper === undefined) return;
-    const way = (['kill', 'stop', 'pause', 'cut off'] as const)[site.random.below(4)];
+    const way = (['kill', 'stop', 'pause', 'cut off'] as const)[this.#random.below(4)];
     site.journal.note(`FAULT ${way} the keeper (${keeper.name})`);
     if (way === 'pause') this.#pause(keeper);
     else if (way === 'cut off') this.#cut([keeper]);
@@ -197,8 +203,8 @@ export class EdgeFaults {
   }
 
   #overload(machines: readonly Machine[], kind: 'refused' | 'slow'): void {
-    const { journal, random } = this.#parts.site;
-    const overload = drawOverload(kind, random);
+    const { journal } = this.#parts.site;
+    const overload = drawOverload(kind, this.#random);
     const names = machines.map(({ name }) => name);
     journal.note(`FAULT ${JSON.stringify(overload)} for ${names}`);
     for (const machine of machines) machine.overload = overload;
@@ -228,7 +234,7 @@ export class EdgeFaults {
     const { hosts, provoke, site } = this.#parts;
     machine.disk.state = state;
     const host = hosts.find((each) => each === machine);
-    if (host !== undefined) provoke(host);
+    if (host !== undefined) provoke(host, this.#random);
     this.#later(() => {
       site.journal.note(`${machine.name} has a sound disk`);
       machine.disk.state = 'sound';

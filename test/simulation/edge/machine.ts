@@ -20,6 +20,7 @@ import { Trouble } from './trouble.ts';
 export interface Site {
   readonly timeline: Timeline;
   readonly journal: Journal;
+  /** For delays, disks and processes. Faults and changes have streams of their own. */
   readonly random: Random;
   readonly core: EdgeCore;
   /** Whether its policies name another site. */

@@ -73,21 +73,28 @@ interface Fleet {
   readonly site: Site;
   readonly hosts: readonly SimHost[];
   readonly readers: readonly SimReader[];
+  readonly streams: { readonly faults: Random; readonly changes: Random };
 }
 
 class EdgeRun {
-  /** The first one. All have the same timeline, journal and random numbers. */
+  /** The first one. All have the same timeline and journal. */
   readonly site: Site;
   readonly #fleets: readonly Fleet[];
   readonly #seed: number;
+  /**
+   * Draws the fleets, and the seeds of all other streams. The product never draws from it, so a seed
+   * keeps its fleets and its schedule of faults and changes when the product makes one more call.
+   */
+  readonly #plan: Random;
   readonly #border: BorderHost | undefined;
   readonly #onExpiry = new Map<Site, () => void>();
   #failure: Error | undefined;
 
   constructor(seed: number, sites: 1 | 2) {
     this.#seed = seed;
+    this.#plan = seededRandom(seed);
     const timeline = new QuickTimeline();
-    const shared = { timeline, journal: new Journal(() => timeline.nowMs, linesMax), random: seededRandom(seed) };
+    const shared = { timeline, journal: new Journal(() => timeline.nowMs, linesMax), random: this.#stream() };
     this.#fleets = Array.from({ length: sites }, (_, index) =>
       this.#fleet({ ...shared, hasFallback: index + 1 < sites }, 10 * index),
     );
@@ -115,12 +122,22 @@ class EdgeRun {
     const running = fleets.map((fleet) => {
       const invariants = new EdgeInvariants(fleet.site, { ...fleet, machines: machinesOf(fleet) });
       this.#watch(invariants, fleet);
-      return { ...fleet, invariants, workload: new Workload({ ...fleet, invariants }) };
+      return {
+        ...fleet,
+        invariants,
+        workload: new Workload({ ...fleet, invariants, schedule: fleet.streams.changes }),
+      };
     });
     await this.#runFor(quietMs);
     const faults = running.map(
       (each) =>
-        new EdgeFaults({ ...each, machines: machinesOf(each), only, provoke: (host) => each.workload.change(host) }),
+        new EdgeFaults({
+          ...each,
+          machines: machinesOf(each),
+          only,
+          schedule: each.streams.faults,
+          provoke: (host, random) => each.workload.change(host, random),
+        }),
     );
     for (const [index, { site }] of fleets.entries()) this.#onExpiry.set(site, () => faults[index]!.expired());
     if (border !== undefined) this.#cutBetweenSites(border, timeline.nowMs + faultsMs);
@@ -144,7 +161,7 @@ class EdgeRun {
 
   /** Its machines have the numbers after `base`. */
   #fleet(shared: Omit<Site, 'core' | 'isListening'>, base: number): Fleet {
-    const { random } = shared;
+    const random = this.#plan;
     const core = new EdgeCore({ ...shared, size: random.below(5) === 0 ? 3 : 1, fail: (error) => this.fail(error) });
     const isListening = (address: string, port: number): boolean =>
       hosts.some((host) => host.address === address && host.isListening(port));
@@ -158,7 +175,12 @@ class EdgeRun {
       site,
       hosts,
       readers: follows.map((follow, at) => new SimReader(`reader-${base + at + 1}`, site, follow)),
+      streams: { faults: this.#stream(), changes: this.#stream() },
     };
+  }
+
+  #stream(): Random {
+    return seededRandom(this.#plan.below(2 ** 31));
   }
 
   async #addSecondSite(): Promise<void> {
@@ -170,7 +192,8 @@ class EdgeRun {
   }
 
   #cutBetweenSites({ gateway: { link } }: BorderHost, untilMs: number): void {
-    const { journal, random, timeline } = this.site;
+    const { journal, timeline } = this.site;
+    const random = this.#stream();
     const flip = (): void => {
       const isOver = timeline.nowMs >= untilMs;
       if (link.isPaused || isOver) link.resume();

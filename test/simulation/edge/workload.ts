@@ -1,6 +1,7 @@
 // What operators and services do all the time: they change files, call the API, start and stop
 // containers, crash, recover, drain instances and nodes, and undo that.
 
+import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import type { SimHost } from './host.ts';
 import type { EdgeInvariants } from './invariants.ts';
 import type { Site } from './machine.ts';
@@ -12,6 +13,8 @@ export interface WorkloadParts {
   readonly site: Site;
   readonly hosts: readonly SimHost[];
   readonly invariants: EdgeInvariants;
+  /** Draws the time and host of each change, and nothing that depends on the state of the run. */
+  readonly schedule: Random;
 }
 
 export class Workload {
@@ -22,11 +25,16 @@ export class Workload {
 
   constructor(parts: WorkloadParts) {
     this.#parts = parts;
+    const { schedule } = parts;
     this.#operator = new DrainOperator('operator', parts.site);
     this.#operator.start();
-    this.#sources = this.#pick<Source[]>([['api'], ['api', 'api', 'file', 'container'], ['api', 'file', 'container']]);
-    for (const host of parts.hosts) for (const offer of host.offers) this.#define(host, offer, false);
-    this.#next(this.#pick([1_000, 3_000, 8_000]));
+    this.#sources = pick<Source[]>(schedule, [
+      ['api'],
+      ['api', 'api', 'file', 'container'],
+      ['api', 'file', 'container'],
+    ]);
+    for (const host of parts.hosts) for (const offer of host.offers) this.#define(host, offer, false, schedule);
+    this.#next(pick(schedule, [1_000, 3_000, 8_000]));
   }
 
   stop(): void {
@@ -38,13 +46,13 @@ export class Workload {
   }
 
   /** Makes one change. */
-  change(host: SimHost): void {
+  change(host: SimHost, random: Random): void {
     const { invariants, site } = this.#parts;
     // A process that starts, stops or is paused would read its sources at an unknown time.
     if (host.process !== undefined && !host.isServing) return;
-    const offer = this.#pick(host.offers);
-    const kind = site.random.below(12);
-    if (kind < 7) this.#define(host, offer, kind < 3);
+    const offer = pick(random, host.offers);
+    const kind = random.below(12);
+    if (kind < 7) this.#define(host, offer, kind < 3, random);
     else if (kind === 7) {
       const isOn = offer.maintenance === 'never' || offer.maintenance === 'no';
       site.journal.note(`CHANGE ${host.name} ${offer.id}: maintenance ${isOn}`);
@@ -52,24 +60,24 @@ export class Workload {
     } else if (kind === 8) {
       offer.isCrashed = !offer.isCrashed;
       site.journal.note(`CHANGE ${host.name} ${offer.id} ${offer.isCrashed ? 'crashes' : 'recovers'}`);
-    } else this.#changeDrain(host, offer);
+    } else this.#changeDrain(host, offer, random);
     invariants.update();
   }
 
   #next(everyMs: number): void {
-    const { hosts, site } = this.#parts;
-    site.timeline.after(2 * site.random.next() * everyMs, () => {
+    const { hosts, schedule, site } = this.#parts;
+    site.timeline.after(2 * schedule.next() * everyMs, () => {
       if (this.#isStopped) return;
-      this.change(this.#pick(hosts));
+      this.change(pick(schedule, hosts), seededRandom(schedule.below(2 ** 31)));
       this.#next(everyMs);
     });
   }
 
-  #define(host: SimHost, offer: Offer, removes: boolean): void {
+  #define(host: SimHost, offer: Offer, removes: boolean, random: Random): void {
     const { journal, timeline } = this.#parts.site;
     if (offer.isBusy) return;
-    const source = this.#pick(this.#sources);
-    const port = removes ? none : this.#pick(offer.portsOf(source));
+    const source = pick(random, this.#sources);
+    const port = removes ? none : pick(random, offer.portsOf(source));
     journal.note(`CHANGE ${host.name} ${offer.id}: ${source} ${port}`);
     offer.changedMs = timeline.nowMs;
     if (source === 'file') host.setFile(offer, port);
@@ -77,8 +85,8 @@ export class Workload {
     else void host.register(offer, port);
   }
 
-  #changeDrain(host: SimHost, offer: Offer): void {
-    const { core, random } = this.#parts.site;
+  #changeDrain(host: SimHost, offer: Offer, random: Random): void {
+    const { core } = this.#parts.site;
     const all = this.#subjectsOf(host);
     const has = (key: string): boolean => core.store.keys.has(key);
     const registered = all.filter(({ keys }) => has(keys.instance) || has(keys.held));
@@ -109,8 +117,8 @@ export class Workload {
   #subjectsOf(host: SimHost): readonly Subject[] {
     return this.#parts.invariants.subjects.filter((subject) => subject.host === host);
   }
+}
 
-  #pick<T>(choices: readonly T[]): T {
-    return choices[this.#parts.site.random.below(choices.length)]!;
-  }
+function pick<T>(random: Random, choices: readonly T[]): T {
+  return choices[random.below(choices.length)]!;
 }
