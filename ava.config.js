@@ -1,5 +1,6 @@
 // Tests run compiled: `npm run build` first (npm ci does it by itself).
 import { relative, resolve } from 'node:path';
+import { fileResults } from './test/file-results.mjs';
 import { startsBefore } from './test/groups.mjs';
 
 const tests = `${process.env.ROLLCALL_DIST ?? 'dist'}/test`;
@@ -16,4 +17,5 @@ export default {
   concurrency: process.env.ROLLCALL_TEST_QUICK ? 6 : 4,
   // Without the end of any test. Conditions have a limit of their own, far below (harness/eventually.ts).
   timeout: '4m',
+  ...fileResults,
 };

@@ -37,7 +37,7 @@ export function startsBefore(one, other) {
   return rank(one) - rank(other) || (one < other ? -1 : 1);
 }
 
-const suiteOf = (file) => Object.keys(suites).find((name) => suites[name].some((pattern) => pattern.test(file)));
+export const suiteOf = (file) => Object.keys(suites).find((name) => suites[name].some((pattern) => pattern.test(file)));
 
 /** What asks harness/tools.ts whether the run is a quick one. */
 const quickSign = /\b(isQuick|isInstalled|missingTools|withTools|withEtcd|withOpenssl)\b/;
@@ -111,12 +111,13 @@ const groupMax = 16;
 
 /**
  * Starting ava takes longer than most files run. So files that only compute are replaced by groups:
- * files in `tests`/groups that import several of them.
+ * files in `tests`/groups that import several of them. Files of the long suites stay alone, so that
+ * CI can repeat one.
  */
 export function grouped(tests, files) {
   const onlyComputes = (file) =>
     !textsOf(tests, file, processHarness).some((text) => ownProcessSigns.some((sign) => sign.test(text)));
-  const shared = files.filter((file) => !file.includes('.integration.') && onlyComputes(file));
+  const shared = files.filter((file) => suiteOf(file) === 'main' && onlyComputes(file));
   const groups = [];
   for (const file of shared) {
     // Ava refuses a title that a process has already.
