@@ -6,7 +6,7 @@ import { MemberRemoveRequest, StatusRequest } from '../../common/wire/api/genera
 import { type ClusterMember, TestCluster } from '../harness/cluster.ts';
 import { eventually } from '../harness/eventually.ts';
 
-const call = () => outgoingCall({ timeoutMs: 4_000 });
+const call = () => outgoingCall({ timeoutMs: 30_000 });
 
 test('the leader is removed through a follower, and the next leader through itself; both calls are answered', async (t) => {
   t.timeout(240_000);

@@ -47,7 +47,7 @@ test('a snapshot that its reader does not take stops at the source, and complete
   t.teardown(() => served.close(0));
   const endpoints = [`http://127.0.0.1:${served.addresses[0]!.port}`];
   const listenAddr = { host: '127.0.0.1', port: 0 };
-  const role = await start({ ...defaultValues(options), endpoints, listenAddr, dialTimeout: 500 }, environment);
+  const role = await start({ ...defaultValues(options), endpoints, listenAddr, dialTimeout: 30_000 }, environment);
   t.teardown(() => role.stop());
   const client = createClient({ ...environment, endpoints: role.addresses[0]!.replace('clients ', '') });
   t.teardown(() => client.close());

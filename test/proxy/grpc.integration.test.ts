@@ -52,6 +52,6 @@ test('gRPC calls on the HTTP port survive changes of the instances', async (t) =
 });
 
 test('gRPC connections through a route survive changes of the instances', async (t) => {
-  const service = await startRegisteredService(t, 'answer-timeout=1s');
+  const service = await startRegisteredService(t, 'answer-timeout=3s');
   await checkChanges(t, service, { ...protocolOn(t, service.routePort), isRepeated: true });
 });

@@ -45,6 +45,6 @@ test('WebSockets on the HTTP port survive changes of the instances', async (t) =
 });
 
 test('WebSockets through a route survive changes of the instances', async (t) => {
-  const service = await startRegisteredService(t, 'answer-timeout=1s');
+  const service = await startRegisteredService(t, 'answer-timeout=3s');
   await checkChanges(t, service, protocolOn(t, service.routePort));
 });

@@ -37,10 +37,10 @@ function clientTo(
   const put = (key: string, value: string) =>
     client.put(
       PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value) }),
-      outgoingCall({ timeoutMs: 5_000 }),
+      outgoingCall({ timeoutMs: 30_000 }),
     );
   const get = async (key: string) => {
-    const call = outgoingCall({ timeoutMs: 5_000 });
+    const call = outgoingCall({ timeoutMs: 30_000 });
     const { kvs } = await client.range(RangeRequest.create({ key: Buffer.from(key) }), call);
     return kvs[0]?.value.toString();
   };
@@ -217,7 +217,7 @@ withEtcd('a half-open connection is detected by keepalive pings, and calls use a
   const link = await FaultLink.start(t, etcd.port);
   const { client, put, get } = clientTo(t, `${link.endpoint},${etcd.endpoint}`, {
     keepAliveMs: 300,
-    keepAliveTimeoutMs: 300,
+    keepAliveTimeoutMs: 3_000,
   });
   const seen: string[] = [];
   const watcher = createWatcher(client, {

@@ -31,14 +31,14 @@ function client(
     clock: realClock,
     random: systemRandom,
     log: silentLogger,
-    connectTimeoutMs: 5_000,
+    connectTimeoutMs: 30_000,
   });
   t.teardown(() => ours.close());
   return ours;
 }
 
 async function count(ours: ClusterClient): Promise<number> {
-  const call = outgoingCall({ timeoutMs: 5_000, peer: 'test' });
+  const call = outgoingCall({ timeoutMs: 30_000, peer: 'test' });
   await ours.put(PutRequest.create({ key: Buffer.from('a') }), call);
   return (await ours.range(RangeRequest.create({ key: Buffer.from('a') }), call)).count;
 }

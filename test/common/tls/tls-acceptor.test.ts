@@ -16,6 +16,7 @@ import { type CertificateAuthority, type CertificateFiles, certificates } from '
 import { eventually } from '../../harness/eventually.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { withOpenssl } from '../../harness/tools.ts';
 import { rawConnection, startServer } from '../port/gateway/gateway-server.ts';
 import { listenerTls, secured, startTlsServer, warnings } from './tls-port.ts';
@@ -241,11 +242,13 @@ withOpenssl('unfinished handshakes are limited in number and time, and end with 
   const { log, lines } = warnings();
   const tls = readServerTls(listenerTls(await ca.issue('server')));
   const bounds = { handshakesMax: 3, handshakeTimeoutMs: 2_000 };
-  const port = await acceptWith(t, new TlsAcceptor({ tls, clock: realClock, log, secured: () => {}, ...bounds }));
+  const clock = new SimulatedClock();
+  const port = await acceptWith(t, new TlsAcceptor({ tls, clock, log, secured: () => {}, ...bounds }));
   const silent = await Promise.all(Array.from({ length: 3 }, () => rawConnection(t, port)));
   silent.push(await rawConnection(t, port));
   await eventually('the oldest to be closed', () => silent.filter(({ closed }) => closed()).length === 1);
   t.is(lines.filter((line) => line.startsWith('too many TLS handshakes')).length, 1);
+  clock.advance(bounds.handshakeTimeoutMs);
   await eventually('the others to be closed', () => silent.every(({ closed }) => closed()));
   t.is(lines.filter((line) => line.startsWith('a TLS handshake timed out')).length, 3);
   // Those slots are free again, and a connection whose handshake is complete takes none.

@@ -134,14 +134,27 @@ test('every request finds the one instance that can be reached', async (t) => {
 });
 
 test('after a timeout, only a safe request goes to another instance', async (t) => {
-  const { port, serve } = await startPort(t, { httpResponseTimeout: 100 });
+  const clock = new SimulatedClock();
+  const { port, serve } = await startPort(t, { httpResponseTimeout: 100 }, clock);
   const received: string[] = [];
   const other = await httpInstance(t, ({ method }) => received.push(method!));
   for (const method of ['PUT', 'DELETE', 'POST', 'GET']) {
-    serve({ port: await rawInstance(t, (socket) => socket.resume()), priority: 1 }, { port: other, priority: 2 });
-    t.is((await ask(port, { method })).status, 504);
+    let hasArrived = false;
+    const silent = await rawInstance(t, (socket) =>
+      socket.on('data', () => {
+        hasArrived = true;
+      }),
+    );
+    serve({ port: silent, priority: 1 }, { port: other, priority: 2 });
+    const answer = ask(port, { method });
+    await eventually('the request at the silent instance', () => hasArrived);
+    clock.advance(1_000);
+    if (method === 'GET') {
+      await eventually('the GET at the other instance', () => received.length > 0);
+      clock.advance(1_000);
+    }
+    t.is((await answer).status, 504);
   }
-  await eventually('the GET', () => received.length > 0);
   t.deepEqual(received, ['GET']);
 });
 

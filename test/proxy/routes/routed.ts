@@ -17,14 +17,19 @@ export class Routed {
   readonly registry = new Registry(1, balancerClock);
   readonly table: RouteTable;
 
-  private constructor() {
+  private constructor(clock: Clock) {
     const { balancer, log } = this.registry;
-    this.table = new RouteTable({ balancer, clock: realClock, log, accessLog: undefined });
+    this.table = new RouteTable({ balancer, clock, log, accessLog: undefined });
   }
 
   /** `spec` is a route to `web` on any port, with these settings: `idle-timeout=1s`. */
-  static async start(t: Scope, ports: readonly (number | Registered)[], settings = ''): Promise<Routed> {
-    const routed = new Routed();
+  static async start(
+    t: Scope,
+    ports: readonly (number | Registered)[],
+    settings = '',
+    clock: Clock = realClock,
+  ): Promise<Routed> {
+    const routed = new Routed(clock);
     t.teardown(() => routed.table.close(0));
     routed.serve(ports);
     await routed.table.replace([routeOf(`0=web?${settings}`)]);

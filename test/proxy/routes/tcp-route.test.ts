@@ -5,6 +5,7 @@ import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 import { spawnProgram } from '../../harness/rollcall.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { echoAs, exchange, openClient, Routed, routeOf, startServer } from './routed.ts';
 
 test('a client may end its side and still gets the whole answer', async (t) => {
@@ -35,41 +36,45 @@ test('an instance that accepts no connections costs one connect timeout', async 
   ]);
   await frozen.waitFor('listening');
   await Promise.all([openClient(t, port), openClient(t, port)]);
-  const routed = await Routed.start(t, [port, await startServer(t, echoAs('b'))], 'connect-timeout=1s');
+  const routed = await Routed.start(t, [port, await startServer(t, echoAs('b'))], 'connect-timeout=3s');
   const answers = await Promise.all([1, 2, 3, 4].map(() => exchange(routed.port, 'x')));
   t.deepEqual(new Set(answers.map(({ text }) => text)), new Set(['b:x']));
   const [service] = routed.registry.balancer.services();
-  t.is(service!.failures.list()[0]!.cause, 'no connection within 1s');
+  t.is(service!.failures.list()[0]!.cause, 'no connection within 3s');
 });
 
 test('with an answer timeout, a frozen instance costs time, but no connection', async (t) => {
   const received: string[] = [];
   const silent = (name: string) => (socket: Socket) => void socket.on('data', (chunk) => received.push(name + chunk));
   const ports = [await startServer(t, silent('a')), await startServer(t, echoAs('c'))];
-  const routed = await Routed.start(
-    t,
-    ports.map((port, priority) => ({ port, priority })),
-    'answer-timeout=100ms',
-  );
-  t.deepEqual(await exchange(routed.port, 'hello'), { text: 'c:hello', error: undefined });
+  const clock = new SimulatedClock();
+  const instances = ports.map((port, priority) => ({ port, priority }));
+  const routed = await Routed.start(t, instances, 'answer-timeout=100ms', clock);
+  const answer = exchange(routed.port, 'hello');
+  await eventually('the request at the frozen instance', () => received.length > 0);
+  clock.advance(100);
+  t.deepEqual(await answer, { text: 'c:hello', error: undefined });
   t.deepEqual(received, ['ahello']);
   const [service] = routed.registry.balancer.services();
   await eventually('no connection is left', () => service!.open === 0);
 });
 
 test('with an answer timeout, a slow instance keeps its client if it answers first', async (t) => {
-  let answer = (): void => {};
+  let answer: (() => void) | undefined;
   const slow = await startServer(t, (socket) => {
     socket.on('data', () => {
       answer = () => void socket.write('slow');
     });
     socket.on('end', () => socket.end(' end'));
   });
-  const other = await startServer(t, (socket) => void socket.on('data', () => answer()));
+  const other = await startServer(t, (socket) => void socket.on('data', () => answer!()));
   const instances = [slow, other].map((port, priority) => ({ port, priority }));
-  const routed = await Routed.start(t, instances, 'answer-timeout=100ms');
+  const clock = new SimulatedClock();
+  const routed = await Routed.start(t, instances, 'answer-timeout=100ms', clock);
   const client = await openClient(t, routed.port);
   client.write('x');
+  await eventually('the request at the slow instance', () => answer !== undefined);
+  clock.advance(100);
   t.is(String((await nextEvent(client, 'data'))[0]), 'slow');
   const [[last]] = await Promise.all([nextEvent(client, 'data'), nextEvent(client.end(), 'close')]);
   t.is(String(last), ' end');

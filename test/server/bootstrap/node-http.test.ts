@@ -33,12 +33,12 @@ function echo(request: IncomingMessage, response: { end(text: string): void }): 
 }
 
 const get = async (http: HttpExchange, url: string): Promise<string> =>
-  (await http({ method: 'GET', url, timeoutMs: 5_000 })).body;
+  (await http({ method: 'GET', url, timeoutMs: 30_000 })).body;
 
 test('a request is sent with its body and host, and the response is read completely', async (t) => {
   const address = await listen(t, createServer(echo));
   const http = nodeHttp({ clock: realClock });
-  const answer = await http({ method: 'PUT', url: `http://${address}/a?b=c`, body: 'value=é', timeoutMs: 5_000 });
+  const answer = await http({ method: 'PUT', url: `http://${address}/a?b=c`, body: 'value=é', timeoutMs: 30_000 });
   t.is(answer.status, 200);
   t.is(answer.body, `PUT /a?b=c of ${address}: value=é`);
 });

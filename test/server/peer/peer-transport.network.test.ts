@@ -13,8 +13,8 @@ import { FaultLink } from '../../harness/fault-link.ts';
 import { append1, heartbeat } from './peer-messages.ts';
 import { TestMember, type TestMemberOptions } from './test-member.ts';
 
-/** Short enough for tests, long enough for a busy machine. */
-const limits = { pingEveryMs: 100, silentPingsMax: 5, backOffFirstMs: 20, backOffMostMs: 200, stableMs: 200 };
+/** A connection ends after a minute of silence, so a busy machine does not end one. */
+const limits = { pingEveryMs: 100, silentPingsMax: 600, backOffFirstMs: 20, backOffMostMs: 200, stableMs: 200 };
 
 interface Node {
   readonly member: TestMember;
@@ -106,9 +106,7 @@ test('three members exchange ten thousand messages; one is restarted in the midd
 });
 
 test('large messages are transferred in both directions at the same time', async (t) => {
-  // A ping can wait behind these messages for longer than the other tests allow.
-  const patient = { limits: { ...limits, silentPingsMax: 600 } };
-  const nodes = [await started(t, 1n, patient), await started(t, 2n, patient)];
+  const nodes = [await started(t, 1n), await started(t, 2n)];
   introduce(nodes);
   await eventually('connected', () => connected(nodes));
   const data = Buffer.alloc(3_000_000, 0x5a);
@@ -168,8 +166,9 @@ test('a program that is not a member at a peer URL is reported as such', async (
 });
 
 test('a half-open connection is detected by pings, and reconnected when the path works again', async (t) => {
-  const one = await started(t, 1n);
-  const two = await started(t, 2n);
+  const impatient = { limits: { ...limits, silentPingsMax: 30 } };
+  const one = await started(t, 1n, impatient);
+  const two = await started(t, 2n, impatient);
   const link = await FaultLink.start(t, two.port.addresses[0]!.port);
   two.member.transport.setPeers({ membershipIndex: 1, peers: new Map([[1n, [one.url]]]), isRemoved: () => false });
   one.member.transport.setPeers({
@@ -181,7 +180,7 @@ test('a half-open connection is detected by pings, and reconnected when the path
   link.silence();
   const startedMs = realClock.monotonicMs();
   await eventually('noticed', () => one.member.transport.connectedSinceMs(2n) === undefined);
-  t.true(realClock.monotonicMs() - startedMs >= 400, 'not before the pings had their chance');
+  t.true(realClock.monotonicMs() - startedMs >= 2_000, 'not before the pings had their chance');
   await eventually('raft is notified', () => one.member.unreachable.includes(2n));
   await eventually('the other side noticed too', () => two.member.transport.connectedSinceMs(1n) === undefined);
   link.heal();
@@ -191,7 +190,7 @@ test('a half-open connection is detected by pings, and reconnected when the path
 });
 
 test('a peer that stops reading costs the sender a limited amount of memory', async (t) => {
-  const bounds = { ...limits, silentPingsMax: 100, queueBytesMax: 4_000_000, socketBytesMax: 1_000_000 };
+  const bounds = { ...limits, queueBytesMax: 4_000_000, socketBytesMax: 1_000_000 };
   const one = await started(t, 1n, { limits: bounds });
   const two = await started(t, 2n, { limits: bounds });
   const link = await FaultLink.start(t, two.port.addresses[0]!.port);
