@@ -6,8 +6,11 @@ import { SimulationFailure } from '../simulation.ts';
 import { edgeMutations } from './mutations.ts';
 import { simulateEdge } from './simulation.ts';
 
-const seedsMax = 60;
-const failoverSeeds = { min: 2, max: 10 } as const;
+/** A bug that one seed in ten finds escapes these seeds about once in a billion changes of the product. */
+const seedsMax = 200;
+/** For one run, which takes about a second. */
+const runTimeoutMs = 120_000;
+const failoverSeeds = { min: 2, max: 20 } as const;
 
 test.serial('agents and readers keep their promises under faults', async (t) => {
   const outcomes = [];
@@ -18,7 +21,7 @@ test.serial('agents and readers keep their promises under faults', async (t) => 
 
 test.serial('a host fails over between two sites, and back, under faults', async (t) => {
   let failovers = 0;
-  // Any additional call of a host shifts the random numbers, and about one run in four has no failover.
+  // About one run in four has no failover.
   for (let seed = 1; seed <= failoverSeeds.min || (failovers === 0 && seed <= failoverSeeds.max); seed++) {
     failovers += (await simulateEdge(seed, undefined, 2)).failovers;
   }
@@ -34,9 +37,9 @@ for (const mutation of edgeMutations) {
     t.teardown(plant(mutation));
     t.teardown(keepRejections());
     let found = '';
-    const { seed: first = 1 } = mutation;
-    for (let seed = first; seed < first + seedsMax && !found.includes(mutation.breaks); seed++) {
-      found = await simulateEdge(seed, mutation.faults).then(
+    for (let seed = 1; seed <= seedsMax && !found.includes(mutation.breaks); seed++) {
+      t.timeout(runTimeoutMs);
+      found = await simulateEdge(seed, mutation.faults, 1, mutation.world).then(
         () => '',
         (error: Error) => (error instanceof SimulationFailure ? error.message : Promise.reject(error)),
       );

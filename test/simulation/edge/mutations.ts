@@ -24,13 +24,14 @@ import { Registrar } from '../../../registry/publish/registrar.ts';
 import type { Inside, Method, Mutation } from '../../harness/mutation.ts';
 import { SimDisk } from './disk.ts';
 import { rules } from './rules.ts';
+import type { EdgeWorld } from './simulation.ts';
 
 export interface EdgeMutation extends Mutation {
   readonly breaks: string;
   /** The only faults of its runs, so that a few seeds are enough. */
   readonly faults: readonly string[];
-  /** Where the search begins, to save time. Default: 1. */
-  readonly seed?: number;
+  /** Needed if fewer than one seed in five finds the bug without it. */
+  readonly world?: EdgeWorld;
 }
 
 const waitedForEverMs = 1e9;
@@ -48,7 +49,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'every lost registration counts as removed',
     breaks: rules.kept,
-    seed: 2,
     faults: ['deleted registrations'],
     target: DurableMap,
     member: 'hasRemoved',
@@ -58,7 +58,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'readers never save their copy',
     breaks: rules.answers,
     faults: ['kill', 'partition'],
-    seed: 12,
     target: RegistryCopy,
     member: 'keep',
     mutate: nothing,
@@ -66,7 +65,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'removals are not saved',
     breaks: rules.gone,
-    seed: 2,
     faults: ['kill'],
     target: DurableMap,
     member: 'set',
@@ -78,7 +76,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'an agent that restarts revokes its lease',
     breaks: rules.live,
-    seed: 2,
     faults: ['SIGTERM'],
     target: Registrar,
     member: 'handOver',
@@ -88,7 +85,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'readers do not wait for the keeper',
     breaks: rules.live,
     faults: ['long partition of agents'],
-    seed: 4,
     target: SilentInstances,
     member: 'changes',
     mutate: (original) =>
@@ -132,7 +128,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'the keeper counts drained instances',
     breaks: rules.live,
     faults: ['long partition of agents'],
-    seed: 7,
+    world: { hosts: 2, changes: ['drain'] },
     target: ServingRules,
     member: 'standingOf',
     mutate: () => (instance) => (isServing(instance as Instance) ? 'always' : 'never'),
@@ -141,7 +137,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'the keeper overlooks that the other agents are silent too',
     breaks: rules.live,
     faults: ['long partition of agents'],
-    seed: 24,
+    world: { hosts: 3, changes: ['definition'] },
     target: LeaseWatch,
     member: 'fadingAmong',
     mutate: () => async () => 0,
@@ -150,7 +146,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'an agent that is back does not end its holds',
     breaks: rules.gone,
     faults: ['partition of all agents'],
-    seed: 31,
+    world: { hosts: 3, changes: ['removal', 'definition'] },
     target: ReturnedAgents,
     member: 'isBack',
     mutate: () => () => false,
@@ -159,7 +155,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'the keeper gives up a hold when the core refuses a call',
     breaks: rules.live,
     faults: ['busy core at an expiry'],
-    seed: 15,
     target: Holds,
     member: 'begin',
     mutate: (original) =>
@@ -173,7 +168,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'a reader that starts denies a service that is about to be held',
     breaks: rules.live,
     faults: ['start of a reader at an expiry'],
-    seed: 4,
     target: UndecidedNames,
     member: 'has',
     mutate: () => () => false,
@@ -190,7 +184,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'readers do not notice that the keeper is gone',
     breaks: rules.keeper,
     faults: ['change of keeper'],
-    seed: 3,
     target: Election,
     member: 'see',
     mutate: nothing,
@@ -207,7 +200,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'readers miss changes of nodes',
     breaks: rules.agree,
     faults: ['kill'],
-    seed: 2,
     target: Catalog,
     member: 'apply',
     mutate: (original) =>
@@ -219,7 +211,6 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'each audit writes the records again',
     breaks: rules.idle,
-    seed: 4,
     faults: [],
     target: PublishedKeys,
     member: 'audit',

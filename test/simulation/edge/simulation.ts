@@ -19,7 +19,7 @@ import { QuickTimeline } from './quick-timeline.ts';
 import { SimReader } from './reader.ts';
 import { readMs, rules } from './rules.ts';
 import { lookMs } from './trouble.ts';
-import { Workload } from './workload.ts';
+import { type ChangeKind, Workload } from './workload.ts';
 
 const startMs = 3_000;
 const quietMs = 9_000;
@@ -50,13 +50,20 @@ export interface EdgeOutcome {
   readonly failovers: number;
 }
 
+/** Fixes what the seed would choose, so that most runs contain a situation that is otherwise rare. */
+export interface EdgeWorld {
+  readonly hosts?: number;
+  readonly changes?: readonly ChangeKind[];
+}
+
 /** Throws `SimulationFailure` at the first broken rule. */
 export async function simulateEdge(
   seed: number,
   onlyFaults?: readonly string[],
   sites: 1 | 2 = 1,
+  world: EdgeWorld = {},
 ): Promise<EdgeOutcome> {
-  const run = new EdgeRun(seed, sites);
+  const run = new EdgeRun(seed, sites, world);
   const onRejection = (reason: unknown): void => run.fail(reason instanceof Error ? reason : new Error(String(reason)));
   process.on('unhandledRejection', onRejection);
   try {
@@ -81,6 +88,7 @@ class EdgeRun {
   readonly site: Site;
   readonly #fleets: readonly Fleet[];
   readonly #seed: number;
+  readonly #world: EdgeWorld;
   /**
    * Draws the fleets, and the seeds of all other streams. The product never draws from it, so a seed
    * keeps its fleets and its schedule of faults and changes when the product makes one more call.
@@ -90,8 +98,9 @@ class EdgeRun {
   readonly #onExpiry = new Map<Site, () => void>();
   #failure: Error | undefined;
 
-  constructor(seed: number, sites: 1 | 2) {
+  constructor(seed: number, sites: 1 | 2, world: EdgeWorld) {
     this.#seed = seed;
+    this.#world = world;
     this.#plan = seededRandom(seed);
     const timeline = new QuickTimeline();
     const shared = { timeline, journal: new Journal(() => timeline.nowMs, linesMax), random: this.#stream() };
@@ -125,7 +134,7 @@ class EdgeRun {
       return {
         ...fleet,
         invariants,
-        workload: new Workload({ ...fleet, invariants, schedule: fleet.streams.changes }),
+        workload: new Workload({ ...fleet, invariants, schedule: fleet.streams.changes, changes: this.#world.changes }),
       };
     });
     await this.#runFor(quietMs);
@@ -167,7 +176,7 @@ class EdgeRun {
       hosts.some((host) => host.address === address && host.isListening(port));
     const site = { ...shared, core, isListening };
     const hosts: SimHost[] = Array.from(
-      { length: hostCounts[random.below(hostCounts.length)]! },
+      { length: this.#world.hosts ?? hostCounts[random.below(hostCounts.length)]! },
       (_, at) => new SimHost(base + at + 1, site),
     );
     const follows = ['all', 'all', 'used'] as const;

@@ -9,12 +9,21 @@ import { none, type Offer, type Source } from './offer.ts';
 import { DrainOperator } from './operator.ts';
 import type { Subject } from './subject.ts';
 
+export type ChangeKind = 'removal' | 'definition' | 'maintenance' | 'crash' | 'drain';
+
+/** Kinds of changes, each as often as it is to be drawn. */
+const usualChanges = Object.entries({ removal: 3, definition: 4, maintenance: 1, crash: 1, drain: 3 }).flatMap(
+  ([kind, weight]) => Array<ChangeKind>(weight).fill(kind as ChangeKind),
+);
+
 export interface WorkloadParts {
   readonly site: Site;
   readonly hosts: readonly SimHost[];
   readonly invariants: EdgeInvariants;
   /** Draws the time and host of each change, and nothing that depends on the state of the run. */
   readonly schedule: Random;
+  /** Undefined means the usual mix. */
+  readonly changes: readonly ChangeKind[] | undefined;
 }
 
 export class Workload {
@@ -47,17 +56,17 @@ export class Workload {
 
   /** Makes one change. */
   change(host: SimHost, random: Random): void {
-    const { invariants, site } = this.#parts;
+    const { changes = usualChanges, invariants, site } = this.#parts;
     // A process that starts, stops or is paused would read its sources at an unknown time.
     if (host.process !== undefined && !host.isServing) return;
     const offer = pick(random, host.offers);
-    const kind = random.below(12);
-    if (kind < 7) this.#define(host, offer, kind < 3, random);
-    else if (kind === 7) {
+    const kind = pick(random, changes);
+    if (kind === 'removal' || kind === 'definition') this.#define(host, offer, kind === 'removal', random);
+    else if (kind === 'maintenance') {
       const isOn = offer.maintenance === 'never' || offer.maintenance === 'no';
       site.journal.note(`CHANGE ${host.name} ${offer.id}: maintenance ${isOn}`);
       void host.setMaintenance(offer, isOn);
-    } else if (kind === 8) {
+    } else if (kind === 'crash') {
       offer.isCrashed = !offer.isCrashed;
       site.journal.note(`CHANGE ${host.name} ${offer.id} ${offer.isCrashed ? 'crashes' : 'recovers'}`);
     } else this.#changeDrain(host, offer, random);
