@@ -6,7 +6,10 @@ import { keepRejections, plant } from '../harness/mutation.ts';
 import { mutations } from './mutations.ts';
 import { SimulationFailure, simulate } from './simulation.ts';
 
-const seedsMax = 300;
+/** The rarest mutation is found by about one seed in fifty. */
+const seedsMax = 1_000;
+/** For one run, which takes less than a second on an idle machine. */
+const runTimeoutMs = 120_000;
 const steps = 4_000;
 /** Rejections for lack of space would hide the effects of mutations. */
 const plentyOfSpace = { quotaBytes: undefined, autoCompactionMs: 0 };
@@ -18,6 +21,7 @@ for (const mutation of mutations) {
     t.teardown(keepRejections());
     const seeds = Array.from({ length: seedsMax }, (_, index) => index + 1);
     for (const seed of [...(mutation.seed === undefined ? [] : [mutation.seed]), ...seeds]) {
+      t.timeout(runTimeoutMs);
       try {
         await simulate({ seed, steps, world: { ...plentyOfSpace, ...mutation.world } });
       } catch (error) {

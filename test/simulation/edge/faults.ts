@@ -22,6 +22,8 @@ export interface EdgeFaultParts {
   readonly invariants: EdgeInvariants;
   /** By name; undefined lets the seed choose. */
   readonly only: readonly string[] | undefined;
+  /** The mean time between faults; undefined lets the seed choose. */
+  readonly everyMs: number | undefined;
   /** Draws the time, kind and target of each fault, and nothing that depends on the state of the run. */
   readonly schedule: Random;
   /** Makes a change on this host, which the next fault may interrupt. */
@@ -115,7 +117,7 @@ export class EdgeFaults {
       'backup or restore': () => (core.hasBackup ? this.#restore() : core.backUp()),
     };
     this.#kinds = Object.entries(all).filter(([name]) => parts.only?.includes(name) ?? schedule.below(5) < 2);
-    if (this.#kinds.length > 0) this.#next([3_000, 6_000, 15_000][schedule.below(3)]!);
+    if (this.#kinds.length > 0) this.#next(parts.everyMs ?? [3_000, 6_000, 15_000][schedule.below(3)]!);
   }
 
   stop(): void {

@@ -30,7 +30,7 @@ export interface EdgeMutation extends Mutation {
   readonly breaks: string;
   /** The only faults of its runs, so that a few seeds are enough. */
   readonly faults: readonly string[];
-  /** Needed if fewer than one seed in five finds the bug without it. */
+  /** Needed if fewer than one seed in ten finds the bug without it. */
   readonly world?: EdgeWorld;
 }
 
@@ -128,7 +128,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'the keeper counts drained instances',
     breaks: rules.live,
     faults: ['long partition of agents'],
-    world: { hosts: 2, changes: ['drain'] },
+    world: { hosts: 2, changes: ['lasting drain'], changeEveryMs: 2_000, faultEveryMs: 12_000 },
     target: ServingRules,
     member: 'standingOf',
     mutate: () => (instance) => (isServing(instance as Instance) ? 'always' : 'never'),
@@ -137,7 +137,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'the keeper overlooks that the other agents are silent too',
     breaks: rules.live,
     faults: ['long partition of agents'],
-    world: { hosts: 3, changes: ['definition'] },
+    world: { hosts: 3, changes: ['definition'], changeEveryMs: 8_000, faultEveryMs: 12_000 },
     target: LeaseWatch,
     member: 'fadingAmong',
     mutate: () => async () => 0,
@@ -145,8 +145,8 @@ export const edgeMutations: readonly EdgeMutation[] = [
   {
     title: 'an agent that is back does not end its holds',
     breaks: rules.gone,
-    faults: ['partition of all agents'],
-    world: { hosts: 3, changes: ['removal', 'definition'] },
+    faults: ['long partition of agents'],
+    world: { hosts: 3, changes: ['removal', 'definition'], changeEveryMs: 1_000, faultEveryMs: 12_000 },
     target: ReturnedAgents,
     member: 'isBack',
     mutate: () => () => false,
@@ -155,6 +155,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
     title: 'the keeper gives up a hold when the core refuses a call',
     breaks: rules.live,
     faults: ['busy core at an expiry'],
+    world: { hosts: 3, changes: ['definition'] },
     target: Holds,
     member: 'begin',
     mutate: (original) =>

@@ -2,7 +2,7 @@
 // for a while, then time to heal, then time in which nothing may happen. With two sites, each has
 // all that, and the first has a host whose services fail over to the second.
 
-import { seededRandom } from '../../../common/runtime/random.ts';
+import { type Random, seededRandom } from '../../../common/runtime/random.ts';
 import { EventEventType, PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
@@ -54,6 +54,8 @@ export interface EdgeOutcome {
 export interface EdgeWorld {
   readonly hosts?: number;
   readonly changes?: readonly ChangeKind[];
+  readonly changeEveryMs?: number;
+  readonly faultEveryMs?: number;
 }
 
 /** Throws `SimulationFailure` at the first broken rule. */
@@ -128,13 +130,20 @@ class EdgeRun {
     if (border !== undefined) await this.#outcomeOf(this.#addSecondSite());
     for (const machine of fleets.flatMap(machinesOf)) machine.start();
     await this.#runFor(startMs);
+    const { changeEveryMs, changes, faultEveryMs } = this.#world;
     const running = fleets.map((fleet) => {
       const invariants = new EdgeInvariants(fleet.site, { ...fleet, machines: machinesOf(fleet) });
       this.#watch(invariants, fleet);
       return {
         ...fleet,
         invariants,
-        workload: new Workload({ ...fleet, invariants, schedule: fleet.streams.changes, changes: this.#world.changes }),
+        workload: new Workload({
+          ...fleet,
+          invariants,
+          schedule: fleet.streams.changes,
+          changes,
+          everyMs: changeEveryMs,
+        }),
       };
     });
     await this.#runFor(quietMs);
@@ -144,6 +153,7 @@ class EdgeRun {
           ...each,
           machines: machinesOf(each),
           only,
+          everyMs: faultEveryMs,
           schedule: each.streams.faults,
           provoke: (host, random) => each.workload.change(host, random),
         }),

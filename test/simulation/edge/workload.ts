@@ -9,7 +9,7 @@ import { none, type Offer, type Source } from './offer.ts';
 import { DrainOperator } from './operator.ts';
 import type { Subject } from './subject.ts';
 
-export type ChangeKind = 'removal' | 'definition' | 'maintenance' | 'crash' | 'drain';
+export type ChangeKind = 'removal' | 'definition' | 'maintenance' | 'crash' | 'drain' | 'lasting drain';
 
 /** Kinds of changes, each as often as it is to be drawn. */
 const usualChanges = Object.entries({ removal: 3, definition: 4, maintenance: 1, crash: 1, drain: 3 }).flatMap(
@@ -22,8 +22,9 @@ export interface WorkloadParts {
   readonly invariants: EdgeInvariants;
   /** Draws the time and host of each change, and nothing that depends on the state of the run. */
   readonly schedule: Random;
-  /** Undefined means the usual mix. */
+  /** The kinds of changes, and the mean time between them; undefined lets the seed choose. */
   readonly changes: readonly ChangeKind[] | undefined;
+  readonly everyMs: number | undefined;
 }
 
 export class Workload {
@@ -43,7 +44,7 @@ export class Workload {
       ['api', 'file', 'container'],
     ]);
     for (const host of parts.hosts) for (const offer of host.offers) this.#define(host, offer, false, schedule);
-    this.#next(pick(schedule, [1_000, 3_000, 8_000]));
+    this.#next(parts.everyMs ?? pick(schedule, [1_000, 3_000, 8_000]));
   }
 
   stop(): void {
@@ -69,7 +70,8 @@ export class Workload {
     } else if (kind === 'crash') {
       offer.isCrashed = !offer.isCrashed;
       site.journal.note(`CHANGE ${host.name} ${offer.id} ${offer.isCrashed ? 'crashes' : 'recovers'}`);
-    } else this.#changeDrain(host, offer, random);
+    } else if (kind === 'lasting drain') this.#drainFirstHost();
+    else this.#changeDrain(host, offer, random);
     invariants.update();
   }
 
@@ -104,6 +106,12 @@ export class Workload {
     else if (random.below(5) === 0) void this.#drain(registered, host);
     else if (own.some(({ keys }) => has(keys.mark))) void this.#undo(own);
     else if (own.length > 0) void this.#drain(own);
+  }
+
+  #drainFirstHost(): void {
+    const { hosts, site } = this.#parts;
+    const { keys } = this.#subjectsOf(hosts[0]!)[0]!;
+    if (!site.core.store.keys.has(keys.nodeMark)) void this.#drain([], hosts[0]);
   }
 
   async #drain(instances: readonly Subject[], node?: SimHost): Promise<void> {
