@@ -18,7 +18,7 @@ test('snapshots come from an endpoint that answers, go to standard output, and t
   for (const [name, bytes] of Object.entries(files)) writeFileSync(join(directory, name), bytes);
   const [closed] = await freePorts(1);
   const save = (endpoints: string) =>
-    runToEnd(['--endpoints', endpoints, '--command-timeout=30s', 'snapshot', 'save', '--keep=2', directory]);
+    runToEnd(['--endpoints', endpoints, '--command-timeout=10s', 'snapshot', 'save', '--keep=2', directory]);
 
   const saved = await save(`127.0.0.1:${closed},${endpoint}`);
 

@@ -81,6 +81,7 @@ test('a member that was away for a long time is brought up to date by a snapshot
   const client = cluster.client([first!.endpoint]);
   await putOneByOne(client, 100, 'before/');
   await away!.process!.end('SIGKILL');
+  await cluster.leaderOf(cluster.members.slice(0, 2));
   // More than the leader keeps for followers that lag slightly: 64 MiB of entries, which needs
   // fewer writes than 5,000.
   const value = Buffer.alloc(1024 * 1024, 'v');

@@ -60,6 +60,7 @@ test('a member with different data is detected and named, and the cluster refuse
 
   // The operator removes the member and disarms the alarm.
   await wrong.process!.end('SIGTERM');
+  await cluster.leaderOf(cluster.members.filter((member) => member !== wrong));
   const [memberId, alarm] = [header!.memberId, AlarmType.CORRUPT];
   const off = AlarmRequest.create({ action: AlarmRequestAlarmAction.DEACTIVATE, memberId, alarm });
   await client.alarm(off, call());

@@ -2,9 +2,12 @@
 
 import { join } from 'node:path';
 import { createClient } from '../../common/client/cluster-client.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../common/log.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
+import { StatusRequest } from '../../common/wire/api/generated/messages.ts';
+import { eventually } from './eventually.ts';
 import { FaultLink } from './fault-link.ts';
 import { freePorts } from './free-ports.ts';
 import { memoryDirectory, type Running, type Scope, startRollcall } from './rollcall.ts';
@@ -95,6 +98,19 @@ export class TestCluster {
   async startMember(member: ClusterMember, flags: readonly string[] = []): Promise<void> {
     const founding = `--initial-cluster=${this.initialCluster}`;
     member.process = await startRollcall(this.t, [...memberArgs(member), founding, ...flags]);
+  }
+
+  /** Waits until these members agree on one of them as their leader. */
+  async leaderOf(members: readonly ClusterMember[]): Promise<{ member: ClusterMember; id: bigint }> {
+    const clients = members.map(({ endpoint }) => this.client([endpoint]));
+    return eventually('the members agree on a leader', async () => {
+      const statuses = await Promise.all(
+        clients.map((client) => client.status(StatusRequest.create(), outgoingCall({ timeoutMs: 10_000 }))),
+      );
+      const id = statuses[0]!.leader;
+      const member = members[statuses.findIndex(({ header }) => header!.memberId === id)];
+      return member !== undefined && statuses.every(({ leader }) => leader === id) && { member, id };
+    });
   }
 
   /** A client of the whole cluster, closed with the test. */

@@ -43,6 +43,11 @@ test('an instance that accepts no connections costs one connect timeout', async 
   t.is(service!.failures.list()[0]!.cause, 'no connection within 3s');
 });
 
+/** Lets time pass until the route asks a second instance. */
+async function hedge(routed: Routed, clock: SimulatedClock): Promise<void> {
+  await clock.runUntil(() => [...routed.registry.balancer.services()][0]!.open === 2, 200);
+}
+
 test('with an answer timeout, a frozen instance costs time, but no connection', async (t) => {
   const received: string[] = [];
   const silent = (name: string) => (socket: Socket) => void socket.on('data', (chunk) => received.push(name + chunk));
@@ -52,7 +57,7 @@ test('with an answer timeout, a frozen instance costs time, but no connection', 
   const routed = await Routed.start(t, instances, 'answer-timeout=100ms', clock);
   const answer = exchange(routed.port, 'hello');
   await eventually('the request at the frozen instance', () => received.length > 0);
-  clock.advance(100);
+  await hedge(routed, clock);
   t.deepEqual(await answer, { text: 'c:hello', error: undefined });
   t.deepEqual(received, ['ahello']);
   const [service] = routed.registry.balancer.services();
@@ -74,7 +79,7 @@ test('with an answer timeout, a slow instance keeps its client if it answers fir
   const client = await openClient(t, routed.port);
   client.write('x');
   await eventually('the request at the slow instance', () => answer !== undefined);
-  clock.advance(100);
+  await hedge(routed, clock);
   t.is(String((await nextEvent(client, 'data'))[0]), 'slow');
   const [[last]] = await Promise.all([nextEvent(client, 'data'), nextEvent(client.end(), 'close')]);
   t.is(String(last), ' end');
