@@ -3,7 +3,6 @@
 // it has opened itself, and takes about half a minute.
 
 import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createTCPServer, Packet, TCPClient, UDPClient } from 'dns2';
@@ -11,6 +10,7 @@ import { MessageWriter } from '../../dns/message-writer.ts';
 import { nameFromText } from '../../dns/name.ts';
 import { Rcode, RecordType } from '../../dns/protocol.ts';
 import { Query } from '../../dns/query-reader.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { manyInstances, TestZone } from './harness/zone-view.ts';
 
 const name = 'web.service.rollcall.internal';
@@ -70,7 +70,7 @@ function compareCodecs(): void {
 }
 
 async function listening(server: Server): Promise<number> {
-  await once(server.listen(0, '127.0.0.1'), 'listening', { signal: AbortSignal.timeout(patienceMs) });
+  await nextEvent(server.listen(0, '127.0.0.1'), 'listening');
   return (server.address() as AddressInfo).port;
 }
 
@@ -126,7 +126,7 @@ async function tryClients(): Promise<void> {
   const outcome = (asked: Promise<unknown>): Promise<string> =>
     Promise.race([asked.then(String, String), sleep(2 * patienceMs, 'still waiting')]);
   const closed = createSocket('udp4');
-  await once(closed.bind(0, '127.0.0.1'), 'listening', { signal: AbortSignal.timeout(patienceMs) });
+  await nextEvent(closed.bind(0, '127.0.0.1'), 'listening');
   const { port } = closed.address();
   closed.close();
   console.log(`a closed UDP port: ${await outcome(UDPClient({ dns: '127.0.0.1', port, timeout: patienceMs })(name))}`);

@@ -3,13 +3,13 @@
 // of their own.
 
 import { Resolver } from 'node:dns/promises';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { eventually } from '../harness/eventually.ts';
+import { nextEvent } from '../harness/next-event.ts';
 import { execute, type Running, type Scope, spawnProgram, temporaryDirectory } from '../harness/rollcall.ts';
 import { service, slice } from '../sync/objects.ts';
 import { type Answer, parsed } from './installation.ts';
@@ -88,7 +88,7 @@ export class JoinedSite {
       else if (last === 'kube-system') response.end(JSON.stringify({ metadata: { name: last, uid: 'fixture' } }));
       else response.end(JSON.stringify({ metadata, items: lists[last as keyof typeof lists] ?? [] }));
     });
-    await once(api.listen(6443, '127.0.0.1'), 'listening', { signal: AbortSignal.timeout(timeoutMs) });
+    await nextEvent(api.listen(6443, '127.0.0.1'), 'listening');
     this.#t.teardown(() => api.close().closeAllConnections());
     const scratch = temporaryDirectory(this.#t);
     const kubeconfig = {

@@ -6,7 +6,7 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import { parseRoute, type Route } from '../../../proxy/routes/route.ts';
 import { RouteTable } from '../../../proxy/routes/route-table.ts';
-import { nextEvent } from '../../harness/next-event.ts';
+import { inTime, nextEvent } from '../../harness/next-event.ts';
 import type { Scope } from '../../harness/rollcall.ts';
 import { type Registered, Registry } from './registry.ts';
 
@@ -89,7 +89,7 @@ export interface Exchange {
 
 /** Sends `text`, ends, and resolves with the answer when the connection is closed. */
 export function exchange(port: number, text: string): Promise<Exchange> {
-  return new Promise((resolve) => {
+  const answer = new Promise<Exchange>((resolve) => {
     const chunks: Buffer[] = [];
     let error: string | undefined;
     const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true });
@@ -100,6 +100,7 @@ export function exchange(port: number, text: string): Promise<Exchange> {
     socket.on('close', () => resolve({ text: Buffer.concat(chunks).toString(), error }));
     socket.end(text);
   });
+  return inTime(`the end of an exchange with port ${port}`, answer);
 }
 
 /** An open connection that a test uses step by step. */

@@ -77,10 +77,11 @@ test('with an answer timeout, a slow instance keeps its client if it answers fir
   const clock = new SimulatedClock();
   const routed = await Routed.start(t, instances, 'answer-timeout=100ms', clock);
   const client = await openClient(t, routed.port);
+  const first = nextEvent(client, 'data');
   client.write('x');
   await eventually('the request at the slow instance', () => answer !== undefined);
   await hedge(routed, clock);
-  t.is(String((await nextEvent(client, 'data'))[0]), 'slow');
+  t.is(String((await first)[0]), 'slow');
   const [[last]] = await Promise.all([nextEvent(client, 'data'), nextEvent(client.end(), 'close')]);
   t.is(String(last), ' end');
   await eventually('no connection is left', () => [...routed.registry.balancer.services()][0]!.open === 0);

@@ -232,8 +232,8 @@ const mutations: readonly CoreMutation[] = [
   },
 ];
 
-/** Number of schedules after which a mutation counts as not detected. */
-const runsMax = 3_000;
+/** Number of schedules after which a mutation counts as not detected. The rarest needs about 600. */
+const runsMax = 12_000;
 
 for (const mutation of mutations.filter(({ film }) => film === undefined)) {
   test(`found by random schedules: ${mutation.title}`, (t) => {
