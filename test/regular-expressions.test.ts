@@ -24,6 +24,12 @@ function sources(): string[] {
   );
 }
 
+/**
+ * By default, recheck takes an input for an attack if a match lasts a second, which any match can on a
+ * busy machine. Without these timeouts, it counts steps.
+ */
+const limits = { timeout: 60_000, seedingTimeout: null, incubationTimeout: null, attackTimeout: null };
+
 /** Many patterns stand in several files. */
 const verdicts = new Map<string, Awaited<ReturnType<typeof check>>>();
 
@@ -36,7 +42,7 @@ async function slowOnes(file: string, code: string): Promise<string[]> {
   });
   const slow: string[] = [];
   for (const { pattern, flags } of literals) {
-    const verdict = verdicts.get(`${pattern}/${flags}`) ?? (await check(pattern, flags, { timeout: 60_000 }));
+    const verdict = verdicts.get(`${pattern}/${flags}`) ?? (await check(pattern, flags, limits));
     verdicts.set(`${pattern}/${flags}`, verdict);
     if (verdict.status === 'vulnerable') slow.push(`${file}: /${pattern}/: ${verdict.attack.pattern}`);
   }
@@ -44,9 +50,9 @@ async function slowOnes(file: string, code: string): Promise<string[]> {
 }
 
 test('every regular expression takes linear time', async (t) => {
-  t.timeout(240_000);
   const slow: string[] = [];
   for (const file of sources()) {
+    t.timeout(240_000);
     slow.push(...(await slowOnes(file, readFileSync(join(compiled, file.replace(/ts$/, 'js')), 'utf8'))));
   }
   t.deepEqual(slow, []);
@@ -54,4 +60,6 @@ test('every regular expression takes linear time', async (t) => {
 
 test('exponential and quadratic ones are found', async (t) => {
   t.is((await slowOnes('a.ts', String.raw`[/"(?:[^"\\]+|\\.)*"/, /0+$/, /(?<!0)0+$/]`)).length, 2);
+  // Recheck has no proof for a pattern with a lookbehind, and searches for a slow input.
+  t.is((await slowOnes('a.ts', '/(?<!a)0+$/')).length, 1);
 });
