@@ -63,7 +63,7 @@ test.serial('a host that joined before ACLs gets the right to its reports by its
 
   t.is(status, 403);
   await eventually('both reports', async () =>
-    /denied\/old~.*tokens\/shop/s.test(await core.run('get', '--prefix', '--keys-only')),
+    /denied\/old~.*tokens\/shop/s.test(await core.run('get', '--prefix', '--keys-only', '/rollcall/acl-use/')),
   );
   t.deepEqual(await rightsOf(host, core), []);
 });
