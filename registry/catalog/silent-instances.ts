@@ -32,9 +32,11 @@ const namesPatience = 6;
 
 /** An instance whose lease has expired, or may have. */
 interface Expiry extends Wait {
-  /** That of the deletion, or of the snapshot that lacked the instance. */
+  /** The revision of the deletion, or of the snapshot that lacked the instance. */
   readonly revision: number;
   spent: number;
+  /** The service of an instance that a snapshot lacked, for as long as the keeper lists that name. */
+  listedAs?: string | undefined;
 }
 
 /** What the catalog has of an instance that a snapshot lacks. */
@@ -144,16 +146,17 @@ export class SilentInstances {
       }
     }
     return (key, { instance, modRevision }) => {
+      const { hold, node, service, status } = instance;
+      const listedAs = this.names.isBeingListed(labelOfService(service)) ? service : undefined;
       const seen = this.#undecided.get(key);
       // A reader of a part does not follow the progress.
-      if (seen !== undefined && decided === 0) this.#undecided.set(key, { ...seen, isUnseen: true });
+      if (seen !== undefined && decided === 0) this.#undecided.set(key, { ...seen, isUnseen: true, listedAs });
       if (seen !== undefined) return true;
-      const { hold, node, service, status } = instance;
       const wasReturned = hold === undefined && (status === 'passing' || status === 'warning');
       const isExplained = node === '' || decided >= revision || (accounted.get(node) ?? revision) < modRevision;
       // The keeper removes a name only after its decision.
-      if (!wasReturned || isExplained || !this.names.isBeingListed(labelOfService(service))) return false;
-      this.#undecided.set(key, { revision, isUnseen: true, spent: 0 });
+      if (!wasReturned || isExplained || listedAs === undefined) return false;
+      this.#undecided.set(key, { revision, isUnseen: true, spent: 0, listedAs });
       return true;
     };
   }
@@ -166,7 +169,11 @@ export class SilentInstances {
     const isExpected = this.hasKeeper || isCandidate;
     const keeper: KeeperState = this.#isKeeperCurrent ? 'current' : isExpected ? 'expected' : 'none';
     this.names.waited(isExpected ? ms / namesPatience : ms, decisionMaxMs);
-    for (const expiry of this.#undecided.values()) expiry.spent = spentAfter(expiry, ms, keeper);
+    for (const expiry of this.#undecided.values()) {
+      expiry.spent = spentAfter(expiry, ms, keeper);
+      // A busy keeper may yet hold it. If it was the last instance, its name is in doubt from now on.
+      if (expiry.spent >= 1 && keeper === 'current' && expiry.listedAs) this.names.listed(expiry.listedAs);
+    }
     return this.#deletions(({ spent }) => spent >= 1);
   }
 
@@ -188,13 +195,18 @@ export class SilentInstances {
     } else if (name.startsWith(namesPrefix(this.#prefix))) {
       const service = name.slice(namesPrefix(this.#prefix).length);
       if (isPut) this.names.listed(service);
-      else this.names.unlisted(service);
+      else this.#unlisted(service);
     } else if (name.startsWith(heldPrefix(undefined, this.#prefix))) {
       return this.#heldChange(isPut, kv, keyOfHeld(name, this.#prefix));
     } else {
       return undefined;
     }
     return [];
+  }
+
+  #unlisted(service: string): void {
+    this.names.unlisted(service);
+    for (const expiry of this.#undecided.values()) if (expiry.listedAs === service) expiry.listedAs = undefined;
   }
 
   #heldChange(isPut: boolean, { value, modRevision }: KeyValue, name: string | undefined): Event[] {

@@ -39,6 +39,8 @@ export interface FollowedServiceOptions {
   /** Whether keepers write the record of its label, and that record. */
   readonly hasLabel: () => boolean;
   readonly label: () => LabelRecord | undefined;
+  /** The events that list its label. After a wait in vain, they put a name without instances in doubt. */
+  readonly listings: () => readonly m.Event[];
   /** Takes one read from the budget of this host; false if there is none left. */
   readonly mayRead: () => boolean;
   readonly open: OpenMirror;
@@ -356,6 +358,7 @@ export class FollowedService {
       deletion.askedAtMs = atMs;
       deletion.record = undefined;
       if (deletion.spent < 1) return;
+      if (keeperState() === 'current') this.#events.push(...this.#options.listings());
     }
     this.#doubts.delete(slot);
     this.#due.delete(slot);

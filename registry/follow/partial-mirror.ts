@@ -195,6 +195,7 @@ export class PartialMirror implements Mirror {
       keeperState: () => this.#keeperState(),
       hasLabel: () => this.directory.has('labels'),
       label: () => this.directory.recordOf(label),
+      listings: () => this.#listings(label).map(putEvent),
       mayRead: () => this.#reads.take(this.#options.clock.monotonicMs()),
       open: (options) => this.#open(options),
       onChange: (events, isFirst) => {

@@ -58,6 +58,21 @@ for (const follow of ['all', 'used'] as const) {
     t.deepEqual(reader.serving('web'), [1, 2]);
   });
 
+  test(`--follow ${follow} does not deny a service whose last instances it drops while the name is listed`, async (t) => {
+    const { world, leases, reader, stall, unseen } = await started(follow);
+    await stall();
+    await unseen(() => {
+      for (const lease of leases) world.expire(lease);
+    });
+    await world.clock.runFor(8_000);
+    t.is(await reader.ask('web'), undefined);
+    world.etcd.put(keeperKey(), '{"name":"next"}');
+    world.etcd.delete(keeperKey());
+    world.keeper();
+    await world.clock.runFor(70_000);
+    t.not(await reader.ask('web'), undefined);
+  });
+
   test(`--follow ${follow} drops an instance at once that a living agent has deregistered`, async (t) => {
     const { world, reader, stall, unseen } = await started(follow);
     await stall();
