@@ -18,6 +18,9 @@ const ofApi = 'registration';
 /** A process that is gone must not stay in the registry because of a damaged disk. */
 const deregisterAfter = '1h';
 
+/** The interval of the lost check is unknown, and may have been far below the default. */
+const portInterval = '2s';
+
 export interface Evidence {
   /** That of the last agent's lease is not known, so that of this one. */
   readonly leaseTtlMs: number;
@@ -48,7 +51,13 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPort
     status: worstStatus(own.filter((check) => !isReported(check)).map(({ status }) => status)),
     deregister_critical_after: deregisterAfter,
   };
-  const portCheck = { ...last, name: 'Port', [isUdp ? 'udp' : 'tcp']: `:${port}`, grace: leaseTtl };
+  const portCheck = {
+    ...last,
+    name: 'Port',
+    [isUdp ? 'udp' : 'tcp']: `:${port}`,
+    interval: portInterval,
+    grace: leaseTtl,
+  };
   const deadline = { ...last, name: 'Registered again', ttl: leaseTtl };
   return {
     [mark]: true,

@@ -27,3 +27,9 @@ test('only the agent that has recovered a service begins with the status that it
     restore(entries, { node: 'a' }, inherited).parts.get('web')?.api?.definition.checks[0]?.schedule.initialStatus;
   t.deepEqual([new Map(), entries].map(initialStatus), ['passing', 'critical']);
 });
+
+test('the port of a recovered service is checked often, because the interval of the lost check is unknown', (t) => {
+  const parsed = parseInstanceValue(JSON.stringify({ address: '10.0.0.1', port: 80 }), { service: 'web', id: 'web-1' });
+  const fields = recoveredFields(parsed.instance, { leaseTtlMs: 15_000, udpPorts: new Set(), nowMs });
+  t.like(fields.checks[0], { tcp: ':80', interval: '2s' });
+});
