@@ -2,8 +2,11 @@
 // logs each result; registrar.ts decides what to call.
 
 import type { Logger } from '../../common/log.ts';
+import { codeOf } from '../../common/runtime/error-text.ts';
+import { isOutage } from '../../common/runtime/task-list.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { RequestOp } from '../../common/wire/api/generated/messages.ts';
+import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import { type ChangeNote, noteOperation } from '../model/change-note.ts';
 import { holderText } from '../model/holder-text.ts';
 import { isReaderRecord } from '../model/reader-record.ts';
@@ -21,6 +24,8 @@ import type { WrittenChanges } from './written-changes.ts';
 const keysLoggedMax = 5;
 /** Keys may have a reason but never be deleted, because they were not registered yet. */
 const reasonsMax = 1_000;
+/** Each costs a watch once it is deleted. Beyond this, only the next audits find a late put. */
+const doubtfulMax = 100;
 /** Differs from every record, so a key that is wanted is put again. */
 const unknownValue = { value: '', essence: '', modRevision: 0 } as const;
 
@@ -33,6 +38,8 @@ export interface PublishedKeysOptions extends SharedRecordsOptions {
   readonly written: WrittenChanges;
   /** A write has failed, but may still take effect, also after later ones. */
   readonly onDoubt: () => void;
+  /** Such a write has brought back a key that was deleted. */
+  readonly onStray: () => void;
   readonly counters: { puts: number; deletes: number; audits: number; repairs: number };
 }
 
@@ -49,6 +56,8 @@ export class PublishedKeys {
   readonly #reasons = new Map<string, ChangeNote>();
   /** The wanted keys that the user of this process may not write. */
   readonly #denied = new Set<string>();
+  /** Keys with a put that has failed. A frozen member may apply it at any later time. */
+  readonly #doubtful = new Set<string>();
   readonly #shared: SharedRecords;
 
   constructor(options: PublishedKeysOptions) {
@@ -91,8 +100,11 @@ export class PublishedKeys {
   async put(put: Put): Promise<void> {
     const { key, record } = put;
     const isNew = !this.#known.has(key);
+    if (isNew && this.#doubtful.has(key) && !this.#shared.has(key)) this.#shared.forget(key);
     const outcome = await this.#put(put).catch((error: unknown) => {
       const isDenied = isApiError(error, 'permissionDenied');
+      const mayArrive = isOutage({ code: codeOf(error) }) && !(error instanceof TransportError && error.notSent);
+      if (mayArrive && this.#doubtful.size < doubtfulMax) this.#doubtful.add(key);
       if (isDenied) this.#denied.add(key);
       // It was never written, so there is nothing to delete or repair.
       if (isDenied && isNew) this.forget([key]);
@@ -155,10 +167,13 @@ export class PublishedKeys {
 
   async delete(key: string, leaseId: bigint): Promise<void> {
     const { counters, log, service, written } = this.#options;
-    written.at(await this.#write(deleteOwned(service, key, { leaseId, note: this.#noteFor(key) })), key);
+    const revision = await this.#write(deleteOwned(service, key, { leaseId, note: this.#noteFor(key) }));
+    written.at(revision, key);
     this.#reasons.delete(key);
     counters.deletes++;
     this.forget([key]);
+    // The revision is 0 if the key was absent, and a watch from 0 begins now.
+    if (this.#doubtful.has(key)) this.#shared.watch(key, revision && revision + 1, () => this.#options.onStray());
     log.info('deregistered', { key });
   }
 

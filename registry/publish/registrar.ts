@@ -15,7 +15,6 @@ import type { ChangeNote } from '../model/change-note.ts';
 import { sayGoodbye } from '../model/lease-announcement.ts';
 import { AuditSchedule } from './audit-schedule.ts';
 import { allAtOnce } from './call-order.ts';
-import { DelayedPuts } from './delayed-puts.ts';
 import { deniedKeyText } from './denied-key.ts';
 import type { DesiredRecords, RecordChanges } from './desired-record.ts';
 import { heldLeases } from './held-leases.ts';
@@ -67,7 +66,8 @@ export class Registrar {
   #looksForFormer = true;
   /** The present problem, if it is that the cluster refuses this user. */
   #refusal: string | undefined;
-  readonly #delayed: DelayedPuts;
+  /** Starts the pass for records of which only the text has changed (reconcile.ts). */
+  readonly #delayed: Task;
   readonly #written = new WrittenChanges();
 
   constructor(options: RegistrarOptions) {
@@ -75,8 +75,8 @@ export class Registrar {
     this.#options = options;
     this.#pace = new Pace(options);
     const leaseTtlSeconds = options.attentionSeconds ?? options.leaseTtlSeconds;
-    this.#audits = new AuditSchedule({ clock, random, leaseTtlSeconds, onDue: () => this.#wantAudit() });
-    this.#delayed = new DelayedPuts(clock, () => this.#wantAll());
+    this.#audits = new AuditSchedule({ clock, log, random, leaseTtlSeconds, onDue: () => this.#wantAudit() });
+    this.#delayed = new Task({ clock, log, random }, { name: 'put delayed records', run: async () => this.#wantAll() });
     this.#retired = new RetiredLeases(options.journal ?? noLeaseJournal);
     this.#published = new PublishedKeys({
       ...options,
@@ -86,6 +86,10 @@ export class Registrar {
       counters: this.counters,
       onChanged: () => this.#wantAudit(),
       onDoubt: () => this.#audits.hasten(),
+      onStray: () => {
+        this.#audits.hasten();
+        this.#wantAudit();
+      },
     });
     this.#leaseRecord = new LeaseRecordWriter({
       ...options,
@@ -229,7 +233,7 @@ export class Registrar {
     this.#pace.close();
     this.#published.close();
     this.#audits.close();
-    this.#delayed.close();
+    void this.#delayed.stop();
   }
 
   async #goodbye(leaseId: bigint): Promise<void> {
@@ -349,7 +353,7 @@ export class Registrar {
     const puts = new Map(plan.puts.map((key) => [key, desired.get(key)!]));
     await atMost(clock, journalPatienceMs, this.#retired.recorded);
     this.#published.forget(plan.forgotten);
-    this.#delayed.dueIn(plan.nextDueMs, scope === undefined);
+    if (plan.nextDueMs !== undefined) this.#delayed.want(plan.nextDueMs);
     const leaseKey = this.#wantedRecords.leaseKey;
     let failure = auditFailure;
     if (leaseKey !== undefined && puts.delete(leaseKey)) {
@@ -395,7 +399,6 @@ export class Registrar {
       await this.#published.deleteStrays(this.#leaseId, isWanted);
       this.#audits.swept();
     }
-    // The next one comes sooner.
-    if (isYielding) this.#audits.cancel();
+    if (isYielding) this.#audits.plan(this.#published.all, true);
   }
 }

@@ -59,7 +59,7 @@ export class SharedRecords {
       const outcome = await putUnchanged(service, { key, value: record.value, leaseId }, this.#seen.get(key) ?? 0);
       if (outcome !== undefined) {
         this.#seen.set(key, outcome.modRevision);
-        if (!this.#watchers.has(key)) this.#watch(key, outcome.modRevision + 1);
+        if (!this.#watchers.has(key)) this.watch(key, outcome.modRevision + 1, this.#options.onChanged);
         return { ...outcome, record };
       }
       const stored = (await readKeys(service, [key])).get(key);
@@ -69,9 +69,10 @@ export class SharedRecords {
     throw new Error(`others change ${key} all the time`);
   }
 
-  #watch(key: string, startRevision: number): void {
+  /** Reports the writes of this key that this process has not seen, until `forget`. */
+  watch(key: string, startRevision: number, onChanged: () => void): void {
     if (this.#isClosed) return;
-    const { clock, onChanged, random, service } = this.#options;
+    const { clock, random, service } = this.#options;
     const watcher = createWatcher(service, {
       clock,
       random,
@@ -82,7 +83,7 @@ export class SharedRecords {
         if (revision > (this.#seen.get(key) ?? 0)) onChanged();
       },
       onCompacted: () => {
-        this.#watch(key, 0);
+        this.watch(key, 0, onChanged);
         onChanged();
       },
       // The periodic audit still finds a change, and the next put tries again.

@@ -285,14 +285,16 @@ test('what a restored snapshot brings back under the lease of this process is re
   t.regex(warnings.join(), /old registrations again, from a snapshot or a late write; removing them: \/old/);
 });
 
-for (const lateMs of [1_000, 100_000]) {
+for (const lateMs of [1_000, 100_000, 3_600_000]) {
   test(`a put that was given up and arrives ${lateMs} ms after the deletion of its key is removed`, async (t) => {
     const { clock, cluster, start } = world();
     const registrar = start();
     cluster.losesAnswers = true;
+    cluster.losesPut = () => lateMs > 1_000;
     registrar.setDesired(records({ '/a': '1' }));
     await clock.runFor(100);
     cluster.losesAnswers = false;
+    cluster.losesPut = () => false;
     registrar.setDesired(records({ '/b': '1' }));
     await clock.runFor(lateMs);
     t.deepEqual(cluster.contents(), ['/b=1']);
@@ -300,7 +302,7 @@ for (const lateMs of [1_000, 100_000]) {
       PutRequest.create({ key: Buffer.from('/a'), value: Buffer.from('1'), lease: registrar.leaseId! }),
       outgoingCall(),
     );
-    await clock.runFor(lateMs === 1_000 ? 15_000 : 66_000);
+    await clock.runFor(1_000);
     t.deepEqual(cluster.contents(), ['/b=1']);
   });
 }
