@@ -28,11 +28,11 @@ function rowTexts(rows: unknown): string[] {
   return (rows as HealthRow[]).map((row) => [row.Node.Node, row.Service.ID, ...failing(row)].join(' ')).sort();
 }
 
-export async function startBridgedSite(t: Scope) {
+export async function startBridgedSite(t: Scope, ...serverFlags: string[]) {
   const [client, peer] = (await freePorts(2)) as [number, number];
   const [consul] = await Promise.all([
     startRealConsul(t, { acls: true }),
-    startRollcall(t, serverArgs(memoryDirectory(t), { client, peer })),
+    startRollcall(t, [...serverArgs(memoryDirectory(t), { client, peer }), ...serverFlags]),
   ]);
   const endpoints = `--endpoints=http://127.0.0.1:${client}`;
   const policy = (await consul.call('PUT', 'acl/policy', { Name: 'bridge', Rules: bridgeRules })).json as {
@@ -72,13 +72,15 @@ export async function startBridgedSite(t: Scope) {
         `--listen-metrics-urls=http://127.0.0.1:${port}`,
         ...flags,
       ]);
+      const metrics = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
       return {
         running,
+        /** The names of its tasks that fail. */
+        failing: async () => [...(await metrics()).matchAll(/error="[^"]+",task="([^"]+)"/g)].map(([, name]) => name),
         logs: (pattern: RegExp) => eventually(running.output, () => pattern.test(running.output())),
         async metric(name: string) {
-          const page = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
           return Number(
-            page
+            (await metrics())
               .split('\n')
               .find((line) => line.startsWith(`rollcall_sync_${name}{`))
               ?.split(' ')[1],

@@ -1,0 +1,64 @@
+// The duties that duties.test.ts cannot simulate, because they need certificates or a real Consul.
+
+import { X509Certificate } from 'node:crypto';
+import { mkdirSync, renameSync, rmdirSync } from 'node:fs';
+import test from 'ava';
+import { eventually } from '../harness/eventually.ts';
+import { foundCluster, hostNode, type Machine } from '../harness/joined-cluster.ts';
+import { withTools } from '../harness/tools.ts';
+import { bridgeRules, startBridgedSite } from '../sync/consul/bridged-site.ts';
+
+const endOf = (machine: Machine): number => Date.parse(new X509Certificate(machine.file('tls/cert.pem')).validTo);
+
+/** Not even root can replace a directory with a file. Returns what ends the fault. */
+function refuseWrites(path: string): () => void {
+  renameSync(path, `${path}.kept`);
+  mkdirSync(path);
+  return () => {
+    rmdirSync(path);
+    renameSync(`${path}.kept`, path);
+  };
+}
+
+test('machines that cannot save a certificate until theirs has expired get one once they can', async (t) => {
+  t.timeout(240_000);
+  const [core] = await foundCluster(t, 1, '--cert-lifetime=25s');
+  const host = await (await hostNode(t, 'a')).start(await core.token());
+  const expire = async (machine: Machine, task: string) => {
+    const allow = refuseWrites(`${machine.directory}/tls/cert.pem`);
+    const latestEndMs = Date.now() + 26_000;
+    await machine.logs(new RegExp(`cannot ${task}`));
+    await eventually('the certificate has expired', () => Date.now() > latestEndMs);
+    allow();
+  };
+  await Promise.all([expire(host, 'renew the identity of this host'), expire(core, 'renew the certificates')]);
+  await eventually('both have new certificates', () => [core, host].every((machine) => endOf(machine) > Date.now()));
+  await eventually('the host is connected', async () => (await fetch(`http://${host.endpoint}/readyz`)).ok);
+  await host.register('web');
+  await core.hasInstances('web/a');
+  t.pass();
+});
+
+withTools('consul')('a bridge goes on after Consul has denied its writes, and after a full cluster', async (t) => {
+  t.timeout(240_000);
+  const site = await startBridgedSite(t, '--quota-backend-bytes=1000000');
+  const [host, bridge] = await Promise.all([site.host('host-1'), site.bridge('--export')]);
+  await site.setBridgeRules(bridgeRules.replaceAll('write', 'read'));
+  await host.put('agent/service/register', { Name: 'web', Port: 81 });
+  await eventually('the export fails', async () => (await bridge.failing()).includes('export to Consul'));
+  await site.setBridgeRules(bridgeRules);
+  await site.consulHas('web', 'host-1-rollcall web');
+
+  let puts = 0;
+  await eventually('the cluster is full', async () => {
+    return /space exceeded/.test((await site.rollcall('put', `ballast/${puts++}`, 'x'.repeat(120_000))).stderr);
+  });
+  await site.register('vm-a', 'db', 'passing');
+  await eventually('the import fails', async () => (await bridge.failing()).length > 0);
+  const { header } = JSON.parse((await site.rollcall('del', '--prefix', 'ballast/', '--write-out=json')).stdout);
+  await site.rollcall('compaction', '--physical', String(header.revision));
+  await site.rollcall('defrag');
+  await host.has('db', 'vm-a db');
+  await eventually('no task fails', async () => (await bridge.failing()).length === 0);
+  t.is(await bridge.running.end('SIGTERM').then(() => bridge.running.child.exitCode), 0);
+});
