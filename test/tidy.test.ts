@@ -312,7 +312,6 @@ test('sockets, files, processes and threads are touched only by adapters and com
 const exportsForTests: ReadonlyMap<string, string> = new Map([
   ['noFreelist', 'a value that files of other programs contain'],
   ['noPeers', 'a cluster of one member, without a network'],
-  ['yamlSample', 'describes every option in the format of the configuration file'],
 ]);
 
 test('no export is unused: its name occurs somewhere else in the product', (t) => {

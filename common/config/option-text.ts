@@ -1,6 +1,5 @@
-// Generates texts from an option table: --help, a sample environment file, a sample YAML file and a
-// Markdown table. Pure. The files in deploy/ and the documentation are generated from it, so they
-// cannot become outdated.
+// Generates texts from an option table: --help, a sample environment file and a Markdown table. Pure.
+// The files in deploy/ and the documentation are generated from it, so they cannot become outdated.
 
 import { environmentNames } from './load-options.ts';
 import type { Option, OptionTable } from './option.ts';
@@ -116,21 +115,6 @@ export function environmentSample({ command, table, prefixes }: OptionDocument):
   return `${lines.join('\n')}\n`;
 }
 
-/** A file for --config-file, with all settings commented out at their defaults. */
-export function yamlSample({ command, table }: OptionDocument): string {
-  const lines = [`# Settings of "${command} --config-file". To change one, remove the "#" before it.`];
-  for (const [section, rows] of sections(table)) {
-    const settable = rows.filter(({ name, option }) => option.flagOnly !== true && name !== 'config-file');
-    if (settable.length === 0) continue;
-    lines.push('', `# ${section}`);
-    for (const { name, option } of settable) {
-      const value = sampleValue(option);
-      lines.push(`# ${option.help}`, `#${name}: ${needsQuotes(value) ? JSON.stringify(value) : value}`);
-    }
-  }
-  return `${lines.join('\n')}\n`;
-}
-
 /**
  * A default described in words (`<name>.rollcall`) is not a value, so the sample leaves it empty,
  * which means the default.
@@ -138,10 +122,6 @@ export function yamlSample({ command, table }: OptionDocument): string {
 function sampleValue(option: Option): string {
   if (option.default !== undefined) return String(option.default);
   return /[\s<]/.test(option.defaultText ?? '') ? '' : (option.defaultText ?? '');
-}
-
-function needsQuotes(value: string): boolean {
-  return value !== '' && !/^[A-Za-z0-9][\w./:%+-]*$/.test(value);
 }
 
 /** A Markdown table of all visible settings. */

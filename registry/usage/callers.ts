@@ -127,11 +127,6 @@ export class UsageIndex {
     }
   }
 
-  /** The labels of all names that are asked for, whether they exist or not. */
-  askedLabels(): Iterable<string> {
-    return this.#sightings.keys();
-  }
-
   /** Sorted. */
   servicesOn(node: string): readonly string[] {
     return [...(this.#servicesByNode.get(node) ?? [])].sort();

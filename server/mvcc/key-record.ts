@@ -80,14 +80,6 @@ export class KeyRecord {
     return tombstone ? null : { main, sub };
   }
 
-  /** The newest change at or before `revision`, including deletions. */
-  newestAt(revision: number): Change | undefined {
-    if (this.modRevision <= revision)
-      return { main: this.modRevision, sub: this.modSub, tombstone: this.version === 0 };
-    const upTo = this.#changesUpTo(revision);
-    return upTo === 0 ? undefined : this.#change(upTo - 1);
-  }
-
   /** Whether a change is still indexed. */
   has(main: number, sub: number): boolean {
     if (this.modRevision === main && this.modSub === sub) return true;

@@ -129,12 +129,6 @@ export class Raft {
     return this.#state.leadership;
   }
 
-  /** Like `setMembers`, keeping the current learners except those that became voters. */
-  setVoters(voters: readonly bigint[]): void {
-    const learners = [...this.members.learners].filter((learner) => !voters.includes(learner));
-    this.setMembers(voters, learners);
-  }
-
   /**
    * Changes the configuration. Call this after applying a `membership` entry and before applying
    * the next entry. A leader that is no longer a voter steps down (thesis 4.2.2): it would keep

@@ -1,8 +1,7 @@
 import test from 'ava';
-import { parse } from 'yaml';
 import { loadOptions } from '../../../common/config/load-options.ts';
 import { defineOptions } from '../../../common/config/option.ts';
-import { environmentSample, flagsHelp, markdownTable, yamlSample } from '../../../common/config/option-text.ts';
+import { environmentSample, flagsHelp, markdownTable } from '../../../common/config/option-text.ts';
 
 const table = defineOptions({
   name: { kind: 'string', default: 'default', section: 'Member', help: 'name of the member' },
@@ -61,11 +60,6 @@ test('the sample environment file has every setting at its default, commented ou
       '',
     ].join('\n'),
   );
-});
-
-test('the sample YAML file, uncommented, loads and changes nothing', (t) => {
-  const text = yamlSample(document).replace(/^#(?=[a-z])/gm, '');
-  t.deepEqual(parse(text), { name: 'default', 'data-dir': null, 'write-out': 'simple' });
 });
 
 test('the sample environment, uncommented, loads and changes nothing', (t) => {

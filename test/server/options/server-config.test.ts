@@ -1,7 +1,7 @@
 import test from 'ava';
 import { commonOptions } from '../../../common/config/common-options.ts';
 import { loadOptions } from '../../../common/config/load-options.ts';
-import { environmentSample, yamlSample } from '../../../common/config/option-text.ts';
+import { environmentSample } from '../../../common/config/option-text.ts';
 import { UsageError } from '../../../common/runtime/role.ts';
 import { requestBytesMax } from '../../../server/options/adapt-settings.ts';
 import { serverConfig } from '../../../server/options/server-config.ts';
@@ -412,7 +412,11 @@ test('the generated samples, uncommented, load without a warning and change noth
   t.deepEqual(fromEnvironment.warnings, []);
   t.deepEqual(serverConfig(fromEnvironment.values), configure([]));
 
-  const yaml = yamlSample(document).replace(/^#(?=[a-z][a-z-]*:)/gm, '');
+  const nameOf = (variable: string) => variable.replace('ROLLCALL_', '').replaceAll('_', '-').toLowerCase();
+  const yaml = Object.entries(env)
+    .filter(([variable]) => nameOf(variable) !== 'config-file')
+    .map(([variable, value]) => `${nameOf(variable)}: ${/^[\w./:%+-]*$/.test(value) ? value : JSON.stringify(value)}`)
+    .join('\n');
   const fromFile = load(['--config-file', 'x.yml'], {}, yaml);
   t.deepEqual(fromFile.warnings, []);
   t.deepEqual(serverConfig(fromFile.values), configure([]));

@@ -193,7 +193,7 @@ test('a member does not campaign while committed entries are unapplied, because 
     voters: [],
   });
   t.false(raft.campaign());
-  raft.setVoters([id]);
+  raft.setMembers([id], []);
   t.false(raft.campaign());
   run(raft);
   t.true(raft.campaign());
