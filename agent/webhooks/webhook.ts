@@ -46,7 +46,10 @@ export class Webhook {
     this.#options = options;
     this.#place = new URL(options.url).host;
     const fields = { host: this.#place };
-    this.#task = new Task(options, { name: 'deliver events to a webhook', retry, fields, run: () => this.#work() });
+    const [name, run] = ['deliver events to a webhook', () => this.#work()];
+    // Only a delivery ends the failure of the task, so it does not run without entries.
+    const isReady = (): boolean => this.#taken !== undefined || this.#pending.size > 0;
+    this.#task = new Task(options, { name, retry, fields, isReady, run });
   }
 
   add(entries: readonly JournalEntry[], writtenMs: number): void {
@@ -62,8 +65,9 @@ export class Webhook {
   async #work(): Promise<void> {
     this.#taken ??= { entries: this.#pending.take(), upToMs: this.#receivedMs };
     const taken = this.#taken;
+    let refusal: unknown;
     while (taken.entries.length > 0) {
-      await this.#deliver(taken.entries.slice(0, entriesPerRequestMax));
+      refusal = await this.#deliver(taken.entries.slice(0, entriesPerRequestMax));
       if (this.#task.isStopped) return;
       taken.entries = taken.entries.slice(entriesPerRequestMax);
       this.#attempts = 0;
@@ -71,11 +75,12 @@ export class Webhook {
     }
     this.#taken = undefined;
     this.#options.onDone(taken.upToMs);
+    if (refusal !== undefined) throw refusal;
     if (this.#pending.size > 0) this.#task.want();
   }
 
-  /** Rejects if the request should be repeated. */
-  async #deliver(entries: readonly JournalEntry[]): Promise<void> {
+  /** Rejects if the request should be repeated. Resolves with the error if the entries are dropped. */
+  async #deliver(entries: readonly JournalEntry[]): Promise<unknown> {
     const { log, node, post, secret, url } = this.#options;
     const body = JSON.stringify({ node, entries });
     const signature = secret === undefined ? undefined : createHmac('sha256', secret).update(body).digest('hex');
@@ -87,10 +92,12 @@ export class Webhook {
     try {
       status = await post(url, body, headers);
       if (status < 200 || status >= 300) throw new HttpError(`HTTP status ${status}`, { status });
+      return undefined;
     } catch (error) {
       if (++this.#attempts < attemptsMax && (status === undefined || isTemporary(status))) throw error;
       const fields = { host: this.#place, error: messageOf(error), events: entries.length };
       log.error('a webhook did not accept events; they are dropped', fields);
+      return error;
     }
   }
 }

@@ -2,6 +2,7 @@ import { createHmac } from 'node:crypto';
 import test from 'ava';
 import { Webhook } from '../../../agent/webhooks/webhook.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { TaskList } from '../../../common/runtime/task-list.ts';
 import { type JournalEntry, journalEntry } from '../../../registry/model/journal-entry.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
@@ -11,7 +12,9 @@ function receiver(answer: (attempt: number) => number) {
   const log = new RecordingLogger();
   const got: { body: string; headers: Readonly<Record<string, string>> }[] = [];
   const done: number[] = [];
+  const tasks = new TaskList();
   const webhook = new Webhook({
+    tasks,
     url: 'http://user:secret@hooks.example/token',
     words: ['critical', 'expired'],
     secret: 'key',
@@ -27,7 +30,7 @@ function receiver(answer: (attempt: number) => number) {
       return status;
     },
   });
-  return { clock, log, got, done, webhook };
+  return { clock, log, got, done, webhook, tasks };
 }
 
 function failure(name: string, revision: number): JournalEntry {
@@ -76,5 +79,23 @@ test('a receiver that refuses or stays away loses the events, with one line in t
     t.is(errors.length, 1);
     t.false(JSON.stringify(log.lines).includes('secret'), 'the password of the URL');
     webhook.close();
+  }
+});
+
+test('a webhook that drops its events fails until it has delivered one', async (t) => {
+  for (const refusal of [400, 0]) {
+    let status = refusal;
+    const { clock, log, tasks, webhook } = receiver(() => status);
+    const beganMs = clock.wallMs();
+    for (const revision of [1, 2]) {
+      webhook.add([failure('a', revision)], revision);
+      await clock.runFor(3_600_000);
+    }
+    t.like(tasks.problems(), [{ task: 'deliver events to a webhook', sinceMs: beganMs }]);
+    t.false(log.lines.some(({ level }) => level === 'info'));
+    status = 200;
+    webhook.add([failure('a', 3)], 3);
+    await clock.runFor(1);
+    t.deepEqual(tasks.problems(), []);
   }
 });
