@@ -7,6 +7,7 @@ import { messageOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
 import { pemTls } from '../tls/client-tls.ts';
+import { certificatesOf } from '../tls/pem-file.ts';
 
 const section = 'Consul';
 const file = { kind: 'string', default: '', placeholder: 'FILE', section } as const;
@@ -69,7 +70,11 @@ export function consulTls(values: ConsulTlsValues): ClientTls {
     cert: read(flags.cert, consulCert),
     key: read(flags.key, consulKey),
   };
-  const tls = pemTls(pems, { flags, ...(serverName && { serverName }) });
+  if (pems.ca !== undefined) certificatesOf(Buffer.from(pems.ca), { flag: flags.cacert, path: consulCacert });
+  const tls = pemTls(pems, {
+    flags: { ...flags, serverName: '--consul-tls-server-name' },
+    ...(serverName && { serverName }),
+  });
   try {
     if (consulCert !== '') tls.context();
   } catch (error) {

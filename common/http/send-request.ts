@@ -1,6 +1,6 @@
 // Adapter: the one function that makes HTTP requests. Each request has a deadline, a limit on the
-// size of its answer, and the TLS options of ../tls/client-tls.ts. It follows no redirect and repeats
-// nothing: a task (../runtime/task.ts) does that, after the pause of an HttpError.
+// size of its answer, and the TLS options of ../tls/client-tls.ts. It follows no redirect. After a failure,
+// a task (../runtime/task.ts) repeats it, with the pause of an HttpError.
 
 import { Agent, type IncomingHttpHeaders, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
 import { connect, type IpcNetConnectOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
@@ -11,6 +11,9 @@ import { formatDuration } from '../runtime/units.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
 import { connectTls, publicTls } from '../tls/client-tls.ts';
 import { HttpTimeout } from './http-error.ts';
+
+const repeatsMax = 3;
+const shortPauseMsMax = 5_000;
 
 export interface HttpServer {
   readonly url: URL;
@@ -110,11 +113,30 @@ export function sendRequest(options: OutgoingRequest): Promise<HttpResponse> {
   });
 }
 
-/** Sends the request and reads its whole answer. */
+/** Like `sendRequest`, but waits out a few answers 429 whose `Retry-After` is short, within the deadline. */
+export async function sendPatiently(options: OutgoingRequest, repeats = repeatsMax): Promise<HttpResponse> {
+  const { clock = realClock, signal, timeoutMs } = options;
+  const response = await sendRequest(options);
+  const pauseMs = response.status === 429 && repeats > 0 ? response.retryAfterMs : 0;
+  if (pauseMs === 0 || pauseMs > shortPauseMsMax || pauseMs >= timeoutMs) return response;
+  response.body.destroy();
+  await new Promise<void>((resolve) => {
+    const end = (): void => {
+      timer.cancel();
+      signal?.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = clock.after(pauseMs, end);
+    signal?.addEventListener('abort', end);
+  });
+  return sendPatiently({ ...options, timeoutMs: timeoutMs - pauseMs }, repeats - 1);
+}
+
+/** Sends the request patiently, and reads its whole answer. */
 export async function fetchText(
   options: OutgoingRequest & { readonly bytesMax: number },
 ): Promise<Omit<HttpResponse, 'text'> & { readonly text: string }> {
-  const response = await sendRequest(options);
+  const response = await sendPatiently(options);
   return { ...response, text: await response.text(options.bytesMax) };
 }
 

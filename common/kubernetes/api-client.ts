@@ -3,7 +3,7 @@
 import { readUserText } from '../files/user-file.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { HttpResponse } from '../http/send-request.ts';
-import { sendRequest } from '../http/send-request.ts';
+import { sendPatiently } from '../http/send-request.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { jsonIn } from '../runtime/json-in.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
@@ -89,7 +89,7 @@ export class ApiClient implements KubernetesApi {
     const access = this.#access();
     // As with kubectl, credentials are never sent without TLS.
     const { tls, token } = access.server.protocol === 'https:' ? await this.#security(access) : {};
-    const response = await sendRequest({
+    const response = await sendPatiently({
       url: new URL(`${access.server.href.replace(/\/$/, '')}${path}`),
       method: body === undefined ? 'GET' : isApply ? 'PATCH' : 'POST',
       headers: {

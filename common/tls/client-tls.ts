@@ -15,6 +15,7 @@ import { type AllowedNames, nameProblem } from './certificate-rules.ts';
 import type { Pems } from './credentials.ts';
 import { Credentials, type CredentialsEnvironment } from './credentials.ts';
 import { protocolOptions } from './protocol.ts';
+import type { ClientTlsFlags } from './tls-problem.ts';
 import { serverProblem } from './tls-problem.ts';
 
 /** The values of the options with these names; an empty path means none. */
@@ -41,12 +42,6 @@ export interface ClientTls {
   readonly certificate: () => string | undefined;
   /** Follows changes of the files until the returned function is called. */
   readonly follow: (environment: CredentialsEnvironment) => () => void;
-}
-
-export interface ClientTlsFlags {
-  readonly cacert: string;
-  readonly cert: string;
-  readonly key: string;
 }
 
 /** The default without any settings: public CAs, no client certificate. */
@@ -109,9 +104,9 @@ export function pemTls(pems: Pems, wishes: Partial<ClientTls> = {}): ClientTls {
 /** Public CAs, and no client certificate. */
 export const publicTls: ClientTls = pemTls({});
 
-/** As in Go, each certificate that the user names is trusted, also an intermediate CA. */
+/** As in Go, each trusted certificate can end a chain, also an intermediate CA. */
 function trusting(pems: Pems): SecureContextOptions {
-  return { ...pems, allowPartialTrustChain: pems.ca !== undefined };
+  return { ...pems, allowPartialTrustChain: true };
 }
 
 function flagsOf(prefix: string): ClientTlsFlags {

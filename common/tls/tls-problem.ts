@@ -68,14 +68,15 @@ const untrusted = new Set([
 ]);
 
 /** The client's options, named in advice. */
-interface TlsFlags {
+export interface ClientTlsFlags {
   readonly cacert: string;
   readonly cert: string;
   readonly key: string;
+  readonly serverName?: string;
 }
 
 /** Why a server cannot be reached over TLS; the caller adds the name of the server. */
-export function serverProblem(error: TlsError, flags: TlsFlags): string {
+export function serverProblem(error: TlsError, flags: ClientTlsFlags): string {
   const code = error.code ?? '';
   if (untrusted.has(code)) {
     // Newer versions of Node.js add advice about flags of their own.
@@ -85,7 +86,7 @@ export function serverProblem(error: TlsError, flags: TlsFlags): string {
   if (code in certificateReasons) return `the server's certificate was refused: ${error.message}${byClock}`;
   switch (code) {
     case 'ERR_TLS_CERT_ALTNAME_INVALID':
-      return `the server's certificate is for another name: ${error.message}`;
+      return `the server's certificate is for another name${flags.serverName ? ` (see ${flags.serverName})` : ''}: ${error.message}`;
     case 'ECONNRESET':
       return `the server aborted the TLS handshake: perhaps it does not accept the client certificate (${flags.cert}, ${flags.key})`;
     default:
@@ -103,7 +104,7 @@ export function isTlsProblem(error: unknown): boolean {
  * OpenSSL's errors have a code of their own or EPROTO, depending on the case; the reason is always
  * there.
  */
-function opensslProblem(reason: string, { cert, key }: TlsFlags): string {
+function opensslProblem(reason: string, { cert, key }: ClientTlsFlags): string {
   if (/wrong version number|packet length too long/.test(reason)) return 'the server does not speak TLS: use http://';
   if (/alert no application protocol/.test(reason)) return 'the server does not speak HTTP/2 over TLS (ALPN h2)';
   if (!/\balert\b/.test(reason)) return reason;

@@ -63,6 +63,38 @@ test("Retry-After is read as seconds, or as a date by the server's clock", async
   t.deepEqual(pauses, [10_000, 120_000, 0, 0, 0, 0]);
 });
 
+test('a 429 with a short Retry-After is waited out three times, within the deadline', async (t) => {
+  let [refusals, requests] = [0, 0];
+  const { request } = await serve(t, (_, response) => {
+    requests++;
+    response.writeHead(refusals-- > 0 ? 429 : 200, { 'retry-after': '3' }).end();
+  });
+  const pauses: number[] = [];
+  const clock = {
+    wallMs: () => 0,
+    after: (ms, then) => {
+      const timer = ms === 3_000 ? setImmediate(then, pauses.push(ms)) : undefined;
+      return { cancel: () => clearImmediate(timer) };
+    },
+  };
+  const outcome = async (count: number, timeoutMs: number) => {
+    [refusals, requests] = [count, 0];
+    return [(await fetchText({ ...request, clock, timeoutMs })).status, requests, pauses.splice(0).length];
+  };
+  t.deepEqual(await outcome(3, 10_000), [200, 4, 3]);
+  t.deepEqual(await outcome(4, 100_000), [429, 4, 3]);
+  t.deepEqual(await outcome(3, 5_000), [429, 2, 1]);
+
+  refusals = 1;
+  const stopping = new AbortController();
+  const stopped = {
+    ...clock,
+    after: (ms) => ({ cancel() {}, stop: ms === 3_000 && setImmediate(() => stopping.abort()) }),
+  };
+  const waiting = fetchText({ ...request, clock: stopped, timeoutMs: 10_000, signal: stopping.signal });
+  await t.throwsAsync(waiting, { name: 'AbortError' });
+});
+
 test('the clients of Consul and webhooks pass Retry-After on', async (t) => {
   const { request } = await serve(t, (_, response) => response.writeHead(429, { 'retry-after': '7' }).end());
   const consul = new ConsulClient({ url: request.url, tls: publicTls, token: () => undefined }, request.clock);
