@@ -192,8 +192,9 @@ export class PublishedKeys {
     const { counters, log, retired, service } = this.#options;
     const { damaged: changed, rewritten, taken } = await auditKeys(service, this.#known, () => retired.all());
     counters.audits++;
-    // Others may change these, and the next put finds out how.
-    const damaged = changed.filter((key) => !this.#shared.has(key));
+    // Others may change shared keys, and a failed put may have left its key as it was.
+    const isUnconfirmed = (known?: Publication): boolean => known?.kind === 'held' && known.modRevision === 0;
+    const damaged = changed.filter((key) => !this.#shared.has(key) && !isUnconfirmed(this.#known.get(key)));
     for (const key of changed) {
       const known = this.#known.get(key);
       // Only its value is unknown: it must still be deleted if it is not wanted.
