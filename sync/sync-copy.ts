@@ -6,6 +6,7 @@
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 import { Task, untilDone } from '../common/runtime/task.ts';
+import { TaskStatus } from '../common/runtime/task-status.ts';
 import { TxnRequest } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { remove } from '../common/wire/api/txn.ts';
@@ -114,6 +115,7 @@ export class SyncCopy {
         key: syncLeaderKey(node),
         title: `the leader of ${node}`,
         leaseTtlSeconds: electionTtlSeconds,
+        status: new TaskStatus(this.#options, { name: 'lead the sync' }),
         vacancyWarning: `nothing is synced, because this user may not write; "rollcall auth setup --agent ${node}" makes one`,
       },
       onElected: (term) => {

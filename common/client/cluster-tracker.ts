@@ -2,11 +2,10 @@
 // addition those from the cluster's member list or from the last run. So the client still finds the
 // cluster after every member named in its settings was replaced.
 
-import type { Logger } from '../log.ts';
 import { silentLogger } from '../log.ts';
-import type { Clock } from '../runtime/clock.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import type { Random } from '../runtime/random.ts';
+import type { TaskEnvironment } from '../runtime/task.ts';
 import { Task } from '../runtime/task.ts';
 import type { Member, MemberListResponse } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
@@ -54,15 +53,12 @@ export interface ClusterMemory {
   save(cluster: RememberedCluster): void;
 }
 
-export interface ClusterTrackerOptions {
+export interface ClusterTrackerOptions extends TaskEnvironment {
   readonly configured: readonly EndpointAddress[];
   readonly bareScheme: Scheme;
   readonly pool: EndpointPool;
   readonly guard: ClusterGuard;
   readonly service: Pick<Service, 'memberList'>;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly inOrder: boolean;
   readonly discovery: EndpointDiscovery | undefined;
   readonly memory: ClusterMemory | undefined;

@@ -2,10 +2,10 @@
 // new snapshot whenever the two cannot be joined (history compacted, cluster wiped or replaced). It
 // keeps no copy of the data; the receiver builds what it needs (a DNS catalog, a set of instances).
 
-import type { Logger } from '../log.ts';
 import { type Backoff, backoffMs, createBackoff } from '../runtime/backoff.ts';
-import type { Clock, Timer } from '../runtime/clock.ts';
-import type { Random } from '../runtime/random.ts';
+import type { Timer } from '../runtime/clock.ts';
+import type { TaskEnvironment } from '../runtime/task.ts';
+import { TaskStatus } from '../runtime/task-status.ts';
 import {
   type Event,
   EventEventType,
@@ -40,10 +40,9 @@ const snapshotFreshMs = 1_000;
 /** A watch that resumes further back makes etcd search its history for longer than a read takes. */
 const behindRevisionsMax = 100_000;
 
-export interface MirrorOptions {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
+export interface MirrorOptions extends TaskEnvironment {
+  /** With it, a denial shows as a failing task of this name. */
+  readonly taskName?: string | undefined;
   /** Empty for all keys. */
   readonly prefix: string | Buffer;
   /** A range instead of the prefix. */
@@ -124,6 +123,7 @@ class PrefixMirror implements Mirror {
   #keyCount = 0;
   #call: OutgoingCall | undefined;
   #timer: Timer | undefined;
+  #denial: TaskStatus | undefined;
   /** Counts loads, so that results of an earlier one are ignored. 0 after `close`. */
   #generation = 1;
 
@@ -138,6 +138,7 @@ class PrefixMirror implements Mirror {
 
   close(): void {
     this.#stop();
+    this.#denial?.unlist();
     this.#generation = 0;
   }
 
@@ -302,6 +303,7 @@ class PrefixMirror implements Mirror {
 
   #live(): void {
     this.#backoff.reset();
+    this.#denial?.worked();
     this.#become('live');
   }
 
@@ -333,7 +335,11 @@ class PrefixMirror implements Mirror {
   /** Always waits first: endpoints that belong to two clusters would otherwise make it spin. */
   #reloadLater(error?: Error): void {
     this.#stop();
-    const { clock, deniedPauseMs: maxMs, random } = this.#options;
+    const { clock, deniedPauseMs: maxMs, random, taskName: name } = this.#options;
+    if (name !== undefined && isDenied(error)) {
+      this.#denial ??= new TaskStatus(this.#options, { name });
+      this.#denial.failed(error);
+    }
     const isSlow = maxMs !== undefined && isDenied(error);
     const pauseMs = isSlow ? backoffMs(0, { minMs: maxMs, maxMs, random }) : this.#backoff.nextMs();
     this.#timer = clock.after(pauseMs, () => this.load());

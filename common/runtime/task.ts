@@ -1,40 +1,26 @@
 // The one way to work in the background. A task runs when it is wanted, one run at a time. After a
 // failure of any kind, a denial too, it runs again after a growing pause, until it works or is
-// stopped. Its owner decides what a run does; task-list.ts shows the tasks that keep failing.
+// stopped. Its owner decides what a run does; task-status.ts shows the tasks that keep failing.
 // DESIGN.md has the rules.
 
-import type { LogFields, Logger } from '../log.ts';
 import { assert } from './assert.ts';
 import { backoffMs } from './backoff.ts';
-import type { Clock, Timer } from './clock.ts';
-import { codeOf, messageOf, retryAfterMsOf } from './error-text.ts';
+import type { Timer } from './clock.ts';
+import { retryAfterMsOf } from './error-text.ts';
 import type { Random } from './random.ts';
-import type { TaskFailure, TaskList } from './task-list.ts';
-import { adviceFor, isOutage } from './task-list.ts';
+import { type StatusEnvironment, type StatusOptions, TaskStatus } from './task-status.ts';
 
-export interface TaskEnvironment {
-  readonly clock: Clock;
+export interface TaskEnvironment extends StatusEnvironment {
   readonly random: Random;
-  readonly log: Logger;
-  /** The tasks of this process. Absent in commands, which show no metrics. */
-  readonly tasks?: TaskList | undefined;
 }
 
-export interface TaskOptions {
-  /** Completes "cannot …", such as `save the ACLs`. It labels a metric, so it has no text of users. */
-  readonly name: string;
+export interface TaskOptions extends StatusOptions {
   /** If it resolves with a number, the task is wanted again within that many ms. */
   readonly run: () => Promise<unknown>;
   /** While this is false, a wanted run waits for the next call that wants it. */
   readonly isReady?: () => boolean;
   /** The first and the longest pause after a failure. */
   readonly retry?: { readonly minMs: number; readonly maxMs: number };
-  /** Added to the warning in the log: a path, or the consequence of the failure. */
-  readonly fields?: LogFields;
-  /** Single failures are usual, so only one that lasts is logged. */
-  readonly isPatient?: boolean;
-  /** Whether the owner reports this error to operators, so that only the metric shows it. */
-  readonly isReported?: (error: unknown) => boolean;
 }
 
 const usualRetry = { minMs: 200, maxMs: 10_000 } as const;
@@ -42,14 +28,9 @@ const usualRetry = { minMs: 200, maxMs: 10_000 } as const;
 const retryMsMax = 60_000;
 /** The longest pause that a server may ask for. */
 const retryAfterMsMax = 600_000;
-/** An election of a leader takes less. */
-const lastingMs = 10_000;
 const never = Number.POSITIVE_INFINITY;
 
-export class Task {
-  readonly name: string;
-  /** Undefined if the last run has worked. */
-  failure: TaskFailure | undefined;
+export class Task extends TaskStatus {
   readonly #environment: TaskEnvironment;
   readonly #options: TaskOptions;
   /** On the monotonic clock: when a run is wanted, and the earliest time at which one may begin. */
@@ -60,8 +41,6 @@ export class Task {
   #isRunning = false;
   /** Runs that have failed in a row. */
   #failures = 0;
-  #failingSinceMs = 0;
-  #loggedCode: string | undefined;
   #stopping: AbortController | undefined;
   #isStopped = false;
   /** They wait for the end of the next run, and until none is wanted. */
@@ -71,10 +50,9 @@ export class Task {
   /** Nothing runs until the task is wanted. */
   constructor({ clock, log, random, tasks }: TaskEnvironment, options: TaskOptions) {
     assert((options.retry ?? usualRetry).maxMs <= retryMsMax, 'a task tries again within a minute');
-    this.name = options.name;
+    super({ clock, log, tasks }, options);
     this.#environment = { clock, log, random, tasks };
     this.#options = options;
-    tasks?.add(this);
   }
 
   /** Aborted by `stop`, for a run that can be interrupted. */
@@ -138,49 +116,12 @@ export class Task {
     return new Promise((resolve) => this.#onIdle.push(resolve));
   }
 
-  /** Ends a failure before the run ends, for a run that lasts as long as its stream. */
-  worked(): void {
-    const { log, tasks } = this.#environment;
-    const wasLasting = this.failure?.isLasting === true;
-    if (this.#loggedCode !== undefined) log.info(`can ${this.name} again`);
-    this.#loggedCode = undefined;
-    this.failure = undefined;
-    if (wasLasting) tasks?.changed();
-  }
-
-  /** Shows a failure that the owner has met outside a run. It lasts until a run works. */
-  failed(error: unknown): void {
-    if (this.#isStopped) return;
-    const { clock, log, tasks } = this.#environment;
-    const { fields, isPatient, isReported } = this.#options;
-    const before = this.failure;
-    if (before === undefined) this.#failingSinceMs = this.#nowMs();
-    const failure: TaskFailure = {
-      task: this.name,
-      error: messageOf(error),
-      code: codeOf(error),
-      sinceMs: before?.sinceMs ?? clock.wallMs(),
-      isLasting: this.#nowMs() - this.#failingSinceMs >= lastingMs,
-      isReported: isReported?.(error) ?? false,
-    };
-    this.failure = failure;
-    const isSerious = failure.isLasting || !(isPatient || isOutage(failure));
-    // Each kind of error is logged once, except for an outage that interrupts another failure.
-    const isNews = this.#loggedCode === undefined || (this.#loggedCode !== failure.code && !isOutage(failure));
-    const isLogged = isSerious && isNews && !failure.isReported;
-    if (isLogged) this.#loggedCode = failure.code;
-    const advice = adviceFor(failure);
-    const details = { error: failure.error, ...fields, ...(advice && { advice }) };
-    log[isLogged ? 'warn' : 'debug'](`cannot ${this.name}; retrying`, details);
-    if (failure.isLasting && !(before?.isLasting && before.error === failure.error)) tasks?.changed();
-  }
-
   /** No run begins after this call. Resolves when the run in progress has ended. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#stopping?.abort();
     this.#schedule();
-    this.#environment.tasks?.delete(this);
+    this.unlist();
     if (this.#isRunning) await this.#running;
     for (const resolve of [...this.#onNextRun.splice(0), ...this.#onIdle.splice(0)]) resolve();
   }
@@ -189,11 +130,7 @@ export class Task {
   async finish(): Promise<void> {
     if (this.#isStopped) return;
     await this.stop();
-    const { fields, run } = this.#options;
-    await run().catch((error: unknown) => {
-      const level = this.#loggedCode === undefined && !isOutage({ code: codeOf(error) }) ? 'warn' : 'debug';
-      this.#environment.log[level](`cannot ${this.name}`, { error: messageOf(error), ...fields });
-    });
+    await this.#options.run().catch((error: unknown) => this.failedLast(error));
   }
 
   #nowMs(): number {

@@ -103,7 +103,7 @@ export class FollowedAcls {
   }
 
   #follow(): Promise<void> {
-    const { clock, random, service } = this.#options;
+    const { clock, random, service, tasks } = this.#options;
     let end: Attempt['end'] = () => {};
     const done = new Promise<void>((resolve, reject) => {
       end = (error) => {
@@ -118,6 +118,8 @@ export class FollowedAcls {
       clock,
       random,
       silenceMs,
+      tasks,
+      taskName: 'read the ACLs',
       log: silentLogger,
       prefix: aclPrefix,
       onSnapshot: (kvs) => {

@@ -2,6 +2,7 @@
 // old it is, and its saved copy. All of that outlasts the feed, which ends with its connection. This
 // file alone says whether the catalog can be trusted for a question.
 
+import { isDenied } from '../../common/client/is-denied.ts';
 import type { MirrorState } from '../../common/client/mirror.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
@@ -278,9 +279,8 @@ export class Datacenter implements Source {
     if (state === 'live') {
       age.live();
     } else if (age.freshness === 'live' || (isUnread && this.catalog.hasLoaded(layout))) {
-      if (this.freshness !== 'stale') {
-        log.warn('the cluster is unavailable: using the last known state of the registry', fields);
-      }
+      const cause = isDenied(error) ? 'its user is denied' : 'the cluster is unavailable';
+      if (this.freshness !== 'stale') log.warn(`${cause}: using the last known state of the registry`, fields);
       age.stale(0);
     } else if (isUnread) {
       log.warn('cannot read the registry yet', fields);

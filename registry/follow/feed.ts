@@ -49,6 +49,8 @@ export class Feed {
         clock,
         random,
         log,
+        tasks: options.tasks,
+        taskName: 'read the registry',
         pace,
         prefix,
         range,

@@ -214,18 +214,20 @@ export class PartialMirror implements Mirror {
   }
 
   #open(options: Parameters<OpenMirror>[0], log = silentLogger): Mirror {
-    const { clock, pace, random, refusalOf, service } = this.#options;
+    const { clock, pace, random, refusalOf, service, taskName, tasks } = this.#options;
     let reached = 0;
     const mirror = createMirror(service, {
       ...options,
+      clock,
+      random,
       log,
       pace,
+      taskName,
+      tasks,
       // The first reads have waited for room already, and later a client waits.
       isAwaited: this.directory.isReady,
       stream: this.#stream,
       ...(refusalOf && { refusalOf }),
-      clock,
-      random,
       onSnapshot: (kvs, revision) => {
         if (revision < reached) return this.#options.onRestart();
         reached = revision;

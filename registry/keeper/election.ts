@@ -4,14 +4,16 @@
 // The slower the cluster answers, the longer the waits, so that only a few campaign at once.
 // The copies of a sync elect one in the same way, for an office of their own.
 
+import { isDenied } from '../../common/client/is-denied.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../common/client/lease-keeper.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { requireLeader } from '../../common/client/watcher.ts';
-import { type Logger, silentLogger } from '../../common/log.ts';
+import { silentLogger } from '../../common/log.ts';
 import { type Backoff, createBackoff } from '../../common/runtime/backoff.ts';
-import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { TaskEnvironment } from '../../common/runtime/task.ts';
+import type { TaskStatus } from '../../common/runtime/task-status.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
@@ -42,6 +44,8 @@ export interface Office {
   readonly leaseTtlSeconds: number;
   /** For a process that may not take the office while it is vacant. */
   readonly vacancyWarning: string;
+  /** Gets each denial, if every candidate should have the right. */
+  readonly status?: TaskStatus;
   /** Further fields of the key's value: for the whole term, and until `Term.caughtUp` is written. */
   readonly fields?: Readonly<Record<'always' | 'atFirst', object>>;
 }
@@ -73,11 +77,8 @@ export interface Term {
   write(operations: readonly m.RequestOp[]): Promise<readonly m.ResponseOp[] | undefined>;
 }
 
-export interface ElectionOptions {
+export interface ElectionOptions extends TaskEnvironment {
   readonly service: Service;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** Who this process is, for operators: `dns on host-a`. */
   readonly name: string;
   readonly prefix?: string;
@@ -162,6 +163,7 @@ export class Election {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    this.#office.status?.unlist();
     this.#timer?.cancel();
     const lease = this.#lease;
     this.#end();
@@ -204,6 +206,7 @@ export class Election {
     } catch (error) {
       // Other parts of this process warn that the cluster is unavailable.
       this.#options.log.debug('cannot find out whether the registry has a keeper', { error: messageOf(error) });
+      if (isDenied(error)) this.#office.status?.failed(error);
       if (!this.#closed && look === this.#looks) this.#lookAfter(this.#backoff.nextMs());
     }
   }
@@ -220,6 +223,7 @@ export class Election {
   #foundKeeper(): void {
     this.#backoff.reset();
     this.#hasWarned = false;
+    this.#office.status?.worked();
     if (this.#isShown === true && !this.#isDenied) return;
     // The keeper may have been this process before a crash.
     this.#lookAfter(this.#hasSeenKeeper ? this.#periodMs() : this.#office.leaseTtlSeconds * 1500 + this.#headStartMs());
@@ -254,6 +258,7 @@ export class Election {
         return;
       }
       this.#isDenied = false;
+      this.#office.status?.worked();
       this.#backoff.reset();
       const caughtUp = put(key, JSON.stringify(record), leaseId);
       this.#term = new ElectedTerm(service, this.#createdAt(header?.revision ?? 0), caughtUp);
@@ -261,6 +266,7 @@ export class Election {
       onElected(this.#term);
     } catch (error) {
       if (this.#closed) return;
+      if (isDenied(error)) this.#office.status?.failed(error);
       if (isApiError(error, 'permissionDenied')) this.#denied(messageOf(error));
       else log.debug(`cannot become ${title}`, { error: messageOf(error) });
       this.#giveUp();

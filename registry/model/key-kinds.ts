@@ -82,7 +82,7 @@ export const nodesPrefix = declare('nodes/NODE', 'JSON', ['agent'], 'lease', {
   content: 'a host: its `address`, `meta`, checks and `problems`',
 });
 export const notesPrefix = declare('registry/notes/NODE', 'JSON', ['agent', 'sync', 'operator'], 'node', {
-  content: 'who made the change in the same revision, and why',
+  content: 'who made the change in the same revision, and why; commands use `cli-HOSTNAME` as their node',
 });
 export const agentsPrefix = declare('registry/agents/NODE', 'JSON', ['agent'], 'node', {
   content: 'what the agent could not save on its disk',
@@ -187,7 +187,7 @@ export const forgottenNodesPrefix = declare('registry/forgotten-nodes/NODE', 'em
   content: 'for a day after `node forget`, so that commands leave out what the history has about this node',
 });
 export const namesPrefix = declare('registry/names/SERVICE', 'empty', ['keeper'], 'state', {
-  content: 'the service has an instance or a hold, or the keeper has yet to decide about one',
+  content: 'the service has an instance or a hold, or is undecided; the bare prefix marks the list as whole',
 });
 export const labelsPrefix = declare('registry/labels/LABEL', 'JSON', ['keeper'], 'state', {
   content:

@@ -67,9 +67,11 @@ for (const kind of kinds) {
       const site = await run((it) => {
         it.fault = (written) => (written.includes(kind) ? error() : undefined);
       });
-      // An election is no task. Its vacancy is a finding of `doctor`.
-      const isElection = ['/rollcall/registry/keeper', '/rollcall/registry/syncs/'].includes(kind.prefix);
-      if (!isElection)
+      // Most hosts may not be the keeper, and only a denial fails an election. `doctor` finds the vacancy.
+      const isVacancy =
+        kind.prefix === '/rollcall/registry/keeper' ||
+        (kind.prefix === '/rollcall/registry/syncs/' && code !== 'PERMISSION_DENIED');
+      if (!isVacancy)
         t.true(
           site.failing.some((text) => text.endsWith(code)),
           `failing: ${site.failing}`,

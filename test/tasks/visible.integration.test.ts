@@ -43,3 +43,22 @@ test.serial('doctor and the metrics name a task that is denied, until the right 
   const ofNodes = (await keys()).filter((key) => kindOf(key)?.lifetime === 'node' && /\/ab?(~|$)/.test(key));
   t.deepEqual(ofNodes, [`${denialsPrefix}ab~host`, agentMemoryKey('ab')]);
 });
+
+test.serial('doctor names a host that may not read the registry and the ACLs, until it may', async (t) => {
+  t.timeout(240_000);
+  const [core] = await foundCluster(t, 1);
+  const host = await (await hostNode(t, 'a')).start(await core.token());
+  await host.register('web');
+  await core.hasInstances('web/a');
+  await core.run('role', 'revoke-permission', agentUser('a'), '--prefix', '/rollcall/');
+  await core.run('put', '/rollcall/services/db/1', '127.0.0.9:80');
+  await core.run('acl', 'enable', '--force');
+  const doctor = () => core.run('doctor').catch((error) => error.message);
+  for (const task of ['read the registry', 'read the ACLs']) {
+    await eventually(task, async () => (await doctor()).includes(`tasks: a has been unable to ${task}`));
+  }
+  t.notRegex(host.process.output(), /the cluster is unavailable/);
+  await core.run('role', 'grant-permission', agentUser('a'), '--prefix', 'read', '/rollcall/');
+  await eventually('it reads again', async () => !/tasks:/.test(await doctor()));
+  t.is((await fetch(`http://${host.endpoint}/v1/kv/x`, { method: 'PUT', body: '1' })).status, 403);
+});
