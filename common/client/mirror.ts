@@ -89,8 +89,8 @@ export interface Mirror {
   close(): void;
 }
 
-/** Starts loading at once. */
-export function createMirror(service: Service, options: MirrorOptions): Mirror {
+/** Starts loading at once. `reload` does so again, and its failure is reported like the first. */
+export function createMirror(service: Service, options: MirrorOptions): Mirror & { reload(): void } {
   const mirror = new PrefixMirror(service, options);
   mirror.load(options.isAwaited);
   return mirror;
@@ -149,6 +149,11 @@ class PrefixMirror implements Mirror {
     this.#catchUp?.close();
     this.#call?.cancel();
     this.#timer?.cancel();
+  }
+
+  reload(): void {
+    this.state = 'loading';
+    this.load();
   }
 
   load(isAwaited = false): void {

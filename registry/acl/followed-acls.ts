@@ -2,7 +2,7 @@
 // away, and not when it has lost them. A process that has never known them reads nothing else from the
 // cluster before it does.
 
-import { createMirror, type Mirror } from '../../common/client/mirror.ts';
+import { createMirror } from '../../common/client/mirror.ts';
 import { withCalls } from '../../common/client/with-calls.ts';
 import { silentLogger } from '../../common/log.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
@@ -44,7 +44,7 @@ export class FollowedAcls {
   readonly #listeners = new Set<() => void>();
   /** What the cluster has. It is `table`, unless it has lost its mode. */
   #stored = new AclTable();
-  #mirror: Mirror | undefined;
+  #mirror: ReturnType<typeof createMirror> | undefined;
   #attempt: Attempt | undefined;
   #wasOn = false;
   #logged: string | undefined;
@@ -113,8 +113,8 @@ export class FollowedAcls {
       };
     });
     this.#attempt = { done, end };
-    this.#mirror?.close();
-    this.#mirror = createMirror(service, {
+    this.#mirror?.reload();
+    this.#mirror ??= createMirror(service, {
       clock,
       random,
       silenceMs,
