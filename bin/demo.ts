@@ -6,12 +6,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { get } from 'node:http';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
+import { fetchText } from '../common/http/send-request.ts';
 import { printableText } from '../common/printable-text.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
 
@@ -108,8 +108,9 @@ async function findCanary(
     file,
     `service: web\nid: web-canary\ntags: [canary]\naddress: 127.0.0.1\nport: ${ports.canary}\n${check}`,
   );
-  const request = { host: '127.0.0.1', port: ports.services, headers: { host: 'web.service.rollcall.internal' } };
-  const load = setInterval(() => get(request, (response) => response.resume()).on('error', () => {}), 20);
+  const headers = { host: 'web.service.rollcall.internal' };
+  const request = { url: new URL(`http://127.0.0.1:${ports.services}`), headers, timeoutMs: 5_000, bytesMax: 1_000 };
+  const load = setInterval(() => fetchText(request).catch(() => {}), 20);
   try {
     const explain = ['explain', `--endpoints=${endpoint}`];
     const foundMs = await until('the canary is found', async () => (await output(explain)).includes('errors'));

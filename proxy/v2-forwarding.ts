@@ -2,18 +2,17 @@
 // these HTTP requests on unchanged, as etcd's own proxy did. The members decide what they support
 // and who may do what.
 
-import { type IncomingMessage, type OutgoingHttpHeaders, request as requestHttp } from 'node:http';
-import { connect } from 'node:net';
-import type { Duplex } from 'node:stream';
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { Context } from 'koa';
 import type { EndpointStatus } from '../common/client/cluster-client.ts';
 import { type EndpointAddress, parseEndpoint } from '../common/client/endpoint-address.ts';
+import { sendRequest } from '../common/http/send-request.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
 import { readBoundedBody } from '../common/port/v2-api/bounded-body.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
-import { type ClientTls, connectTls } from '../common/tls/client-tls.ts';
+import type { ClientTls } from '../common/tls/client-tls.ts';
 import { apiError, isApiError } from '../common/wire/api/errors.ts';
 import { extendProxyPath, proxyPathName } from '../common/wire/api/proxy-path.ts';
 import { isConnectionField } from './http/header-fields.ts';
@@ -71,7 +70,7 @@ class V2Forwarding {
   }
 
   async #forward(context: Context): Promise<void> {
-    const { name, clock, bodyBytesMax, tls, gate } = this.#options;
+    const { name, clock, bodyBytesMax, connectMs, tls, gate } = this.#options;
     try {
       await gate?.admit();
     } catch (error) {
@@ -90,21 +89,36 @@ class V2Forwarding {
     const headers: OutgoingHttpHeaders = { ...headersOf(context.req), [proxyPathName]: path };
     if (tls.certificate() !== undefined) headers.authorization ||= nobody;
     const problems: string[] = [];
-    for (const address of this.#inOrder()) {
-      const socket = await this.#open(address);
-      if (typeof socket === 'string') {
-        problems.push(`${address.url}: ${socket}`);
-        continue;
-      }
+    const leaving = new AbortController();
+    context.res.once('close', () => leaving.abort());
+    const request = {
+      clock,
+      tls,
+      connectMs,
+      body,
+      method: context.method,
+      target: context.req.url!,
+      signal: leaving.signal,
+    };
+    for (const { authority, path, scheme, url } of this.#inOrder()) {
+      let isConnected = false;
       try {
-        await exchange(context, { address, socket, headers, body });
-        return;
+        const { body: answer } = await sendRequest({
+          ...request,
+          url: new URL(`${scheme}://${authority}`),
+          place: path === undefined ? undefined : { path },
+          headers: { ...headers, host: authority, 'content-length': body.length },
+          timeoutMs: Number.POSITIVE_INFINITY,
+          onConnected: () => {
+            isConnected = true;
+          },
+        });
+        return await passOn(answer, context);
       } catch (error) {
-        // The client has left.
-        if (context.res.destroyed) return;
-        problems.push(`${address.url}: ${messageOf(error)}`);
+        if (leaving.signal.aborted) return;
+        problems.push(`${url}: ${messageOf(error)}`);
         // The member may have made the change, and then it must not be made again.
-        if (context.method !== 'GET' && context.method !== 'HEAD') break;
+        if (isConnected && context.method !== 'GET' && context.method !== 'HEAD') break;
       }
     }
     refuse(context, 503, `rollcall: no member has answered: ${problems.join('; ') || 'none is known yet'}`);
@@ -116,49 +130,11 @@ class V2Forwarding {
     const ready = known.filter(({ state }) => state === 'ready');
     return [...ready, ...known.filter((each) => !ready.includes(each))].map(({ endpoint }) => parseEndpoint(endpoint));
   }
-
-  /** Resolves with the reason if there is no connection in time. */
-  #open({ scheme, host, port, path }: EndpointAddress): Promise<Duplex | string> {
-    const { tls, connectMs, clock } = this.#options;
-    const place = path === undefined ? { host, port } : { path };
-    return new Promise((resolve) => {
-      const isSecure = scheme === 'https';
-      const socket = isSecure ? connectTls(place, host, tls, 'http/1.1') : connect(place);
-      const timer = clock.after(connectMs, () => socket.destroy(new Error('no connection in time')));
-      socket.once(isSecure ? 'secureConnect' : 'connect', () => {
-        timer.cancel();
-        resolve(socket);
-      });
-      socket.on('error', (error) => {
-        timer.cancel();
-        resolve(error.message);
-      });
-    });
-  }
 }
 
-interface Exchange {
-  readonly address: EndpointAddress;
-  readonly socket: Duplex;
-  readonly headers: OutgoingHttpHeaders;
-  readonly body: Buffer;
-}
-
-/** Rejects if the member has not answered. Resolves when the response has been sent. */
-async function exchange(context: Context, { address, socket, headers, body }: Exchange) {
-  const { req, res } = context;
-  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-    const asked = requestHttp({
-      createConnection: () => socket,
-      method: req.method,
-      path: req.url,
-      headers: { ...headers, host: address.authority, 'content-length': body.length },
-    });
-    asked.once('response', resolve);
-    asked.once('error', reject);
-    res.once('close', () => asked.destroy());
-    asked.end(body);
-  });
+/** Resolves when the response has been sent. */
+async function passOn(answer: IncomingMessage, context: Context): Promise<void> {
+  const { res } = context;
   context.respond = false;
   res.writeHead(answer.statusCode!, withoutCors(headersOf(answer)));
   // The headers of a long poll tell the client the index from which it waits.

@@ -149,12 +149,12 @@ test('only one file imports the RocksDB binding', (t) => {
   );
 });
 
-test('one function makes HTTP requests; the proxy relays those of others', (t) => {
+test('one function makes HTTP requests', (t) => {
   const client = /import \{[^}]*\b(request|get)\b[^}]*\} from 'node:https?'/;
   const makers = product.filter(({ code, text }) => client.test(text) || /await fetch\(/.test(code));
   t.deepEqual(
-    makers.map(({ path }) => path).filter((path) => !/^(ui\/|deploy\/|bin\/demo\.ts)/.test(path)),
-    ['common/http/send-request.ts', 'proxy/v2-forwarding.ts'],
+    makers.map(({ path }) => path).filter((path) => !/^(ui\/|deploy\/)/.test(path)),
+    ['common/http/send-request.ts'],
   );
 });
 

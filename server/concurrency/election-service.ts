@@ -18,18 +18,10 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import { putWith } from '../../common/wire/api/txn.ts';
+import { createdAt, putWith } from '../../common/wire/api/txn.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
 import { Observation } from './observation.ts';
-import {
-  asEtcdTells,
-  createdAt,
-  inCreationOrder,
-  linePrefix,
-  type Place,
-  PlaceLost,
-  WaitingLine,
-} from './waiting-line.ts';
+import { asEtcdTells, inCreationOrder, linePrefix, type Place, PlaceLost, WaitingLine } from './waiting-line.ts';
 
 type ElectionCalls = 'campaign' | 'proclaim' | 'leader' | 'observe' | 'resign';
 

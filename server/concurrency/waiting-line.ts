@@ -8,9 +8,6 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
-  Compare,
-  CompareCompareResult,
-  CompareCompareTarget,
   DeleteRangeRequest,
   type KeyValue,
   LeaseGrantRequest,
@@ -23,7 +20,7 @@ import {
   type TxnResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
-import { get, put, remove } from '../../common/wire/api/txn.ts';
+import { createdAt, get, put, remove } from '../../common/wire/api/txn.ts';
 import { type InnerService, innerCall } from './inner-call.ts';
 import { waitForDeletion } from './key-watch.ts';
 
@@ -176,12 +173,6 @@ export function linePrefix(name: Buffer): Buffer {
 export function inCreationOrder(prefix: Buffer, sortOrder: RangeRequestSortOrder): RangeRequest {
   const sortTarget = RangeRequestSortTarget.CREATE;
   return RangeRequest.create({ ...prefixRange(prefix), limit: 1, sortOrder, sortTarget });
-}
-
-/** Compares whether a key was created at this revision; 0: whether it does not exist. */
-export function createdAt(key: Buffer, createRevision: number): Compare {
-  const { EQUAL: result } = CompareCompareResult;
-  return Compare.create({ result, target: CompareCompareTarget.CREATE, key, createRevision });
 }
 
 function rangeKv(response: TxnResponse, index: number): KeyValue | undefined {
