@@ -1,6 +1,7 @@
 // `sync consul --remove` on a real Consul and a core node, with the records of a bridge.
 
 import { exportMeta } from '../../../registry/model/consul-bridge.ts';
+import { syncsPrefix } from '../../../registry/model/key-kinds.ts';
 import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease-record.ts';
 import * as records from '../../../registry/model/sync-records.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -47,7 +48,7 @@ test('it removes only what this bridge wrote, and leaves no report of a lost syn
   const stdout = 'removed 1 instance of consul.sync from Rollcall\nremoved 2 nodes from Consul\n';
   t.deepEqual(await mode('--remove'), { exitCode: 0, stdout, stderr: '' });
   t.deepEqual(await nodesOf(both), ['c-rollcall', 'consul-server']);
-  t.is(await rollcall('get', '--prefix', records.syncsPrefix), '');
+  t.is(await rollcall('get', '--prefix', syncsPrefix), '');
   await eventually('the entry', async () => (await rollcall('service', 'history', 'db')).includes('deregistered'));
   t.notRegex(await rollcall('doctor'), /consul\.sync|\bdb\b/);
   t.notRegex(await rollcall('node', 'list'), /consul\.sync/);
