@@ -6,7 +6,7 @@ import { keepRejections, plant } from '../harness/mutation.ts';
 import { mutations } from './mutations.ts';
 import { SimulationFailure, simulate } from './simulation.ts';
 
-/** The rarest mutation is found by about one seed in fifty. */
+/** The rarest mutation is found by about one seed in 35. */
 const seedsMax = 1_000;
 /** For one run, which takes less than a second on an idle machine. */
 const runTimeoutMs = 120_000;
