@@ -103,7 +103,10 @@ tests:
     interval: 1m
     input_series:
       - { series: 'rollcall_task_failing_seconds{task="confirm drains",error="UNAVAILABLE"}', values: 0+60x3 stale }
-      - { series: 'rollcall_task_failing_seconds{task="confirm drains",error="PERMISSION_DENIED"}', values: _x4 240+60x6 }
+      - {
+          series: 'rollcall_task_failing_seconds{task="confirm drains",error="PERMISSION_DENIED"}',
+          values: _x4 240+60x6,
+        }
       - { series: 'rollcall_task_failing_seconds{task="save the ACLs",error="ENOSPC"}', values: 30x10 }
       - { series: 'rollcall_task_failing_seconds{task="write the journal"}', values: 0x10 }
     promql_expr_test:

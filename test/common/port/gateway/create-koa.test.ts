@@ -3,8 +3,8 @@ import { type AddressInfo, connect } from 'node:net';
 import test from 'ava';
 import { createKoa } from '../../../../common/port/gateway/create-koa.ts';
 import { eventually } from '../../../harness/eventually.ts';
-import { RecordingLogger } from '../../../harness/recording-logger.ts';
 import { nextEvent } from '../../../harness/next-event.ts';
+import { RecordingLogger } from '../../../harness/recording-logger.ts';
 
 test('a request that fails is logged, but not a client that leaves during a stream', async (t) => {
   const log = new RecordingLogger();

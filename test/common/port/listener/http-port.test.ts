@@ -12,9 +12,9 @@ import { realClock } from '../../../../common/runtime/real-clock.ts';
 import { readServerTls } from '../../../../common/tls/server-tls.ts';
 import { certificates } from '../../../harness/certificates.ts';
 import { eventually } from '../../../harness/eventually.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 import { withOpenssl } from '../../../harness/tools.ts';
 import { listenerTls } from '../../tls/tls-port.ts';
-import { nextEvent } from '../../../harness/next-event.ts';
 
 async function start(t: ExecutionContext, alsoPlain: boolean) {
   const ca = await certificates(t);

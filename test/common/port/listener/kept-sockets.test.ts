@@ -1,10 +1,10 @@
 import { type AddressInfo, connect, createServer } from 'node:net';
 import test from 'ava';
 import { inheritedSockets, KeptSockets } from '../../../../common/port/listener/kept-sockets.ts';
+import { nextEvent } from '../../../harness/next-event.ts';
 import { RecordingLogger } from '../../../harness/recording-logger.ts';
 import { rollcallBin, spawnProgram, temporaryDirectory } from '../../../harness/rollcall.ts';
 import { withTools } from '../../../harness/tools.ts';
-import { nextEvent } from '../../../harness/next-event.ts';
 
 const place = { transport: 'tcp', host: '::1', port: 53 } as const;
 

@@ -6,8 +6,8 @@ import { LeaseKeepAliveRequest } from '../../../../common/wire/api/generated/mes
 import { methods } from '../../../../common/wire/api/generated/service.ts';
 import { freePorts } from '../../../harness/free-ports.ts';
 import { grpcCalls } from '../../../harness/grpc-calls.ts';
-import { memoryDirectory, type Running, serverArgs, startRollcall } from '../../../harness/rollcall.ts';
 import { nextEvent } from '../../../harness/next-event.ts';
+import { memoryDirectory, type Running, serverArgs, startRollcall } from '../../../harness/rollcall.ts';
 
 test('core node and proxy end keepalives when they stop, instead of waiting for the client', async (t) => {
   const [client, peer, local] = (await freePorts(3)) as [number, number, number];
