@@ -178,8 +178,8 @@ export const edgeMutations: readonly EdgeMutation[] = [
     breaks: rules.failed,
     faults: ['long loss of a host'],
     target: FailedHosts,
-    member: 'begin',
-    mutate: nothing,
+    member: 'handle',
+    mutate: () => async () => {},
   },
   {
     title: 'readers do not notice that the keeper is gone',
