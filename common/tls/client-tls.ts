@@ -104,9 +104,12 @@ export function pemTls(pems: Pems, wishes: Partial<ClientTls> = {}): ClientTls {
 /** Public CAs, and no client certificate. */
 export const publicTls: ClientTls = pemTls({});
 
-/** As in Go, each trusted certificate can end a chain, also an intermediate CA. */
+/**
+ * As in Go, each certificate that the user names is trusted, also an intermediate CA. Without any, the
+ * option would make Node 20 ignore NODE_EXTRA_CA_CERTS.
+ */
 function trusting(pems: Pems): SecureContextOptions {
-  return { ...pems, allowPartialTrustChain: true };
+  return { ...pems, allowPartialTrustChain: pems.ca !== undefined };
 }
 
 function flagsOf(prefix: string): ClientTlsFlags {

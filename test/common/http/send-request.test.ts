@@ -12,7 +12,7 @@ import { fetchText, sendRequest } from '../../../common/http/send-request.ts';
 import { publicTls, readClientTls } from '../../../common/tls/client-tls.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { nextEvent } from '../../harness/next-event.ts';
-import { temporaryDirectory } from '../../harness/rollcall.ts';
+import { execute, temporaryDirectory } from '../../harness/rollcall.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 import { withOpenssl } from '../../harness/tools.ts';
 
@@ -123,10 +123,21 @@ withOpenssl('an intermediate CA is trusted by itself, and the name of the server
   };
   t.is(await ask('issuing.pem', 'server.dc1.consul'), 'blue');
   t.is(await ask('issuing.pem', '192.0.2.1'), 'blue');
-  await t.throwsAsync(ask('issuing.pem', ''), { message: /is for another name/ });
+  await t.throwsAsync(ask('issuing.pem', ''), { message: /is for another name \(see --consul-tls-server-name\)/ });
+  await t.throwsAsync(ask('issuing.key', ''), { message: /issuing.key: contains no PEM certificate/ });
   await t.throwsAsync(ask('issuing.pem', 'other.consul'), { message: /is for another name/ });
   await t.throwsAsync(ask('issuing.pem', 'server.dc1.consul:8501'), { name: 'UsageError' });
   await t.throwsAsync(ask('sibling.pem', 'server.dc1.consul'), { message: /name its CA with --consul-cacert$/ });
   const values = { cacert: path('issuing.pem'), cert: '', key: '', insecureSkipTlsVerify: false };
   t.is((await fetchText({ ...request, tls: readClientTls(values, { serverName: 'server.dc1.consul' }) })).text, 'blue');
+
+  issue('direct', 'root', 'subjectAltName=IP:127.0.0.1');
+  const direct = { cert: readFileSync(path('direct.pem')), key: readFileSync(path('direct.key')) };
+  const { url } = (await serve(t, (_, response) => response.end(), direct)).request;
+  const module = import.meta.url.replace(/test\/common\/http\/.*(\.\w+)$/, 'agent/webhooks/post-json$1');
+  const program = `import('${module}').then((it) => it.postJson('${url}', '{}', {})).then(console.log)`;
+  const { stdout } = await execute(process.execPath, ['-e', program], {
+    env: { NODE_EXTRA_CA_CERTS: path('root.pem') },
+  });
+  t.regex(stdout, /200/, 'without a CA of its own, a client trusts that of the environment');
 });

@@ -82,7 +82,7 @@ withOpenssl('an untrusted server is named, with the remedy', async (t) => {
   const trust = { cacert: ca.cert };
   t.is(
     await refusal(client(t, url(good.port))),
-    `${url(good.port)}: the server's certificate is not trusted: unable to get local issuer certificate; name its CA with --cacert`,
+    `${url(good.port)}: the server's certificate is not trusted: unable to verify the first certificate; name its CA with --cacert`,
   );
   const stranger = await ca.another('other');
   t.regex(await refusal(client(t, url(good.port), { cacert: stranger.cert })), /not trusted: .*--cacert$/);
