@@ -32,6 +32,8 @@ export const recordedIdentity = separateIdentity(90_000);
 const keeperIdentity = separateIdentity(91_000);
 /** A phase ends after this long without traffic. */
 const quietMs = { start: 1_000, changes: 100, reconnect: 1_200 };
+/** A host audits its keys up to this much later than a minute. That must fall into the idle minute. */
+const auditJitterMs = 6_000;
 
 export type Phase = 'start' | 'idle' | 'changes' | 'reconnect';
 export type Recording = Readonly<Record<Phase, Traffic>> & {
@@ -113,6 +115,7 @@ export class Rehearsal {
       await actor.start();
       await relay.quiet(quietMs.start);
     });
+    await pause(auditJitterMs);
     // The other phases begin just after a renewal, so that none lies on the border of a phase.
     await relay.next('a renewal', ({ path }) => path === methods.leaseKeepAlive.path);
     await relay.quiet(quietMs.start);
