@@ -3,6 +3,7 @@
 import { cpSync } from 'node:fs';
 import test from 'ava';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
+import { coresPrefix } from '../../../registry/model/key-kinds.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { call, foundCluster, hostNode } from '../../harness/joined-cluster.ts';
@@ -114,6 +115,10 @@ test.serial(
     t.regex((await restore()).stderr, /refuses 1 of the hosts .* --prefix \/rollcall-join\/hosts\/$/m);
     await core.hasInstances();
 
+    await eventually(
+      'the core node has its record again',
+      async () => (await core.run('get', '--prefix', coresPrefix)) !== '',
+    );
     const newer = await (await hostNode(t, 'host-5')).start(await core.token());
     await newer.register('db');
     t.regex((await restore('--prefix=/rollcall-join/hosts/')).stdout, /^Keys created: 1, replaced: 0, deleted: 0$/m);
