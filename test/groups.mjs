@@ -12,7 +12,7 @@ export const suites = {
     /(^|[/.-])(integration|mutations|long)\.test\./,
     /^contract\/(?!core\.)/,
     /^regular-expressions\./,
-    /^(bin\/(command-line|role-process)|docs\/deploys|sync\/real-cluster|deploy\/rpm-package)\./,
+    /^(bin\/(command-line|role-process)|docs\/deploys|sync\/real-cluster|deploy\/(rpm-package|separate-users))\./,
     /^agent\/(run-secured|acknowledged-changes|webhooks\/restart|definitions\/consul-fields)\./,
     /^cli\/(auth-setup|concurrency|same-server)\./,
     /\/fuzz-|^server\/storage\/wal\/log-(crash|damage)\.|^(proxy\/circle|registry\/follow\/partial-feed|bin\/dev)\./,

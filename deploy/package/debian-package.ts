@@ -9,6 +9,9 @@ import {
   afterRemoval,
   beforeRemoval,
   description,
+  hostUser,
+  serverUser,
+  sharedUserDropIn,
   summary,
   withSettingsAsTemplates,
 } from './installation.ts';
@@ -86,10 +89,15 @@ ${beforeRemoval('[ "$1" = remove ]')}
 const postrm = `#!/bin/sh
 set -e
 if [ "$1" = purge ]; then
-  rm -rf /var/lib/rollcall /var/log/rollcall /etc/rollcall
+  # A mount point stays, but is emptied.
+  rm -rf /var/lib/rollcall /var/log/rollcall /etc/rollcall || true
+  rm -f /etc/systemd/system/rollcall-*.service.d/${sharedUserDropIn}
+  rmdir /etc/systemd/system/rollcall-*.service.d 2>/dev/null || true
   # Backups stay.
   rmdir /var/lib/rollcall-backups 2>/dev/null || true
-  if getent passwd rollcall >/dev/null; then userdel rollcall; fi
+  # ${serverUser} stays too. The next new user would get its number, and with it the backups and
+  # any data directory in another place.
+  if getent passwd ${hostUser} >/dev/null; then userdel ${hostUser} || true; fi
 fi
 ${afterRemoval}
 `;

@@ -13,6 +13,12 @@ and also serve etcd clients.
 
 This package contains its own Node.js.`;
 
+/** Each has a group of the same name. The core node and the backup unit run as `serverUser`. */
+export const hostUser = 'rollcall';
+export const serverUser = 'rollcall-server';
+/** The drop-in with which separate-users.ts keeps a core node on the host's user. */
+export const sharedUserDropIn = '00-shared-user.conf';
+
 /** Where a package keeps what it puts into /etc/rollcall. */
 const templates = 'usr/share/rollcall/etc';
 const units = roleNames.map((name) => `rollcall-${name}.service`).join(' ');
@@ -35,26 +41,35 @@ for new in /${templates}/*.env; do
   file=/etc/rollcall/\${new##*/} given=/var/lib/rollcall/etc/\${new##*/}
   if [ -e "$given" ]; then
     cmp -s "$given" "$file" || continue
-    cp "$new" "$file"
+    cp "$new" "$file" || continue
   else
     [ ! -e "$file" ] || continue
-    cp -p "$new" "$file"
+    cp -p "$new" "$file" || continue
   fi
   cp "$new" "$given"
 done
-getent passwd rollcall >/dev/null ||
-  useradd --system --user-group --home-dir /var/lib/rollcall --no-create-home --shell /usr/sbin/nologin rollcall
-# The units of hosts hide these directories only if they exist at their start.
-for private in /var/lib/rollcall/server /var/lib/rollcall-backups; do
-  [ -e "$private" ] || install -d -m 700 -o rollcall "$private"
+# Either a user or its group may exist already.
+for user in ${hostUser} ${serverUser}; do
+  getent group "$user" >/dev/null || groupadd --system "$user"
+  getent passwd "$user" >/dev/null ||
+    useradd --system --gid "$user" --home-dir /var/lib/rollcall --no-create-home --shell /usr/sbin/nologin "$user"
 done
+started() { [ ! -d /run/systemd/system ] || systemctl show --property=InvocationID rollcall-server.service || true; }
+before=$(started)
+# Not only in an upgrade: a removed package leaves its data.
+/usr/lib/rollcall/bin/separate-users ||
+  echo "rollcall: on a core node, run /usr/lib/rollcall/bin/separate-users again before you restart it" >&2
 if [ -d /run/systemd/system ]; then
-  systemctl daemon-reload
+  systemctl daemon-reload || true
   # One after the other, so that each is back soon. The core node is first, because the others use
   # it. If it does not come back, for instance without a majority, they still answer, and systemctl
   # has said what is wrong.
   if ${isUpgrade}; then
-    for unit in ${units}; do systemctl try-restart "$unit" || true; done
+    for unit in ${units}; do
+      # separate-users may have restarted the core node.
+      [ "$unit" != rollcall-server.service ] || [ "$(started)" = "$before" ] || continue
+      systemctl try-restart "$unit" || true
+    done
   fi
 fi`;
 }
@@ -62,8 +77,8 @@ fi`;
 /** Runs before the old files go, also in an upgrade. `isRemoval` is a shell condition. */
 export function beforeRemoval(isRemoval: string): string {
   return `if ${isRemoval} && [ -d /run/systemd/system ]; then
-  systemctl --no-reload disable --now ${units} rollcall-backup.timer
+  systemctl --no-reload disable --now ${units} rollcall-backup.timer || true
 fi`;
 }
 
-export const afterRemoval = 'if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi';
+export const afterRemoval = 'if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi';

@@ -12,7 +12,7 @@ import { licenceTexts } from './licences.ts';
 import { manualPage } from './manual-page.ts';
 import { nodeFlag } from './node-flag.ts';
 import type { Architecture, Parts } from './parts.ts';
-import { type Program, storeFiles, storePackageName } from './program.ts';
+import { type Program, separateUsersModule, storeFiles, storePackageName } from './program.ts';
 
 export const home = 'usr/lib/rollcall';
 const documentation = 'usr/share/doc/rollcall';
@@ -22,6 +22,10 @@ const launcher = `#!/bin/sh
 self=$(readlink -f "$0") && home=\${self%/bin/*} || exit
 [ ! -d "$home/lib" ] || export LD_LIBRARY_PATH="$home/lib\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
 exec "$home/bin/node" ${nodeFlag} "$home/program/main.js" "$@"
+`;
+
+const separateUsersLauncher = `#!/bin/sh
+exec /${home}/bin/node /${home}/separate-users.js
 `;
 
 /** What the program needs at run time, without settings and documentation. */
@@ -79,6 +83,8 @@ export async function systemTree(
   tree.directory('etc/rollcall/services');
   tree.file('usr/share/rollcall/service-definition.json', await read('deploy/schema/service-definition.json'));
   tree.file('usr/lib/sysusers.d/rollcall.conf', await read('deploy/package/sysusers.conf'));
+  tree.file(`${home}/bin/separate-users`, separateUsersLauncher, 0o755);
+  tree.file(`${home}/separate-users.js`, await separateUsersModule());
   for (const [shell, path] of completions) {
     tree.file(path, execFileSync(process.execPath, [join(root, 'bin/rollcall'), 'completion', shell]));
   }

@@ -95,7 +95,18 @@ test('a unit starts its role with flags that the role accepts', async (t) => {
     const [, command, args] = /^ExecStart=\S+\/rollcall (\w+)(.*)$/m.exec(unit)!;
     t.is(command, role);
     t.deepEqual(await accept(role, args!.split(' ').filter(Boolean)), []);
-    t.regex(unit, /^User=rollcall$/m);
+  }
+});
+
+test('core node and backup have another user than the host, and all units start after the clock is set', (t) => {
+  for (const name of [...roleNames, 'backup']) {
+    const unit = read(`deploy/systemd/rollcall-${name}.service`);
+    const isOfServer = name === 'server' || name === 'backup';
+    const user = isOfServer ? 'rollcall-server' : 'rollcall';
+    t.true(unit.includes(`\nUser=${user}\nGroup=${user}\n`), name);
+    t.deepEqual(unit.match(/^SupplementaryGroups=.*/gm), isOfServer ? ['SupplementaryGroups=rollcall'] : null, name);
+    t.regex(read('deploy/package/sysusers.conf'), new RegExp(`^u ${user} `, 'm'));
+    t.deepEqual(unit.match(/^\w+(?==.*time-sync\.target)/gm), ['After'], name);
   }
 });
 

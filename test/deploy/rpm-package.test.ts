@@ -18,6 +18,7 @@ const units = roleNames.map((name) => `rollcall-${name}.service`);
 function treeOf(version: string): FileTree {
   return new FileTree()
     .file('usr/lib/rollcall/bin/rollcall', version, 0o755)
+    .file('usr/lib/rollcall/bin/separate-users', '#!/bin/sh\necho separate-users >> /calls\n', 0o755)
     .link('usr/bin/rollcall', '../lib/rollcall/bin/rollcall')
     .file('etc/rollcall/rollcall.env', version)
     .file('etc/rollcall/rollcall-host.env', version, 0o640)
@@ -31,13 +32,18 @@ async function build(t: Scope, changes: Partial<RpmPackageOptions>): Promise<str
   return path;
 }
 
-testUnless(missingRpm)('an RPM makes its user, keeps changed settings, restarts units and stops them', async (t) => {
+/** No systemd runs in this root. booted-debian.test.ts runs the same lines with a real one. */
+async function rootWith(t: Scope, systemctl: string): Promise<RpmRoot> {
   const root = new RpmRoot(t);
-  await root.addPrograms('sh', 'mkdir', 'cp', 'cmp', 'install', 'getent', 'useradd');
+  await root.addPrograms('sh', 'mkdir', 'cp', 'cmp', 'getent', 'groupadd', 'useradd');
   for (const file of ['etc/passwd', 'etc/group', 'dev/null', 'calls']) root.write(file, '');
-  // No systemd runs in this root. booted-debian.test.ts runs the same lines with a real one.
-  root.write('bin/systemctl', '#!/bin/sh\necho "$*" >> /calls\n', 0o755);
+  root.write('bin/systemctl', `#!/bin/sh\n${systemctl}\n`, 0o755);
   mkdirSync(root.at('run/systemd/system'), { recursive: true });
+  return root;
+}
+
+testUnless(missingRpm)('an RPM makes its users, keeps changed settings, restarts units and stops them', async (t) => {
+  const root = await rootWith(t, '[ "$1" = show ] || echo "$*" >> /calls');
   const callsOf = async (...args: string[]): Promise<string[]> => {
     root.write('calls', '');
     await root.rpm(...args, '--nodeps');
@@ -46,15 +52,16 @@ testUnless(missingRpm)('an RPM makes its user, keeps changed settings, restarts 
   const settings = (): string[] =>
     ['rollcall.env', 'rollcall-host.env'].map((name) => root.read(`etc/rollcall/${name}`));
 
-  t.deepEqual(await callsOf('-U', '--ignorearch', await build(t, { version: '1.0.0-rc.1' })), ['daemon-reload']);
+  const installation = ['separate-users', 'daemon-reload'];
+  t.deepEqual(await callsOf('-U', '--ignorearch', await build(t, { version: '1.0.0-rc.1' })), installation);
   t.regex(root.read('etc/passwd'), /^rollcall:.*:\/var\/lib\/rollcall:\/usr\/sbin\/nologin$/m);
   t.is(statSync(root.at('etc/rollcall/rollcall-host.env')).mode & 0o777, 0o640);
-  t.is(statSync(root.at('var/lib/rollcall-backups')).mode & 0o777, 0o700);
+  t.regex(root.read('etc/passwd'), /^rollcall-server:.*:\/usr\/sbin\/nologin$/m);
 
   root.write('etc/rollcall/rollcall.env', 'changed');
   root.write('var/lib/rollcall/server/data', 'data');
   const restarts = units.map((unit) => `try-restart ${unit}`);
-  t.deepEqual(await callsOf('-U', '--ignorearch', await build(t, {})), ['daemon-reload', ...restarts, 'daemon-reload']);
+  t.deepEqual(await callsOf('-U', '--ignorearch', await build(t, {})), [...installation, ...restarts, 'daemon-reload']);
   t.deepEqual([root.read('usr/bin/rollcall'), ...settings()], ['1.0.0', 'changed', '1.0.0']);
   t.is(await root.rpm('--verify', '--nodeps', 'rollcall'), '');
 
@@ -62,6 +69,30 @@ testUnless(missingRpm)('an RPM makes its user, keeps changed settings, restarts 
   t.deepEqual(await callsOf('-e', 'rollcall'), [stop, 'daemon-reload']);
   t.false(existsSync(root.at('usr/lib/rollcall')));
   t.deepEqual([root.read('var/lib/rollcall/server/data'), ...settings()], ['data', 'changed', '1.0.0']);
+});
+
+testUnless(missingRpm)('the scripts of an RPM make its users if a group exists and systemctl fails', async (t) => {
+  const root = await rootWith(t, 'exit 1');
+  root.write('etc/group', 'rollcall:x:700:\n');
+
+  await root.rpm('-U', '--nodeps', '--ignorearch', await build(t, { version: '1.0.0-rc.1' }));
+  await root.rpm('-U', '--nodeps', '--ignorearch', await build(t, {}));
+  await root.rpm('-e', '--nodeps', 'rollcall');
+
+  const [, gid] = /^rollcall-server:x:(\d+):/m.exec(root.read('etc/group'))!;
+  t.regex(root.read('etc/passwd'), new RegExp(`^rollcall:\\S*:700:.*\nrollcall-server:\\S*:${gid}:`));
+  t.false(existsSync(root.at('usr/lib/rollcall')));
+});
+
+testUnless(missingRpm)('the scripts of an RPM succeed even if every program fails', async (t) => {
+  const root = await rootWith(t, 'exit 1');
+  for (const program of ['mkdir', 'cp', 'groupadd', 'useradd']) root.write(`bin/${program}`, '#!/bin/sh\nexit 1\n');
+
+  await root.rpm('-U', '--nodeps', '--ignorearch', await build(t, { version: '1.0.0-rc.1' }));
+  await root.rpm('-U', '--nodeps', '--ignorearch', await build(t, {}));
+  await root.rpm('-e', '--nodeps', 'rollcall');
+
+  t.false(existsSync(root.at('usr/lib/rollcall')));
 });
 
 withTools('rpm', 'rpmbuild')(
@@ -79,7 +110,7 @@ withTools('rpm', 'rpmbuild')(
     ]);
 
     t.is(sha256(readFileSync(first!)), sha256(readFileSync(second!)));
-    t.regex(stdout, /^aarch64 1700000000 localhost\n(\S+ root 1700000000 \S*rollcall\S*\n){10}$/);
+    t.regex(stdout, /^aarch64 1700000000 localhost\n(\S+ root 1700000000 \S*rollcall\S*\n){11}$/);
     t.regex(stdout, /^-rwxr-xr-x .* \/usr\/lib\/rollcall\/bin\/rollcall$/m);
   },
 );

@@ -1,7 +1,7 @@
 // A machine of the guides, without root or systemd. This file has every difference between what a
 // page says and what the test runs:
 //
-// - /etc, /var and /run are below a directory of the machine, and the user rollcall is the current one.
+// - /etc, /var and /run are below a directory of the machine, and the package's users are the current one.
 // - 10.0.0.N is an address on loopback, and each machine has another one in place of 127.0.0.1.
 // - systemctl starts and stops processes as the unit files in deploy/systemd describe them.
 // - Variables stand for what a program finds out by itself: the machine's name, address and cluster.
@@ -70,7 +70,7 @@ export class GuideMachine {
     const [program, ...words] = command.split(' ');
     if (program === 'systemctl') return this.#systemctl(words).then(() => '');
     if (!programs.includes(program!)) throw new Error(`translate this command, or list it as not run: ${command}`);
-    const line = this.local(command).replace(/^chown -R rollcall:/, `chown -R ${process.getuid!()}`);
+    const line = this.local(command).replace(/^chown -R rollcall(-server)?:/, `chown -R ${process.getuid!()}`);
     if (/^rollcall (server|host) /.test(command)) return this.#start(words[0]!, line, {}).then(() => '');
     return this.#finish(line, line.includes('--endpoints') ? {} : this.#clusterVariables());
   }

@@ -29,7 +29,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
     return stdout;
   };
 
-  await succeed('apt-get install -y /srv/first.deb');
+  await succeed('groupadd --system rollcall && apt-get install -y /srv/first.deb');
   t.is((await run(`systemctl is-active ${roles}`)).stdout, 'inactive\n'.repeat(4));
   t.not((await run('systemctl start rollcall-server')).code, 0);
   t.regex(await succeed('journalctl -u rollcall-server'), /ROLLCALL_SINGLE=yes/);
@@ -102,10 +102,26 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   await succeed('systemctl stop rollcall-host');
   t.is(await created(), '');
 
+  // A core node that runs as the host's user, as in 0.3.0, and a host that uses its Unix socket.
+  const dropIn = '/etc/systemd/system/rollcall-server.service.d/old.conf';
+  const socket = 'unix:///run/rollcall/server/etcd.sock';
+  await succeed(`mkdir $(dirname ${dropIn}) && printf '[Service]\\nUser=rollcall\\nGroup=rollcall\\n' > ${dropIn}`);
+  await succeed(`echo ROLLCALL_LISTEN_CLIENT_URLS=http://127.0.0.1:2379,${socket} >> /etc/rollcall/rollcall.env`);
+  await succeed('systemctl daemon-reload && systemctl restart rollcall-server');
+  await succeed(`cp -a /var/lib/rollcall/server /var/lib/rollcall/server.old && rm ${dropIn}`);
+  await succeed('apt-get install -y --reinstall /srv/next.deb && systemctl start rollcall-backup');
+  const asHost = 'setpriv --reuid rollcall --regid rollcall --init-groups';
+  t.is(await succeed(`${asHost} rollcall --endpoints ${socket} get a`), 'a\nb\n');
+  for (const path of ['/var/lib/rollcall/server', '/var/lib/rollcall/server.old', '/var/lib/rollcall-backups']) {
+    t.regex((await run(`${asHost} ls ${path}`)).stderr, /Permission denied/);
+    t.regex((await run(`${asHost} mv ${path} ${path}.moved`)).stderr, /Permission denied/);
+  }
+
   await succeed('apt-get remove -y rollcall');
   await succeed(
     'test -e /var/lib/rollcall/server && test -e /etc/rollcall/rollcall.env && ! test -e /usr/lib/rollcall',
   );
   await succeed('apt-get purge -y rollcall');
   await succeed('! test -e /var/lib/rollcall && ! test -e /etc/rollcall && ! id rollcall');
+  t.is(await succeed('stat -c %U /var/lib/rollcall-backups/*'), 'rollcall-server\n');
 });
