@@ -102,7 +102,8 @@ async function writeTree(tree: FileTree, root: string): Promise<void> {
 
 /** A script's first argument is the number of versions that are installed after the operation. */
 function specText(tree: FileTree, { version }: RpmPackageOptions): string {
-  const script = (text: string): string => `set -e\n${text.replaceAll('%', '%%')}`;
+  // A script that fails would leave two versions installed, or one that cannot be removed.
+  const script = (text: string): string => `${text.replaceAll('%', '%%')}\nexit 0`;
   return `Name: rollcall
 Version: ${rpmVersion(version)}
 Release: 1
@@ -110,7 +111,7 @@ Summary: ${summary}
 License: Apache-2.0
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_2.34)(64bit), libgcc_s.so.1()(64bit), coreutils
-Requires(post): coreutils, /usr/bin/cmp, /usr/bin/getent, /usr/sbin/useradd
+Requires(post): coreutils, /usr/bin/cmp, /usr/bin/getent, /usr/sbin/groupadd, /usr/sbin/useradd
 
 %description
 ${description}
