@@ -76,9 +76,11 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   // Without the cluster, new processes answer from the copy of the registry that the last ones
   // saved.
   await succeed('echo ROLLCALL_PROXY_ROUTE=8088=api > /etc/rollcall/rollcall-proxy.env');
-  await succeed('printf "service: api\\nport: 8500\\naddress: 127.0.0.1\\n" > /etc/rollcall/services/api.yaml');
+  const api = 'http.createServer((_, response) => response.end()).listen(8089, "127.0.0.1")';
+  await succeed(`systemd-run --unit=api /usr/lib/rollcall/bin/node -e '${api}'`);
+  await succeed('printf "service: api\\nport: 8089\\naddress: 127.0.0.1\\n" > /etc/rollcall/services/api.yaml');
   await succeed('systemctl restart rollcall-proxy');
-  const ask = `fetch("http://127.0.0.1:8088/v1/agent/self").then(({ status }) => console.log(status))`;
+  const ask = `fetch("http://127.0.0.1:8088/").then(({ status }) => console.log(status))`;
   const askRoute = async (): Promise<string> => (await run(`/usr/lib/rollcall/bin/node -e '${ask}'`)).stdout;
   await eventually('the route', async () => (await askRoute()) === '200\n');
   await succeed('systemctl stop rollcall-server && systemctl restart rollcall-dns rollcall-proxy');
@@ -107,6 +109,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   const socket = 'unix:///run/rollcall/server/etcd.sock';
   await succeed(`mkdir $(dirname ${dropIn}) && printf '[Service]\\nUser=rollcall\\nGroup=rollcall\\n' > ${dropIn}`);
   await succeed(`echo ROLLCALL_LISTEN_CLIENT_URLS=http://127.0.0.1:2379,${socket} >> /etc/rollcall/rollcall.env`);
+  await succeed('echo ROLLCALL_ADVERTISE_CLIENT_URLS=http://127.0.0.1:2379 >> /etc/rollcall/rollcall.env');
   await succeed('systemctl daemon-reload && systemctl restart rollcall-server');
   await succeed(`cp -a /var/lib/rollcall/server /var/lib/rollcall/server.old && rm ${dropIn}`);
   await succeed('apt-get install -y --reinstall /srv/next.deb && systemctl start rollcall-backup');
