@@ -5,6 +5,7 @@ import * as agent from '../agent/main.ts';
 import type { Origin } from '../common/config/assignment.ts';
 import { checkJoinValues } from '../common/join/join-options.ts';
 import type { Closers } from '../common/runtime/closers.ts';
+import type { StopSignal } from '../common/runtime/role.ts';
 import {
   type DnsNeighbor,
   type RoleEnvironment,
@@ -113,7 +114,12 @@ export async function start(
   });
   // `--drop-expired` is the agent's: it is about the services of this host.
   const running = await startRoles({ ...environment, values: { ...values, dropExpired: false }, roles, joined });
-  return { ...running, dns: neighbor };
+  let stopping: Promise<void> | undefined;
+  const stop = async (signal?: StopSignal): Promise<void> => {
+    await running.stop(signal);
+    if (signal !== 'SIGTERM' || valuesOf('agent', values).leaveOnTerminate) await joined?.leave();
+  };
+  return { ...running, dns: neighbor, stop: (signal) => (stopping ??= stop(signal)) };
 }
 
 /** The error of a part, with the names that its flags have here. */

@@ -70,7 +70,7 @@ export interface Session extends SessionEnvironment {
    * Creates another client with the same settings, or with those of another cluster, on its own
    * connections. It is closed with the session.
    */
-  connect(endpoints: readonly string[], other?: OtherCluster): ClusterClient;
+  connect(endpoints: readonly string[], other?: OtherCluster, connectTimeoutMs?: number): ClusterClient;
   readonly printer: Printer;
   /** A call with the deadline of --command-timeout, or with its own. */
   call(timeoutMs?: number): Call;
@@ -99,7 +99,11 @@ export function createSession(
     return sharedTls;
   };
   const complaints: Logger = { ...silentLogger, error: environment.out.complain };
-  const connect = (to: readonly string[], other?: OtherCluster): ClusterClient => {
+  const connect = (
+    to: readonly string[],
+    other?: OtherCluster,
+    connectTimeoutMs = global.dialTimeout,
+  ): ClusterClient => {
     const client = createClient({
       endpoints: to,
       follow: true,
@@ -108,7 +112,7 @@ export function createSession(
       clock: environment.clock,
       random: environment.random,
       log: global.debug ? createDebugLog(environment.out) : complaints,
-      connectTimeoutMs: global.dialTimeout,
+      connectTimeoutMs,
       keepAliveMs: global.keepaliveTime,
       keepAliveTimeoutMs: global.keepaliveTimeout,
       inOrder: true,

@@ -7,6 +7,7 @@ import { aclDisable, aclEnable } from './acl/mode.ts';
 import { aclStatus } from './acl/status.ts';
 import { aclTokens } from './acl/tokens.ts';
 import { corednsAdd, corednsRemove } from './coredns/coredns.ts';
+import { authPasswords } from './join/auth-passwords.ts';
 import { certRotate } from './join/cert-rotate.ts';
 import { joinTokenCreate, joinTokenList, joinTokenRevoke } from './join/join-token.ts';
 import { joinTokenPrepare } from './join/prepare-tokens.ts';
@@ -131,6 +132,7 @@ export const verbs: readonly Verb[] = [
   authDisable,
   authStatus,
   authSetup,
+  authPasswords,
   userAdd,
   userDelete,
   userGet,

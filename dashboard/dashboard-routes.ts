@@ -60,6 +60,11 @@ const pageHeaders = {
 };
 
 export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptions): void {
+  addPageRoutes(router);
+  addDataRoutes(router, options);
+}
+
+export function addPageRoutes(router: Routes): void {
   const files = new PageFiles();
   router.get('/ui', 'public', (context) => {
     if (context.path.endsWith('/')) return servePage(context, files, 'index.html');
@@ -70,7 +75,6 @@ export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptio
     return undefined;
   });
   router.get('/ui/:file', 'public', (context) => servePage(context, files, context.params.file ?? ''));
-  addDataRoutes(router, options);
 }
 
 async function servePage(context: Context, files: PageFiles, name: string): Promise<void> {

@@ -70,7 +70,12 @@ export interface EdgeProcess extends RoleEnvironment {
   /** In the order in which they start and stop. What they add to `closers` is closed last. */
   readonly roles: readonly ((closers: Closers) => PreparedRole | Promise<PreparedRole>)[];
   /** For a host that has joined: keeps its certificate and its rights up to date. */
-  readonly joined?: (JoinedAccess & { over(client: ClusterClient): ClusterClient; close(): void }) | undefined;
+  readonly joined?: JoinedProcess | undefined;
+}
+
+interface JoinedProcess extends JoinedAccess, Pick<ClientOptions, 'whyNotConnect'> {
+  over(client: ClusterClient): ClusterClient;
+  close(): Promise<void>;
 }
 
 /** If one role cannot start, the others are stopped. */
@@ -89,7 +94,10 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
     for (const prepare of roles) prepared.push(await prepare(closers));
     const news = new MemberNews();
     const prefix = withSlash(values.prefix);
-    const clientOptions = Object.assign({ news }, ...prepared.map((role) => role.clientOptions));
+    const clientOptions = Object.assign(
+      { news, whyNotConnect: joined?.whyNotConnect },
+      ...prepared.map((role) => role.clientOptions),
+    );
     const own = closers.own(createRoleClient(values, options, clientOptions));
     const needsSecond = prepared.length > 1 && prepared.some((role) => role.forwardsCalls === true);
     const upstream = needsSecond

@@ -6,6 +6,7 @@ import type { Logger } from '../common/log.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { keepForNext } from '../common/port/listener/kept-sockets.ts';
 import type { HealthChecks } from '../common/port/operations/operations-routes.ts';
+import { Routes } from '../common/port/routes/routes.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { warnOfExposure } from '../common/port/serve/exposure.ts';
 import { type ServedService, serveService } from '../common/port/serve/serve-service.ts';
@@ -16,6 +17,7 @@ import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import type { ServerTls } from '../common/tls/server-tls.ts';
 import { apiVersion, productVersion } from '../common/version.ts';
 import { apiError } from '../common/wire/api/errors.ts';
+import { addPageRoutes } from '../dashboard/dashboard-routes.ts';
 import { passwordThread } from './auth/password-thread.ts';
 import { bcryptCosts, Passwords } from './auth/passwords.ts';
 import type { SigningKeys } from './auth/signed-tokens.ts';
@@ -24,9 +26,12 @@ import { ignoredFlags } from './bootstrap/ignored-flags.ts';
 import { serverNames, systemNames } from './bootstrap/node-names.ts';
 import { type NodeDashboard, nodeDashboard } from './dashboard/node-dashboard.ts';
 import { ClusterIsFull, planFirstStart } from './first-start.ts';
+import { hadNotStarted } from './join/core-entry.ts';
 import { type EnteredCluster, enterCluster } from './join/enter-cluster.ts';
 import { HostConnections } from './join/host-connections.ts';
 import { type JoinedNode, openJoinedNode } from './join/joined-node.ts';
+import type { RunningMember } from './join/rejoining.ts';
+import { rejoining } from './join/rejoining.ts';
 import { listenAddress, metricsAddress } from './listen-address.ts';
 import { ServerMetrics } from './metrics/server-metrics.ts';
 import { addV2StatsRoutes } from './metrics/v2-stats-routes.ts';
@@ -80,7 +85,15 @@ export async function start(values: ServerValues, environment: RoleEnvironment):
   if (await runsAsProxy({ ...values, dataDir: dataDirOf(values), mayFallBack })) {
     throw await proxyInstead(proxyModeConfig(values), environment);
   }
-  const entered = await enterCluster(values, environment).catch((error) => Promise.reject(startError(error)));
+  return rejoining((lostId) => startMember(values, environment, lostId));
+}
+
+async function startMember(
+  values: ServerValues,
+  environment: RoleEnvironment,
+  lostId: string | undefined,
+): Promise<RunningMember> {
+  const entered = await enterCluster(values, environment, lostId).catch((error) => Promise.reject(startError(error)));
   const config = entered?.config ?? serverConfig(values);
   const connections = new HostConnections();
   const signingKeys = config.authToken.kind === 'jwt' ? readSigningKeys(config.authToken) : undefined;
@@ -95,6 +108,7 @@ export async function start(values: ServerValues, environment: RoleEnvironment):
     return await startNode({ config, tls, signingKeys, environment, metrics, audit, entered, connections }, files);
   } catch (error) {
     metrics.stop();
+    await entered?.identity.files.close();
     await audit?.close();
     await files?.forNode.store.close();
     if (error instanceof ClusterIsFull) {
@@ -104,7 +118,7 @@ export async function start(values: ServerValues, environment: RoleEnvironment):
   }
 }
 
-async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
+async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember> {
   const { config, connections, entered, environment, metrics } = setup;
   const { clock, random, log } = environment;
   const names = config.srvResolver === '' ? systemNames() : await serverNames(config.srvResolver);
@@ -139,11 +153,15 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningRole> {
   let served: ServedService | undefined;
   const dashboard = nodeDashboard(
     node,
-    { name: config.name, needsCertificate: config.node.clientCertAuth, foreignLayouts: config.foreignLayouts },
+    {
+      name: config.name,
+      needsCertificate: () => config.node.clientCertAuth && joined?.guests.isOpen !== true,
+      foreignLayouts: config.foreignLayouts,
+    },
     environment,
   );
   const isConnected = (member: bigint): boolean => links.forNode.connectedSince(member) !== undefined;
-  const joined =
+  const joined: JoinedNode | undefined =
     entered && openJoinedNode({ ...entered, ...environment, node, connections, isConnected, tls: peerTls.dialer });
   let peers: PeerPort | undefined;
   const unfollow = peerTls.dialer.follow(environment);
@@ -204,7 +222,7 @@ interface Parts {
 function running(
   { config, entered, metrics, audit }: Setup,
   { node, transport, served, peers, dashboard, joined, unfollow }: Parts,
-): RunningRole {
+): RunningMember {
   const stop = async (): Promise<void> => {
     await joined?.close();
     await node.handOver();
@@ -244,6 +262,8 @@ function running(
           : `the leader, which must reach this node at ${config.advertisePeerUrls.join()}`,
     },
     failed: joined === undefined ? node.failed : Promise.race([node.failed, joined.failed]),
+    lostId: () =>
+      entered && hadNotStarted(node, entered.identity.state) ? node.identity.memberId.toString(16) : undefined,
     stop: () => {
       stopping ??= stop();
       return stopping;
@@ -257,6 +277,8 @@ function serveClients(
 ): Promise<ServedService> {
   const { clock, log } = environment;
   const { service, membership } = node;
+  const page = new Routes();
+  addPageRoutes(page);
   return serveService({
     service,
     listen: config.listenClients.map((url) => listenAddress(url, tls, environment)),
@@ -275,6 +297,7 @@ function serveClients(
     ...config.browsers,
     guards: dashboard.guards,
     entranceRoutes: joined?.routes,
+    forGuests: joined && { guests: joined.guests, openRoutes: [joined.routes, page], routes: dashboard.addRoutes },
     routes: (router, stats) => {
       dashboard.addRoutes(router);
       addV2KeysRoutes(router, { service, clock, log });

@@ -61,7 +61,9 @@ export async function startSync(
       await openOperationsPort({ ...portOptions, operations, browsers: new BrowserPolicy({}), clock, log }),
     );
     joined = await joinCluster(values, closers, environment);
-    const client = closers.own(createRoleClient({ ...values, ...joined?.settings }, environment));
+    const client = closers.own(
+      createRoleClient({ ...values, ...joined?.settings }, environment, { whyNotConnect: joined?.whyNotConnect }),
+    );
     const running = new SyncCopy({
       ...environment,
       service: withFormatGuard(closers.own(joined)?.over(client) ?? client, environment),

@@ -8,6 +8,7 @@ import { isTlsProblem } from '../../common/tls/tls-problem.ts';
 import { endsSoon, type Validity } from '../../common/tls/validity.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { StatusResponse } from '../../common/wire/api/generated/messages.ts';
+import { always } from '../../common/x509/issue-certificate.ts';
 import { type AskedMember, clusterFacts, hiddenLeader } from '../../dashboard/cluster-facts.ts';
 import type { ClusterFacts, MemberFacts } from '../../dashboard/messages.ts';
 import { timeText } from '../format/wall-time.ts';
@@ -78,6 +79,22 @@ export function unlistedFindings(asked: readonly AskedEndpoint[], error: unknown
   ];
 }
 
+/** Behind a load balancer or NAT, this machine reaches the cluster, but no member at its own address. */
+export function hiddenMembersFinding(
+  asked: readonly AskedEndpoint[],
+  members: readonly AskedMember[],
+): Finding | undefined {
+  const isHidden = ({ member, status }: AskedMember): boolean =>
+    status instanceof Error &&
+    refusalAdvice(status) === undefined &&
+    !asked.some(({ endpoint }) => member.clientUrls.includes(endpoint));
+  const hasLeader = asked.some(({ status }) => !(status instanceof Error) && status.leader !== 0n);
+  if (!hasLeader || !members.every(isHidden)) return undefined;
+  const text =
+    'the cluster has a leader, but its members are not checked: this machine does not reach their own addresses';
+  return warning('quorum', text, 'run "rollcall doctor" on a core node too');
+}
+
 function clockFindings(asked: readonly AskedEndpoint[]): Finding[] {
   const clocks = asked.flatMap(({ endpoint, facts: { clockMs }, askedMs }) =>
     clockMs === undefined ? [] : [{ endpoint, aheadMs: clockMs - askedMs }],
@@ -110,7 +127,17 @@ export function servedValidity({
 export function certificateFinding(name: string, validity: Validity, nowMs: number): Finding {
   const { endMs: endsMs } = validity;
   const subject = 'certificates';
-  const advice = 'renew it: "rollcall cert renew", or the tool that issued it; servers and clients read the new file';
+  const advice =
+    'renew it: "rollcall cert renew", or the tool that issued it; servers and clients read the new file. ' +
+    'A machine that has joined does that by itself, and its log says why it has not';
+  if (validity.startMs > nowMs) {
+    return problem(
+      subject,
+      `${name} is not valid before ${timeText(validity.startMs)}`,
+      `correct the clocks, or ${advice}`,
+    );
+  }
+  if (endsMs >= always.toMs) return ok(subject, `${name} does not expire`);
   if (endsMs <= nowMs) return problem(subject, `${name} has expired at ${timeText(endsMs)}`, advice);
   if (endsSoon(validity, nowMs)) return warning(subject, `${name} expires at ${timeText(endsMs)}`, advice);
   return ok(subject, `${name} is valid until ${timeText(endsMs)}`);

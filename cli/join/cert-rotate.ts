@@ -1,20 +1,23 @@
-// `cert rotate`: asks the leader to replace the CA (server/join/rotation.ts), and shows how far it is.
+// `cert rotate`: asks the leader to replace the CA (registry/identity/upkeep.ts), and shows how far it is.
 // The cluster goes on if this command is interrupted.
 
 import { digestOf } from '../../common/join/authority.ts';
-import { MemberListRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
-import type * as records from '../../registry/model/join-records.ts';
-import { coresPrefix, hostsPrefix, rotationKey } from '../../registry/model/key-kinds.ts';
+import { PutRequest } from '../../common/wire/api/generated/messages.ts';
+import type { KnownRecords } from '../../registry/identity/known-records.ts';
+import { rotationReport } from '../../registry/identity/rotation-report.ts';
+import { rotationKey } from '../../registry/model/key-kinds.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { recordedLeases } from '../reads/node-read.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
-import { readAuthority, readRecords } from './cluster-records.ts';
+import { readJoinRecords, readMembers } from './cluster-records.ts';
 
 const lookEveryMs = 1_000;
 /** The leader waits a minute for machines that do not answer, and longer in a large fleet. */
 const patienceMs = 10 * 60_000;
 const namedMax = 10;
+/** A core node that runs has heard of the retirement after so many looks. */
+const lastLooksMax = 5;
 
 export const certRotate = defineVerb({
   name: 'cert rotate',
@@ -27,28 +30,24 @@ export const certRotate = defineVerb({
   async run({ args, session, values: { force } }) {
     if (args.length > 0) throw badArgs('cert rotate takes no arguments');
     const { clock, out } = session;
-    const old = digestOf((await readAuthority(session)).lineage[0]!);
-    await refuseUnjoined(session, force);
+    const before = await readJoinRecords(session);
+    await refuseUnjoined(session, before, force);
     await orExit(session.client.put(PutRequest.create({ key: Buffer.from(rotationKey) }), session.call()));
     const endMs = clock.monotonicMs() + patienceMs;
-    for (let shown = ''; clock.monotonicMs() < endMs; ) {
+    for (let shown = '', lastLooks = 0; clock.monotonicMs() < endMs; ) {
       await new Promise<void>((resolve) => clock.after(lookEveryMs, resolve));
-      const { lineage, trusted } = await readAuthority(session);
-      const newest = digestOf(lineage[0]!);
-      if (newest === old) continue;
-      const machines = [
-        ...(await joinedMembers(session)).joined,
-        ...(await readRecords<records.HostRecord>(session, hostsPrefix)),
-      ];
-      // A core node and the host on it have the same name.
-      const count = new Set(machines.map(([name]) => name)).size;
-      const behind = [...new Set(machines.filter(([, { signer }]) => signer !== newest).map(([name]) => name))];
-      const line = `${count - behind.length} of ${count} machines have a certificate of the new CA\n`;
+      const records = await readJoinRecords(session);
+      const { lineage, trusted } = records.authority;
+      if (digestOf(lineage[0]!) === digestOf(before.authority.lineage[0]!)) continue;
+      const { behind, lenient, machines } = rotationReport(records, await readMembers(session));
+      const line = `${machines - behind.length} of ${machines} machines have a certificate of the new CA\n`;
       if (line !== shown) out.write(line);
       shown = line;
-      if (trusted > 1) continue;
+      if (trusted > 1 || (lenient.length > 0 && ++lastLooks < lastLooksMax)) continue;
       if (behind.length > 0) out.write(`The others get one when they return: ${listed(behind)}\n`);
       out.write('The old CA is not accepted any more.\n');
+      if (lenient.length > 0)
+        out.complain(`Warning: these core nodes accept it until they reach another one: ${listed(lenient)}`);
       return 0;
     }
     throw new ExitError(
@@ -58,24 +57,15 @@ export const certRotate = defineVerb({
   },
 });
 
-async function joinedMembers(session: Session): Promise<{ joined: [string, records.CoreRecord][]; others: string[] }> {
-  const { members } = await orExit(session.client.memberList(MemberListRequest.create(), session.call()));
-  const cores = [...(await readRecords<records.CoreRecord>(session, coresPrefix))];
-  const ids = new Set(cores.map(([, { memberId }]) => memberId));
-  return {
-    joined: cores.filter(([, { memberId }]) => members.some(({ id }) => id.toString(16) === memberId)),
-    others: members.filter(({ id }) => !ids.has(id.toString(16))).map(({ id, name }) => name || id.toString(16)),
-  };
-}
-
 /** They would not get a new certificate. */
-async function refuseUnjoined(session: Session, isForced: boolean): Promise<void> {
-  const { others } = await joinedMembers(session);
+async function refuseUnjoined(session: Session, records: KnownRecords, isForced: boolean): Promise<void> {
+  const others = (await readMembers(session)).flatMap(({ id, name }) =>
+    records.coreOf(id) ? [] : name || id.toString(16),
+  );
   if (others.length > 0)
     throw new ExitError(exitCodes.error, `start these core nodes with --join first: ${listed(others)}`);
-  const hosts = await readRecords<records.HostRecord>(session, hostsPrefix);
   const leased = new Set((await recordedLeases(session)).map(({ node }) => node));
-  const byHand = [...leased].filter((name) => !hosts.has(name));
+  const byHand = [...leased].filter((name) => !records.hosts.has(name));
   if (byHand.length === 0 || isForced) return;
   throw new ExitError(
     exitCodes.error,

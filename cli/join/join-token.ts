@@ -2,19 +2,21 @@
 // only the digest of a secret; the token itself is printed once.
 
 import { digestOf } from '../../common/join/authority.ts';
-import { formatToken, parseToken, secretDigest, tokenIdOf } from '../../common/join/join-token.ts';
+import { formatToken, parseToken, tokenIdOf, useOf } from '../../common/join/join-token.ts';
 import { newSecret } from '../../common/runtime/random.ts';
-import * as m from '../../common/wire/api/generated/messages.ts';
+import { formatDuration } from '../../common/runtime/units.ts';
+import type { KnownRecords } from '../../registry/identity/known-records.ts';
+import { dependents } from '../../registry/identity/removal.ts';
+import { revokeToken } from '../../registry/join/end-access.ts';
 import * as records from '../../registry/model/join-records.ts';
-import { coresPrefix, hostsPrefix, tokensPrefix } from '../../registry/model/key-kinds.ts';
 import { segmentProblem } from '../../registry/model/key-layout.ts';
-import { syncNameProblem, syncNode } from '../../registry/model/sync-records.ts';
+import { syncNameProblem } from '../../registry/model/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { timeText } from '../format/wall-time.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, integerFlag, noOptions, textFlag } from '../verb.ts';
-import { readAuthority, readRecord, readRecords } from './cluster-records.ts';
+import { joinStore, readJoinRecords, readMembers } from './cluster-records.ts';
 
 /** For so long, a machine with a dead token is told that it has expired or was revoked. */
 const deadKeptMs = 7 * 86_400_000;
@@ -31,6 +33,15 @@ export const joinTokenCreate = defineVerb({
   options: {
     core: flag('the token is for core nodes, and for hosts on them'),
     sync: textFlag('', 'NAME', 'the token is only for the sync with this --cluster-name'),
+    reader: flag('the token lets another datacenter read the registry, with "rollcall datacenter add --join"'),
+    ephemeral: flag('remove its hosts when they leave, or have been away for --forget-after'),
+    'forget-after': {
+      kind: 'duration',
+      default: '2m',
+      minMs: 10_000,
+      section: 'Flags',
+      help: 'with --ephemeral: how long a host may be away',
+    },
     services: {
       kind: 'list',
       default: undefined,
@@ -46,32 +57,43 @@ export const joinTokenCreate = defineVerb({
     ttl: { kind: 'duration', default: '24h', section: 'Flags', help: 'how long the token is valid; 0 means for good' },
     uses: { ...integerFlag('how many machines may join with it; 0 means any number'), min: 0, max: 1_000 },
   },
-  async run({ args, given, session, values: { acl, core, kv, queries, services = ['*'], sync: name, ttl, uses } }) {
+  async run({ args, given, session, values }) {
+    const { acl, core, ephemeral, kv, queries, reader, services = reader ? [] : ['*'], sync: name, ttl, uses } = values;
     if (args.length > 0) throw badArgs('join-token create takes no arguments');
     if (ttl < 0) throw badArgs('--ttl: must not be negative');
     const sync = given.has('sync') ? syncNameOf(name) : undefined;
     if (sync !== undefined && (core || kv)) throw badArgs('--sync: does not go with --core or --kv');
     if (sync !== undefined && acl) throw badArgs('--acl: a sync may not change the ACLs');
+    const forHosts = ['core', 'sync', 'services', 'kv', 'acl', 'queries', 'ephemeral'].find((flag) => given.has(flag));
+    if (reader && forHosts !== undefined) throw badArgs(`--reader: does not go with --${forHosts}`);
+    if (ephemeral && (core || sync !== undefined))
+      throw badArgs('--ephemeral: is for hosts, and does not go with --core or --sync');
+    if (given.has('forget-after') && !ephemeral) throw badArgs('--forget-after: needs --ephemeral');
     const patterns = patternsOf(services);
-    const authority = await readAuthority(session);
-    const endpoints = await joinedEndpoints(session);
-    await dropDeadTokens(session);
-    const [kind, secret, nowMs] = [core ? 'core' : 'host', newSecret(session.random), session.clock.wallMs()] as const;
-    await write(session, tokenIdOf(secret), {
-      kind,
-      sync,
-      digest: secretDigest(secret),
+    const known = await readJoinRecords(session);
+    const { authority } = known;
+    const endpoints = records.joinedEndpoints(await readMembers(session), (id) => known.coreOf(id) !== undefined);
+    if (endpoints.length === 0)
+      throw new ExitError(exitCodes.error, 'the first core node is still starting; try again');
+    await dropDeadTokens(session, known);
+    const [secret, nowMs] = [newSecret(session.random), session.clock.wallMs()];
+    const use = { kind: core ? 'core' : 'host', sync, isReader: reader || undefined } as const;
+    const record: records.TokenRecord = {
+      ...use,
+      digest: records.tokenDigest(secret, reader),
       services: patterns,
       kv,
       acl,
       queries,
       createdMs: nowMs,
+      ...(ephemeral ? { forgetAfterMs: values.forgetAfter } : {}),
       ...(ttl === 0 ? {} : { expiresMs: nowMs + ttl }),
       ...(uses === 0 ? {} : { usesMax: uses }),
-    });
+    };
+    await orExit(joinStore(session).commit(known, { writes: { [records.tokenRecordKey(tokenIdOf(secret))]: record } }));
     // Every core node can prove the oldest CA that is still accepted.
     const digest = digestOf(authority.lineage[authority.trusted - 1]!);
-    const token = { kind, sync, cluster: authority.cluster, authority: digest, secret, endpoints };
+    const token = { ...use, cluster: authority.cluster, authority: digest, secret, endpoints };
     session.out.write(`${formatToken(token)}\n`);
     return 0;
   },
@@ -84,19 +106,19 @@ export const joinTokenList = defineVerb({
   options: noOptions,
   async run({ args, session }) {
     if (args.length > 0) throw badArgs('join-token list takes no arguments');
-    await readAuthority(session);
+    const known = await readJoinRecords(session);
     const hosts = new Map<string, number>();
-    for (const { tokenId } of (await readRecords<records.HostRecord>(session, hostsPrefix)).values()) {
+    for (const { tokenId } of known.hosts.values()) {
       hosts.set(tokenId, (hosts.get(tokenId) ?? 0) + 1);
     }
-    const tokens = [...(await readRecords<records.TokenRecord>(session, tokensPrefix))]
+    const tokens = [...known.tokens]
       .sort(([, a], [, b]) => a.createdMs - b.createdMs)
       .map(([id, token]) => {
-        const { kind, kv, services, sync, expiresMs: expires, usedBy = [], usesMax } = token;
+        const { kv, services, forgetAfterMs, expiresMs: expires, usedBy = [], usesMax } = token;
         const state = records.tokenState(token, session.clock.wallMs());
         return {
           id,
-          kind: sync === undefined ? kind : `sync-${sync}`,
+          kind: useOf(token),
           state,
           expires,
           usesLeft: usesMax && usesMax - usedBy.length,
@@ -105,22 +127,39 @@ export const joinTokenList = defineVerb({
           acl: token.acl === true,
           queries: token.queries === true,
           services,
+          forgetAfterMs,
         };
       });
+    const hasEphemeral = tokens.some(({ forgetAfterMs }) => forgetAfterMs !== undefined);
     printService(session, {
-      header: ['ID', 'KIND', 'STATE', 'EXPIRES', 'USES-LEFT', 'HOSTS', 'KV', 'SERVICES', 'ACL', 'QUERIES'],
-      rows: tokens.map(({ id, kind, state, expires, usesLeft, hosts: count, kv, services, acl, queries }) => [
-        id,
-        kind,
-        state,
-        expires === undefined ? 'never' : timeText(expires),
-        String(usesLeft ?? '-'),
-        String(count),
-        kv ? 'yes' : 'no',
-        services.join() || '-',
-        acl ? 'yes' : 'no',
-        queries ? 'yes' : 'no',
-      ]),
+      header: [
+        'ID',
+        'KIND',
+        'STATE',
+        'EXPIRES',
+        'USES-LEFT',
+        'HOSTS',
+        'KV',
+        'SERVICES',
+        'ACL',
+        'QUERIES',
+        ...(hasEphemeral ? ['FORGET-AFTER'] : []),
+      ],
+      rows: tokens.map(
+        ({ id, kind, state, expires, usesLeft, hosts: count, kv, services, acl, queries, forgetAfterMs }) => [
+          id,
+          kind,
+          state,
+          expires === undefined ? 'never' : timeText(expires),
+          String(usesLeft ?? '-'),
+          String(count),
+          kv ? 'yes' : 'no',
+          services.join() || '-',
+          acl ? 'yes' : 'no',
+          queries ? 'yes' : 'no',
+          ...(hasEphemeral ? [forgetAfterMs === undefined ? '-' : formatDuration(forgetAfterMs)] : []),
+        ],
+      ),
       json: tokens,
     });
     return 0;
@@ -131,7 +170,8 @@ export const joinTokenRevoke = defineVerb({
   name: 'join-token revoke',
   usage: 'ID | TOKEN',
   summary: 'makes a join token invalid',
-  details: 'Machines that have joined with it stay. "rollcall node forget" removes a host. A sync loses its access.',
+  details:
+    'Machines that have joined with it stay. "rollcall node forget" removes a host. A sync or a link loses its access.',
   options: noOptions,
   async run({ args: [given = '', ...more], session }) {
     if (given === '' || more.length > 0) throw badArgs('join-token revoke needs one argument, the id or the token');
@@ -139,21 +179,13 @@ export const joinTokenRevoke = defineVerb({
     if (parsed !== undefined && 'problem' in parsed)
       throw badArgs(`expected an id of "join-token list"; the token ${parsed.problem}`);
     const id = parsed === undefined ? given : tokenIdOf(parsed.secret);
-    const token = await readRecord<records.TokenRecord>(session, records.tokenRecordKey(id));
-    if (token === undefined) throw new ExitError(exitCodes.error, `the cluster has no token ${id}`);
-    await write(session, id, { revokedMs: session.clock.wallMs(), ...token });
-    if (token.sync !== undefined) await endSyncAccess(session, syncNode(token.sync), id);
+    if (!(await orExit(revokeToken(joinStore(session), id, session.clock.wallMs())))) {
+      throw new ExitError(exitCodes.error, `the cluster has no token ${id}`);
+    }
     session.out.write(`revoked ${id}\n`);
     return 0;
   },
 });
-
-/** The key of a sync follows from its token. Its instances stay for a successor with a new one. */
-async function endSyncAccess(session: Session, node: string, tokenId: string): Promise<void> {
-  const key = records.hostRecordKey(node);
-  if ((await readRecord<records.HostRecord>(session, key))?.tokenId !== tokenId) return;
-  await orExit(session.client.deleteRange(m.DeleteRangeRequest.create({ key: Buffer.from(key) }), session.call()));
-}
 
 export function syncNameOf(name: string): string {
   const problem = syncNameProblem('--sync', name);
@@ -171,29 +203,17 @@ function patternsOf(services: readonly string[]): string[] {
   return patterns;
 }
 
-async function joinedEndpoints(session: Session): Promise<string[]> {
-  const { members } = await orExit(session.client.memberList(m.MemberListRequest.create(), session.call()));
-  const cores = await readRecords<records.CoreRecord>(session, coresPrefix);
-  const endpoints = records.joinedEndpoints(members, (id) =>
-    [...cores.values()].some(({ memberId }) => memberId === id.toString(16)),
-  );
-  if (endpoints.length === 0) throw new ExitError(exitCodes.error, 'the first core node is still starting; try again');
-  return endpoints;
-}
-
-async function dropDeadTokens(session: Session): Promise<void> {
-  const tokens = await readRecords<records.TokenRecord>(session, tokensPrefix);
-  for (const [id, { expiresMs, revokedMs }] of tokens) {
-    if ((revokedMs ?? expiresMs ?? Number.POSITIVE_INFINITY) > session.clock.wallMs() - deadKeptMs) continue;
-    const request = m.DeleteRangeRequest.create({ key: Buffer.from(records.tokenRecordKey(id)) });
-    await orExit(session.client.deleteRange(request, session.call()));
-    tokens.delete(id);
-  }
-  if (tokens.size >= tokensMax)
+/** The token of a sync or a link stays, or it could not be revoked any more. */
+async function dropDeadTokens(session: Session, known: KnownRecords): Promise<void> {
+  const sinceMs = session.clock.wallMs() - deadKeptMs;
+  const dead = [...known.tokens]
+    .filter(
+      ([id, { expiresMs, revokedMs }]) =>
+        (revokedMs ?? expiresMs ?? sinceMs) < sinceMs && dependents(known, id).length === 0,
+    )
+    .map(([id]) => ({ key: Buffer.from(records.tokenRecordKey(id)), rangeEnd: Buffer.alloc(0) }));
+  await orExit(joinStore(session).deleteAll(dead));
+  if (known.tokens.size - dead.length >= tokensMax) {
     throw new ExitError(exitCodes.error, `the cluster has ${tokensMax} tokens; use one for several machines`);
-}
-
-async function write(session: Session, id: string, token: records.TokenRecord): Promise<void> {
-  const [key, value] = [Buffer.from(records.tokenRecordKey(id)), Buffer.from(JSON.stringify(token))];
-  await orExit(session.client.put(m.PutRequest.create({ key, value }), session.call()));
+  }
 }

@@ -62,12 +62,8 @@ export const joinTokenPrepare = defineVerb({
 });
 
 /** The key of the CA comes last: its file says that the others are there. */
-function firstSecrets(
-  { clock, random }: Session,
-  endpoints: readonly string[],
-  sync: string | undefined,
-): FirstSecrets {
-  const first = newGeneration(randomMark(random), clock.wallMs());
+function firstSecrets({ random }: Session, endpoints: readonly string[], sync: string | undefined): FirstSecrets {
+  const first = newGeneration(randomMark(random));
   const token = (use: Pick<JoinToken, 'kind' | 'sync'>): string =>
     `${formatToken({ ...use, cluster: clusterOf(first), authority: digestOf(first), secret: newSecret(random), endpoints })}\n`;
   return {

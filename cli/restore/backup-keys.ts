@@ -3,13 +3,12 @@
 // with the number of keys, and not with their values.
 
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { BoltReader, type BoltRow } from '../../common/snapshot/bbolt/bolt-reader.ts';
+import { BoltReader } from '../../common/snapshot/bbolt/bolt-reader.ts';
 import type { RandomAccess } from '../../common/snapshot/bbolt/random-access.ts';
-import { buckets, decodeRevision, metaKeys } from '../../common/snapshot/etcd-schema.ts';
+import { buckets, metaKeys } from '../../common/snapshot/etcd-schema.ts';
 import { checkHash, hasHash, withoutHash } from '../../common/snapshot/integrity-hash.ts';
+import { keyChangesOf } from '../../common/snapshot/key-changes.ts';
 import { storageRefusal } from '../../common/snapshot/storage-version.ts';
-import { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { decode } from '../../common/wire/protobuf/codec.ts';
 import { formatRefusal } from '../../registry/model/key-format.ts';
 import { aclPrefix, formatKey, hostsPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyBudget } from './key-budget.ts';
@@ -28,14 +27,6 @@ export interface BackupOptions {
   readonly budget: KeyBudget;
   /** Gets the number of changes that have been read. */
   readonly onProgress: (changes: number) => void;
-}
-
-interface Change {
-  /** In latin1. */
-  readonly key: string;
-  readonly kv: KeyValue;
-  readonly isDeletion: boolean;
-  readonly position: number;
 }
 
 type Contents = Pick<BackupKeys, 'keys' | 'hasAcls' | 'hosts'>;
@@ -69,7 +60,7 @@ export class BackupKeys {
 
   /** Yields the newest values of the wanted keys, in the order in which they were written. */
   async *values(wanted: { has(key: string): boolean }): AsyncGenerator<readonly [string, Buffer]> {
-    for await (const { key, kv, position } of changesOf(this.#file)) {
+    for await (const { key, kv, position } of keyChangesOf(this.#file)) {
       const known = this.keys.get(key);
       if (known?.position !== position || !wanted.has(key)) continue;
       if (known.saved.kind !== 'value' || known.saved.digest !== digestOf(key, kv.value)) {
@@ -102,7 +93,7 @@ async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<C
   let hasNewerFormat = false;
   let hasAcls = false;
   const hosts = new Set<string>();
-  for await (const { key, kv, isDeletion, position } of changesOf(file)) {
+  for await (const { key, kv, isDeletion, position } of keyChangesOf(file)) {
     onProgress(position);
     if (key === keyOfFormat) hasNewerFormat = !isDeletion && formatRefusal(kv) !== undefined;
     hasAcls ||= key.startsWith(aclPrefix) && key.startsWith(prefix);
@@ -115,31 +106,4 @@ async function newestKeys(file: RandomAccess, options: BackupOptions): Promise<C
   }
   if (hasNewerFormat) throw new Error(`the keys in ${file.name} have a newer format: restore it with a newer rollcall`);
   return { keys, hasAcls, hosts };
-}
-
-/** All puts and deletions, the oldest first. */
-async function* changesOf(file: RandomAccess): AsyncGenerator<Change> {
-  const reader = await BoltReader.open(withoutHash(file));
-  const bucket = (await reader.buckets()).find(({ name }) => name.toString('latin1') === buckets.key);
-  if (bucket === undefined) throw new Error(`${file.name} is not an etcd snapshot: it has no bucket "${buckets.key}"`);
-  let position = 0;
-  for await (const rows of reader.rows(bucket)) {
-    for (const row of rows) {
-      // etcdutl's --bump-revision records the new revision as a row without a key.
-      if (row.value.length > 0) yield changeOf(file.name, row, ++position);
-    }
-  }
-}
-
-function changeOf(file: string, row: BoltRow, position: number): Change {
-  const revision = decodeRevision(row.key);
-  if (revision === undefined) throw new Error(`${file}: bucket "key": ${row.key.toString('hex')} is not a revision`);
-  let kv: KeyValue;
-  try {
-    kv = decode(KeyValue, row.value);
-  } catch (error) {
-    throw new Error(`${file}: revision ${revision.main}: ${messageOf(error)}`, { cause: error });
-  }
-  if (kv.key.length === 0) throw new Error(`${file}: revision ${revision.main} changes a key without a name`);
-  return { key: kv.key.toString('latin1'), kv, isDeletion: revision.tombstone, position };
 }

@@ -6,6 +6,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { RangeRequest, RangeRequestSortOrder } from '../../common/wire/api/generated/messages.ts';
 import { batchesSince, batchTime, parseBatch } from '../../registry/journal/journal-batch.ts';
+import { clusterActor } from '../../registry/model/change-note.ts';
 import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { forgottenNodesPrefix, journalPrefix } from '../../registry/model/key-kinds.ts';
 import { orExit } from '../exit-error.ts';
@@ -23,12 +24,15 @@ export async function readJournal(session: Session, sinceMs: number): Promise<Jo
   return entries;
 }
 
-/** Like `readJournal`, but without what `node forget` has dealt with, and a failure is only reported. */
+/** Like `readJournal`, but without the past of hosts that were removed, and a failure is only reported. */
 export async function readJournalIfPossible(session: Session, sinceMs: number): Promise<JournalEntry[]> {
   try {
     const prefix = forgottenNodesPrefix();
     const [entries, rows] = await Promise.all([readJournal(session, sinceMs), readRowsIfAllowed(session, prefix)]);
     const forgotten = new Map(rows.map(({ key, modRevision }) => [key.toString().slice(prefix.length), modRevision]));
+    for (const { actor, kind, node, revision } of entries) {
+      if (kind === 'node' && actor === clusterActor) forgotten.set(node, Math.max(revision, forgotten.get(node) ?? 0));
+    }
     return entries.filter(({ node, revision }) => revision > (forgotten.get(node) ?? -1));
   } catch (error) {
     session.out.complain(`cannot read the journal: ${messageOf(error)}`);

@@ -2,20 +2,17 @@
 // joined also loses its access, even while it runs.
 
 import { isDenied } from '../../common/client/is-denied.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
-import { endLeases, removeJoinedHost } from '../../registry/etcd-roles/change-access.ts';
+import { endLeases } from '../../registry/etcd-roles/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
+import { forgetHosts } from '../../registry/join/end-access.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import {
-  type HostRecord,
-  hostRecordKey,
-  type TokenRecord,
-  tokenRecordKey,
-  tokenState,
-} from '../../registry/model/join-records.ts';
+import { tokenState } from '../../registry/model/join-records.ts';
+import { joinPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
-import { readRecord } from '../join/cluster-records.ts';
+import { joinStore } from '../join/cluster-records.ts';
 import { readNodes, recordedLeases } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { readSyncs } from '../reads/sync-read.ts';
@@ -30,19 +27,24 @@ export const nodeForget = defineVerb({
   usage: 'NODE',
   summary: 'removes a failed host, with its instances, from the lists of members, nodes and health',
   details:
-    'A host that has joined also loses its access, even if it still runs, and needs a new token to return. Any other\n' +
-    'host registers again if its agent returns. A drain of the node stays until it is taken back.\n' +
+    'A host that has joined also loses its access, even if it still runs or has been renamed, and needs a new token to return.\n' +
+    'Any other host registers again if its agent returns. A drain of the node stays until it is taken back.\n' +
     'The node of a sync that does not run, NAME.sync, loses its instances, but not its access.',
   options: noOptions,
   async run({ args, session }) {
     const [node, ...more] = args;
     if (!node || more.length > 0) throw usageError('node forget needs one argument, the name of the node');
-    const hasEnded = await (isSyncNode(node) ? endSync(session, node) : endAccess(session, node));
-    if (!hasEnded) await refuseUnlessFailed(session, node);
-    const kept = await orExit(forgetNode(session.client, node, () => session.call()));
-    session.out.write(`forgot ${node}\n`);
-    if (kept.length > 0) session.out.complain(`Warning: this user may not delete its records below ${kept.join(', ')}`);
-    await warnOfHolds(session, node);
+    const ended = await (isSyncNode(node)
+      ? endSync(session, node).then((had) => (had ? [node] : []))
+      : endAccess(session, node));
+    if (ended.length === 0) await refuseUnlessFailed(session, node);
+    for (const name of ended.length === 0 ? [node] : ended) {
+      const kept = await orExit(forgetNode(session.client, name, () => session.call()));
+      session.out.write(name === node ? `forgot ${node}\n` : `forgot ${name}, which was ${node}\n`);
+      if (kept.length > 0)
+        session.out.complain(`Warning: this user may not delete its records below ${kept.join(', ')}`);
+      await warnOfHolds(session, name);
+    }
     return 0;
   },
 });
@@ -80,18 +82,26 @@ async function refuseUnlessFailed(session: Session, node: string): Promise<void>
   }
 }
 
-/** False if the host has not joined, or if this user may not know that. */
-async function endAccess(session: Session, node: string): Promise<boolean> {
-  const host = await readRecord<HostRecord>(session, hostRecordKey(node)).catch((error: Error) => {
-    if (isDenied(error.cause)) return undefined;
-    throw error;
-  });
-  if (host === undefined) return false;
-  await orExit(removeJoinedHost(session.client, node, () => session.call()));
-  const token = await readRecord<TokenRecord>(session, tokenRecordKey(host.tokenId));
-  if (token !== undefined && tokenState(token, session.clock.wallMs()) === 'valid') {
-    const remedy = `rollcall join-token revoke ${host.tokenId}`;
-    session.out.complain(`Warning: whoever has the token of this host can still join with it; "${remedy}" ends that`);
+/** The hosts that have lost their access. None if no host has joined under this name, or if this user may not know that. */
+async function endAccess(session: Session, node: string): Promise<readonly string[]> {
+  const nowMs = session.clock.wallMs();
+  const store = joinStore(session);
+  const isJoined = await orExit(
+    store.has(prefixRange(joinPrefix)).catch((error: unknown) => (isDenied(error) ? false : Promise.reject(error))),
+  );
+  if (!isJoined) return [];
+  const { meant, others, records } = await orExit(forgetHosts(store, node, nowMs));
+  for (const id of new Set(meant.flatMap((name) => records.hosts.get(name)?.tokenId ?? []))) {
+    const token = records.tokens.get(id);
+    if (token === undefined || tokenState(token, nowMs) !== 'valid') continue;
+    session.out.complain(
+      `Warning: whoever has the token of this host can still join with it; "rollcall join-token revoke ${id}" ends that`,
+    );
   }
-  return true;
+  for (const name of others) {
+    session.out.complain(
+      `Warning: ${name} has had this name before, or has the same key; "rollcall node forget ${name}" removes it too`,
+    );
+  }
+  return meant;
 }

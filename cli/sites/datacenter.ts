@@ -1,5 +1,8 @@
 // `datacenter add`, `list` and `remove`: the other datacenters that the hosts of this cluster know.
 
+import { readJoinToken } from '../../common/join/join-options.ts';
+import type { JoinToken } from '../../common/join/join-token.ts';
+import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import {
   DeleteRangeRequest,
@@ -8,19 +11,22 @@ import {
   LeaseTimeToLiveRequest,
   PutRequest,
 } from '../../common/wire/api/generated/messages.ts';
+import { addLink } from '../../registry/join/add-link.ts';
+import { JoinStore } from '../../registry/join/join-store.ts';
 import {
   type DatacenterRecord,
   datacenterLimits,
   datacenterProblem,
+  defaultDatacenter,
   formatDatacenter,
   parseRemoteUrls,
 } from '../../registry/model/datacenter-record.ts';
-import { datacentersPrefix } from '../../registry/model/key-kinds.ts';
+import { authorityKey, datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
 import { printService } from '../service-output.ts';
 import type { Session } from '../session.ts';
-import { defineVerb, flag, noOptions } from '../verb.ts';
+import { defineVerb, flag, noOptions, textFlag } from '../verb.ts';
 import { inRemote, linkProblem, readClusterId } from './remote-session.ts';
 import { anyAgent, ownDatacenter, readRouting } from './routing-read.ts';
 
@@ -30,10 +36,14 @@ const defaultClusterId = 'cdf818194e3a8c32';
 
 export const datacenterAdd = defineVerb({
   name: 'datacenter add',
-  usage: 'NAME --urls URL,… [flags]',
+  usage: 'NAME (--join TOKEN | --urls URL,…) [flags]',
   summary: 'tells all hosts of this cluster where another datacenter is',
-  details: 'Run it again if the URLs change, or after that cluster was restored from a backup.',
+  details:
+    'With --join, the link renews itself, and follows the core nodes there unless --urls is given too. Without it, each\n' +
+    'host needs a file with its credentials, and you run the command again if the URLs change, or after a restore there.',
   options: {
+    join: textFlag('', 'TOKEN', 'a token of "rollcall join-token create --reader" in that datacenter'),
+    'join-file': textFlag('', 'FILE', 'file that begins with the token of --join'),
     urls: {
       kind: 'list',
       default: '',
@@ -48,17 +58,28 @@ export const datacenterAdd = defineVerb({
     const name = nameOf(args, 'add');
     const problem = datacenterProblem(name);
     if (problem !== undefined) throw usageError(problem);
-    if (values.urls.length === 0)
-      throw usageError('datacenter add needs --urls, such as https://core.dc2.example:2379');
-    const urls = parseRemoteUrls(values.urls);
+    const token = readJoinToken(values, { hasJoined: false });
+    if (values.urls.length === 0 && token === undefined)
+      throw usageError('datacenter add needs --urls, such as https://core.dc2.example:2379, or --join with a token');
+    const urls = values.urls.length === 0 ? { value: [] } : parseRemoteUrls(values.urls);
     if ('problem' in urls) throw usageError(`--urls: ${urls.problem}`);
     const { datacenters } = (await readRouting(session)).table;
-    if (name === (await ownDatacenter(session))) throw refusal(`${name} is the name of this datacenter (--datacenter)`);
+    const own = await ownDatacenter(session);
+    if (name === own) throw refusal(`${name} is the name of this datacenter (--datacenter)`);
     if (!datacenters.has(name) && datacenters.size >= datacenterLimits.count) {
       throw refusal(`a cluster can know ${datacenterLimits.count} other datacenters`);
     }
     const unknown = { name, urls: urls.value, clusterId: '', lanAddresses: values.lanAddresses };
     const before = datacenters.get(name);
+    if (token !== undefined) {
+      const linked = await link(session, { datacenter: unknown, own: own ?? defaultDatacenter, token });
+      session.out.write(
+        `${before === undefined ? 'added' : 'changed'} ${name} at ${linked.urls.join(',')}, cluster ${linked.clusterId}\n`,
+      );
+      return 0;
+    }
+    if (before?.link !== undefined)
+      throw refusal(`${name} is linked: give --join again, or remove the datacenter first`);
     const clusterId = (await identify(session, unknown)) ?? before?.clusterId ?? '';
     const value = Buffer.from(formatDatacenter({ ...unknown, clusterId }));
     await orExit(session.client.put(PutRequest.create({ key: keyOf(name), value }), session.call()));
@@ -86,6 +107,8 @@ export const datacenterList = defineVerb({
     const listed = await Promise.all(
       [...table.datacenters.values()].map(async (record) => ({
         ...record,
+        // It has a secret.
+        link: record.link && true,
         problem: await linkProblem(session, record),
       })),
     );
@@ -137,6 +160,23 @@ function keyOf(name: string): Buffer {
 
 function refusal(message: string): ExitError {
   return new ExitError(exitCodes.error, message);
+}
+
+async function link(
+  session: Session,
+  { datacenter, own, token }: { datacenter: DatacenterRecord; own: string; token: JoinToken },
+): Promise<DatacenterRecord> {
+  if (token.isReader !== true)
+    throw usageError('--join: a datacenter needs a token of "rollcall join-token create --reader"');
+  if (datacenter.urls.some((url) => !url.startsWith('https:'))) throw usageError('--urls: a link needs https');
+  const store = new JoinStore(session.client, () => session.call());
+  const cluster = (await orExit(store.read([authorityKey]))).authority?.cluster;
+  if (cluster === undefined)
+    throw refusal('--join: only a cluster that was started with --init can renew a link; see docs/datacenters.md');
+  if (cluster === token.cluster) throw refusal('--join: the token is of this cluster, not of another one');
+  const environment = { clock: session.clock, random: session.random, log: silentLogger };
+  const check = async (record: DatacenterRecord): Promise<void> => void (await identify(session, record));
+  return orExit(addLink(store, { datacenter, own: { cluster, datacenter: own }, token, check }, environment));
 }
 
 /**

@@ -17,11 +17,13 @@ import {
   agentAccess,
   agentUser,
   combinedAccess,
+  coreUser,
   keeperAccess,
   keeperRole,
   rootName,
   sharedAccess,
 } from '../../registry/etcd-roles/wanted-access.ts';
+import { noteGrant } from '../../registry/join/note-grant.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import type { SharedRights } from '../../registry/model/join-records.ts';
 import { defaultPrefix } from '../../registry/model/key-kinds.ts';
@@ -29,6 +31,7 @@ import { parseKey } from '../../registry/model/key-layout.ts';
 import { nodeNameProblem } from '../../registry/model/node-name.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
+import { joinStore } from '../join/cluster-records.ts';
 import { pagesOf } from '../reads/registry-read.ts';
 import { textOfFile, writeSecretFile } from '../secret-files.ts';
 import type { Session } from '../session.ts';
@@ -65,6 +68,10 @@ export const authSetup = defineVerb({
   async run({ args, values, session }) {
     if (args.length > 0) throw badArgs('auth setup takes no arguments');
     const { steps, lacksKeeper } = await planFor(session, values);
+    // The agents of --external-nodes get no right to these services on their own hosts.
+    const services = values.externalNodes.length > 0 ? [] : values.services.map((name) => name.replaceAll('/', '-'));
+    for (const node of values.dryRun ? [] : values.agent)
+      await orExit(noteGrant(joinStore(session), node, { ...values, services }));
     if (steps.length === 0) session.out.write('Nothing to do: all users and roles exist.\n');
     else if (values.dryRun) session.out.write('This would be done:\n');
     for (const step of steps) {
@@ -92,7 +99,7 @@ Next:
    The user of "rollcall host" is rollcall-agent-NODE.
 2. Give backups a user with the role root, or they fail after the next step. With the package,
    set ROLLCALL_USER and ROLLCALL_PASSWORD_FILE in /etc/rollcall/rollcall-backup.env; the user
-   rollcall must be able to read that password file.
+   rollcall-server must be able to read that password file.
 3. Turn it on: rollcall auth enable
 `;
 
@@ -144,7 +151,10 @@ async function planFor(session: Session, chosen: Chosen): Promise<Plan> {
     const node = keeper[unknown]!;
     throw badArgs(`--keeper: host "${node}" has no user; check the name, or create one with --agent ${node}`);
   }
-  const hasKeeper = [...registered.keys()].some((node) => existing.users.get(agentUser(node))?.includes(keeperRole));
+  // Core nodes that have joined run the keeper themselves.
+  const hasKeeper =
+    (await orExit(joinStore(session).rolesOf(coreUser))) !== undefined ||
+    [...registered.keys()].some((node) => existing.users.get(agentUser(node))?.includes(keeperRole));
   return { steps: planAccess(wanted, existing), lacksKeeper: agent.length === 0 && keeper.length === 0 && !hasKeeper };
 }
 

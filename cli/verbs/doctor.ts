@@ -18,16 +18,20 @@ import {
 } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type AskedMember, isRefusal } from '../../dashboard/cluster-facts.ts';
+import { KnownRecords } from '../../registry/identity/known-records.ts';
+import { rotationReport } from '../../registry/identity/rotation-report.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
 import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
-import { keeperKey, readersPrefix } from '../../registry/model/key-kinds.ts';
+import { joinPrefix, keeperKey, readersPrefix } from '../../registry/model/key-kinds.ts';
+import type { Node } from '../../registry/model/node.ts';
 import { parseReaderRecord } from '../../registry/model/reader-record.ts';
 import { aclFindings } from '../doctor/acl-findings.ts';
 import {
   type AskedEndpoint,
   certificateFinding,
   endpointFindings,
+  hiddenMembersFinding,
   memberFindings,
   unlistedFindings,
 } from '../doctor/cluster-findings.ts';
@@ -47,6 +51,7 @@ import {
   resolverFindings,
   unreadableFindings,
 } from '../doctor/registry-findings.ts';
+import { rotationFinding } from '../doctor/rotation-finding.ts';
 import { siteFindings } from '../doctor/site-findings.ts';
 import { syncFindings } from '../doctor/sync-findings.ts';
 import { memberTaskFindings, taskFindings } from '../doctor/task-findings.ts';
@@ -58,6 +63,7 @@ import {
   releaseFindings,
 } from '../doctor/upkeep-findings.ts';
 import { exitCodes } from '../exit-error.ts';
+import { readMembers } from '../join/cluster-records.ts';
 import { readAclState } from '../reads/acl-read.ts';
 import { countLocks, readBridges } from '../reads/bridge-read.ts';
 import { readNodes, recordedLeases, recordedNodes } from '../reads/node-read.ts';
@@ -74,6 +80,8 @@ import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 
 const answerMs = 3_000;
+/** A busy member gets a second, longer chance. */
+const slowAnswerMs = 10_000;
 const probesMax = 2_000;
 
 export const doctor = defineVerb({
@@ -131,6 +139,8 @@ async function quorumFindings(session: Session, asked: readonly AskedEndpoint[])
     const request = MemberListRequest.create({ linearizable: false });
     const { members } = await client.memberList(request, session.call(answerMs));
     const statuses = await Promise.all(members.map((member) => memberStatus(session, member)));
+    const hidden = hiddenMembersFinding(asked, statuses);
+    if (hidden !== undefined) return { findings: [hidden], releases: [] };
     const versions = etcdVersions(asked, statuses);
     const reports = await Promise.all(statuses.map((each) => memberReport(session, each, versions.length > 0)));
     const nowMs = session.clock.wallMs();
@@ -198,11 +208,13 @@ async function memberStatus(session: Session, member: Member): Promise<AskedMemb
 }
 
 async function statusOf(session: Session, urls: readonly string[]): Promise<StatusResponse | Error> {
-  try {
-    return await session.connect(urls).status(StatusRequest.create(), session.call(answerMs));
-  } catch (error) {
-    return error instanceof Error ? error : new Error(String(error));
-  }
+  const ask = (client: Service, timeoutMs: number): Promise<StatusResponse | Error> =>
+    Promise.resolve(client.status(StatusRequest.create(), session.call(timeoutMs))).catch((error: unknown) =>
+      error instanceof Error ? error : new Error(String(error)),
+    );
+  const status = await ask(session.connect(urls), answerMs);
+  const isSlow = status instanceof Error && /connecting|timed out|slow TLS/.test(status.message);
+  return isSlow ? ask(session.connect(urls, undefined, slowAnswerMs), slowAnswerMs) : status;
 }
 
 interface RegistryContext {
@@ -250,6 +262,7 @@ async function registryFindings(
         exported: bridges.some(({ exports }) => exports) ? nodes.map(({ name }) => name) : [],
         queries: queries.all(),
       }),
+      ...(await rotationCheck(session, nodes)),
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),
@@ -278,6 +291,14 @@ async function lossFindings(session: Session, listed: readonly ListedInstance[])
     const advice = 'run doctor as a user who may read the whole registry; see docs/security.md';
     return [warning('nodes', `cannot be read: ${messageOf(error)}`, advice), ...services];
   }
+}
+
+/** Only root may read the records of joining. */
+async function rotationCheck(session: Session, nodes: readonly Node[]): Promise<Finding[]> {
+  const records = new KnownRecords(await readRowsIfAllowed(session, joinPrefix));
+  if (records.authority === undefined) return [];
+  const registered = new Set(nodes.map(({ name }) => name));
+  return [rotationFinding(records.authority, rotationReport(records, await readMembers(session)), registered)];
 }
 
 async function keeperFindings(session: Session): Promise<Finding[]> {

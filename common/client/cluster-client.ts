@@ -88,6 +88,8 @@ export interface ClientOptions {
   readonly writesToLeader?: boolean;
   /** Tracks every socket that the default `dial` opens. */
   readonly sockets?: OpenSockets;
+  /** While it returns a reason, the default `dial` fails with that, and opens no socket. */
+  readonly whyNotConnect?: (() => string | undefined) | undefined;
 }
 
 export interface EndpointStatus {
@@ -133,6 +135,7 @@ export function createClient(options: ClientOptions): ClusterClient {
       clock: options.clock,
       tls,
       connectTimeoutMs,
+      whyNotConnect: options.whyNotConnect,
       keepAliveMs: options.keepAliveMs ?? keepAliveDefaultMs,
       keepAliveTimeoutMs: options.keepAliveTimeoutMs ?? keepAliveTimeoutDefaultMs,
       ...(options.requestBytesMax === undefined ? {} : { requestBytesMax: options.requestBytesMax }),

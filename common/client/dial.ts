@@ -3,7 +3,7 @@
 // and simulations can supply their own.
 
 import { connect } from 'node:net';
-import type { Duplex } from 'node:stream';
+import { Duplex } from 'node:stream';
 import { systemLookup } from '../host/system-lookup.ts';
 import type { Clock } from '../runtime/clock.ts';
 import { type ClientTls, connectTls } from '../tls/client-tls.ts';
@@ -29,16 +29,24 @@ export interface DialOptions {
   readonly tls: ClientTls;
   /** Tracks every socket. */
   readonly sockets?: OpenSockets;
+  readonly whyNotConnect?: (() => string | undefined) | undefined;
 }
 
-export function tcpDial({ tls, sockets, ...options }: DialOptions): Dial {
+export function tcpDial({ tls, sockets, whyNotConnect, ...options }: DialOptions): Dial {
   return ({ host, port, path, authority, scheme }) => {
     const place = path === undefined ? { host, port, noDelay: true, lookup: systemLookup } : { path };
     const open = (): Duplex => {
+      const reason = whyNotConnect?.();
+      if (reason !== undefined) return refusing(reason);
       const socket = scheme === 'https' ? connectTls(place, host, tls) : connect(place);
       sockets?.add(socket);
       return socket;
     };
     return createGrpcClient({ ...options, authority, scheme, connect: open, closedEarlyHint: closedEarlyHint[scheme] });
   };
+}
+
+/** Fails like a connection that is refused. */
+function refusing(reason: string): Duplex {
+  return new Duplex({ read() {}, write: (_chunk, _encoding, done) => done(new Error(reason)) });
 }

@@ -1,9 +1,20 @@
 // The CAs of a cluster, and the certificates that they sign. Each CA is also signed by the one
 // before it, and every certificate comes with those signatures. So a machine or token that knows
-// only an older CA still recognizes the cluster. Pure, apart from making keys.
+// only an older CA still recognizes the cluster. No clock decides whether a CA is valid: only its
+// replacement ends the trust in it. Pure, apart from making keys.
 
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { type CertificateRequest, certify, type Issuer, issueCertificate } from '../x509/issue-certificate.ts';
+import { validityOf } from '../tls/validity.ts';
+import { limitsPaths } from '../x509/certificate-fields.ts';
+import {
+  always,
+  type CertificateRequest,
+  certify,
+  type Issuer,
+  issueCertificate,
+  withoutLimits,
+} from '../x509/issue-certificate.ts';
+import { pemBlocks } from '../x509/pem-blocks.ts';
 
 export interface Generation {
   /** PEM, self-signed. */
@@ -30,8 +41,9 @@ export interface Authority {
 
 export const certificateLifeDefaultMs = 90 * 86_400_000;
 /** A host that has missed more replacements needs a new token. */
-const generationsMax = 6;
-const authorityLifeMs = 3650 * 86_400_000;
+const generationsMax = 32;
+/** The signatures that come with a certificate. Java refuses chains of more than ten. */
+const chainMax = 5;
 /** The clock of another machine may lag. */
 const backdateMsMax = 3_600_000;
 
@@ -42,8 +54,13 @@ export function keyDigest(publicKey: KeyObject): string {
     .digest('hex');
 }
 
-export function digestOf({ certificate }: Generation): string {
-  return keyDigest(new X509Certificate(certificate).publicKey);
+/** Parsing a certificate is slow, and core nodes ask several times a second. */
+const digests = new WeakMap<Generation, string>();
+
+export function digestOf(generation: Generation): string {
+  if (!digests.has(generation))
+    digests.set(generation, keyDigest(new X509Certificate(generation.certificate).publicKey));
+  return digests.get(generation)!;
 }
 
 export interface NewGeneration extends Generation {
@@ -52,14 +69,13 @@ export interface NewGeneration extends Generation {
 }
 
 /** `mark` makes its name unique: verifiers look an issuer up by its name. */
-export function newGeneration(mark: string, nowMs: number, predecessor?: Issuer): NewGeneration {
+export function newGeneration(mark: string, predecessor?: Issuer): NewGeneration {
   const request: CertificateRequest = {
     organization: 'rollcall',
     commonName: `rollcall CA ${mark}`,
     names: [],
     usages: [],
-    fromMs: nowMs - backdateMsMax,
-    toMs: nowMs + authorityLifeMs,
+    ...always,
   };
   const made = issueCertificate(request);
   if (predecessor === undefined) return made;
@@ -70,11 +86,12 @@ export function clusterOf(first: Generation): string {
   return digestOf(first).slice(0, 12);
 }
 
-export function firstAuthority(certificate: string, nowMs: number): Authority {
+/** `lineage`: the newest first. */
+export function firstAuthority(lineage: readonly Generation[], nowMs: number): Authority {
   return {
-    cluster: clusterOf({ certificate }),
+    cluster: clusterOf(lineage.at(-1)!),
     serial: 0,
-    lineage: [{ certificate }],
+    lineage: lineage.map(({ certificate, cross }) => ({ certificate, ...(cross === undefined ? {} : { cross }) })),
     trusted: 1,
     certificateLifeMs: certificateLifeDefaultMs,
     changedMs: nowMs,
@@ -90,12 +107,20 @@ export interface Signer extends Issuer {
   readonly chain: string;
 }
 
-/** The newest accepted CA whose key is among `keys`, which are PEM by digest. */
-export function signerOf({ lineage, trusted }: Authority, keys: Readonly<Record<string, string>>): Signer | undefined {
-  const index = lineage.slice(0, trusted).findIndex((generation) => keys[digestOf(generation)] !== undefined);
+/** The keys of CAs: PEM by digest. */
+export type AuthorityKeys = Readonly<Record<string, string>>;
+
+/** The place in the lineage of the newest accepted CA whose key is among `keys`; -1 if there is none. */
+export function signerIndex({ lineage, trusted }: Authority, keys: AuthorityKeys): number {
+  return lineage.slice(0, trusted).findIndex((generation) => keys[digestOf(generation)] !== undefined);
+}
+
+export function signerOf(authority: Authority, keys: AuthorityKeys): Signer | undefined {
+  const { lineage } = authority;
+  const index = signerIndex(authority, keys);
   if (index < 0) return undefined;
   const digest = digestOf(lineage[index]!);
-  const older = lineage.slice(index);
+  const older = lineage.slice(index, index + chainMax);
   return {
     digest,
     index,
@@ -113,6 +138,68 @@ export function withSuccessor(authority: Authority, signer: Signer, { certificat
     lineage: [next, ...authority.lineage.slice(signer.index)].slice(0, generationsMax),
     trusted: authority.trusted - signer.index + 1,
   };
+}
+
+/** Whether a clock, or a limit on the length of paths, could make this CA useless. */
+export function hasLimits({ certificate }: Generation): boolean {
+  const parsed = new X509Certificate(certificate);
+  const { startMs, endMs } = validityOf(parsed);
+  return startMs > always.fromMs || endMs < always.toMs || limitsPaths(parsed);
+}
+
+/** Signs each CA that has limits again with its own key, if that is known. What it has signed stays valid. */
+export function unlimited(authority: Authority, keys: AuthorityKeys): Authority {
+  const lineage = authority.lineage.map((generation) => {
+    const key = keys[digestOf(generation)];
+    if (key === undefined || !hasLimits(generation)) return generation;
+    const certificate = withoutLimits(new X509Certificate(generation.certificate), createPrivateKey(key));
+    return { ...generation, certificate };
+  });
+  return { ...authority, lineage };
+}
+
+/**
+ * The CAs of a lineage from a stranger that a machine may trust: one whose key it knows, and those to which
+ * the signatures lead from there. Dates do not count, so its own copy of that CA may be invalid.
+ */
+export function provedBy(known: readonly string[], claimed: readonly Generation[]): string[] {
+  const lineage = claimed.slice(0, generationsMax);
+  const start = lineage.findLastIndex((generation) => known.includes(digestOf(generation)));
+  const proved: X509Certificate[] = [];
+  for (const generation of lineage.slice(0, start + 1).reverse()) {
+    const isProved = known.includes(digestOf(generation)) || isSignedBy(generation, proved.at(-1)!);
+    if (!isProved) break;
+    proved.push(new X509Certificate(generation.certificate));
+  }
+  // Written again, because a text may have further certificates after the first.
+  return proved.map(String);
+}
+
+/** The certificate of a host is signed by the CA too, so the signature must be one for a CA. */
+function isSignedBy(generation: Generation, predecessor: X509Certificate): boolean {
+  if (generation.cross === undefined) return false;
+  const cross = new X509Certificate(generation.cross);
+  return cross.ca && cross.verify(predecessor.publicKey) && keyDigest(cross.publicKey) === digestOf(generation);
+}
+
+/** The digests of the CAs in the content of a `ca.pem`. */
+export function digestsIn(pem: string): string[] {
+  return pemBlocks(pem, 'CERTIFICATE').map((certificate) => digestOf({ certificate }));
+}
+
+/** The content of a `ca-key.pem`. Once the CA has been replaced, its lineage follows the key, for a restore. */
+export function keyPem({ lineage }: Authority, keys: AuthorityKeys, { digest, index }: Signer): string {
+  const own = lineage.slice(index);
+  return keys[digest] + (own.length > 1 ? own.map(({ certificate, cross = '' }) => certificate + cross).join('') : '');
+}
+
+/** The lineage in the content of a `ca-key.pem`; empty if it has none. */
+export function lineageIn(pem: string): Generation[] {
+  const blocks = pemBlocks(pem, 'CERTIFICATE').map((block) => String(new X509Certificate(block)));
+  return blocks.flatMap((certificate, at) => {
+    const cross = blocks[at + 1];
+    return at % 2 === 1 ? [] : [{ certificate, ...(cross === undefined ? {} : { cross }) }];
+  });
 }
 
 /** The content of a `ca.pem`. */

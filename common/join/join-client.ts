@@ -4,10 +4,11 @@
 import type { KeyObject } from 'node:crypto';
 import { HttpTimeout } from '../http/http-error.ts';
 import { createBackoff } from '../runtime/backoff.ts';
-import { messageOf } from '../runtime/error-text.ts';
-import { type RoleEnvironment, StartError } from '../runtime/role.ts';
+import { codeOf, messageOf } from '../runtime/error-text.ts';
+import { StartError } from '../runtime/role.ts';
 import { formatDuration } from '../runtime/units.ts';
-import { digestOf } from './authority.ts';
+import { digestsIn, provedBy } from './authority.ts';
+import type { JoinEnvironment } from './join-exchange.ts';
 import { exchange, type Reply } from './join-exchange.ts';
 import {
   type AuthoritiesAnswer,
@@ -31,11 +32,15 @@ const patienceMs = 5 * 60_000;
 const connectMsMin = 3_000;
 const connectMsMax = 48_000;
 
+const ofOtherCluster = 'the token is of another cluster: this core node does not have the CA that the token names';
+
 export interface Question {
   /** `host:port`. */
   readonly endpoints: readonly string[];
   /** A token at the first contact, and afterwards the CAs that the machine has, in PEM. */
   readonly trust: JoinToken | string;
+  /** With the second: the digest of the CA that a new token names. Its cluster may have been rebuilt. */
+  readonly alsoTrusted?: string | undefined;
   readonly key: KeyObject;
   readonly path: string;
   readonly body: object;
@@ -50,7 +55,7 @@ class UnprovedRefusal extends JoinRefused {}
 export class NoAnswer extends JoinDelayed {}
 
 /** Asks each endpoint at most once, until one decides. Rejects with JoinRefused or JoinDelayed. */
-export async function askCluster<Answer>(question: Question, environment: RoleEnvironment): Promise<Answer> {
+export async function askCluster<Answer>(question: Question, environment: JoinEnvironment): Promise<Answer> {
   const start = environment.random.below(Math.max(1, question.endpoints.length));
   const waiting = [...new Set([...question.endpoints.slice(start), ...question.endpoints.slice(0, start)])];
   const problems = new Map<string, unknown>();
@@ -78,7 +83,7 @@ function isWithoutServer(error: unknown): boolean {
 }
 
 /** For a first start: repeats the question while that may help. Rejects with a StartError. */
-export async function askUntilDecided<Answer>(question: Question, environment: RoleEnvironment): Promise<Answer> {
+export async function askUntilDecided<Answer>(question: Question, environment: JoinEnvironment): Promise<Answer> {
   const { clock, log, random } = environment;
   const backoff = createBackoff({ minMs: 300, maxMs: 4_000, random });
   const endMs = clock.monotonicMs() + patienceMs;
@@ -89,7 +94,9 @@ export async function askUntilDecided<Answer>(question: Question, environment: R
       return await askCluster<Answer>({ ...question, failures: silences }, environment);
     } catch (error) {
       const reason = messageOf(error);
-      if (error instanceof JoinRefused || clock.monotonicMs() > endMs) throw new StartError(`cannot join: ${reason}`);
+      if (error instanceof JoinRefused || clock.monotonicMs() > endMs) {
+        throw new StartError(`cannot join: ${reason}`, { cause: error });
+      }
       if (reason !== logged) log.warn('cannot join yet; trying again', { reason });
       logged = reason;
       if (error instanceof NoAnswer) silences++;
@@ -98,35 +105,59 @@ export async function askUntilDecided<Answer>(question: Question, environment: R
   }
 }
 
-async function askCore(endpoint: string, question: Question, environment: RoleEnvironment): Promise<object> {
-  const { body, failures = 0, key, path, trust } = question;
-  const connectMs = Math.min(connectMsMax, connectMsMin * 2 ** failures);
-  const claims = typeof trust === 'string' ? undefined : await claimsOf(endpoint, trust, connectMs);
-  const trusted = claims?.certificate ?? (trust as string);
-  const clocks = claims === undefined ? undefined : clockProblem(environment.clock.wallMs() - claims.nowMs);
-  if (clocks !== undefined) throw new UnprovedRefusal(clocks);
-  const reply = await exchange({ endpoint, path, connectMs, post: { body, key, trusted } }).catch((error: unknown) => {
-    const isOutOfDate = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/.test((error as NodeJS.ErrnoException).code ?? '');
-    throw isOutOfDate ? new Error(`its ${messageOf(error)} by the clock of this machine; is that clock right?`) : error;
-  });
-  return answerIn(reply);
+async function askCore(endpoint: string, question: Question, environment: JoinEnvironment): Promise<object> {
+  const { alsoTrusted, body, failures = 0, key, path, trust } = question;
+  const place = { endpoint, connectMs: Math.min(connectMsMax, connectMsMin * 2 ** failures) };
+  const post = async (trusted: string): Promise<object> =>
+    answerIn(await (environment.exchange ?? exchange)({ ...place, path, post: { body, key, trusted } }));
+  const postAfterProof = async (known: readonly string[]): Promise<object> => {
+    const { trusted, nowMs } = await claimsOf(place, known, environment);
+    const clocks = clockProblem(environment.clock.wallMs() - nowMs);
+    if (clocks !== undefined) throw new UnprovedRefusal(clocks);
+    return post(trusted);
+  };
+  try {
+    if (typeof trust !== 'string') return await postAfterProof([trust.authority]);
+    // Its copy of the CA may have dates that are wrong, or be too old for the chain that the server shows.
+    return await post(trust).catch((error: unknown) =>
+      isUnverified(error) ? postAfterProof([...digestsIn(trust), alsoTrusted ?? '']) : Promise.reject(error),
+    );
+  } catch (error) {
+    // A machine that has joined does not give up because of what a stranger says.
+    if (error instanceof UnprovedRefusal && typeof trust === 'string') {
+      throw new JoinDelayed(error.message === ofOtherCluster ? 'it has no CA that this machine trusts' : error.message);
+    }
+    if (!/^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/.test(codeOf(error))) throw error;
+    throw new JoinDelayed(`its ${messageOf(error)} by the clock of this machine; is that clock right?`);
+  }
 }
 
-/** What a server says before it has proved anything: the CA that the token names, and its time. */
+/** These are the codes of OpenSSL's verification. */
+function isUnverified(error: unknown): boolean {
+  return /^(CERT_|UNABLE_TO_|PATH_LENGTH_|SELF_SIGNED_)/.test(codeOf(error));
+}
+
+/** What a server says before it has proved anything: its time, and the CAs that follow from the `known` digests. */
 export async function claimsOf(
-  endpoint: string,
-  token: JoinToken,
-  connectMs = connectMsMin,
-): Promise<{ certificate: string; nowMs: number }> {
-  const { body, status } = await exchange({ endpoint, path: joinPaths.authorities, connectMs });
-  const { certificates, isWaiting, nowMs } = (body ?? {}) as Partial<AuthoritiesAnswer & WaitingBody>;
+  { endpoint, connectMs = connectMsMin }: { readonly endpoint: string; readonly connectMs?: number },
+  known: readonly string[],
+  environment: JoinEnvironment,
+): Promise<{ trusted: string; nowMs: number }> {
+  const { body, status } = await (environment.exchange ?? exchange)({
+    endpoint,
+    path: joinPaths.authorities,
+    connectMs,
+  });
+  const { certificates, crosses, isWaiting, nowMs } = (body ?? {}) as Partial<AuthoritiesAnswer & WaitingBody>;
   if (isWaiting === true) throw new JoinDelayed('it waits for the other core nodes');
   if (!Array.isArray(certificates) || typeof nowMs !== 'number') throw withoutRoutes(status);
-  const certificate = certificates.find((pem) => digestOf({ certificate: pem }) === token.authority);
-  if (certificate !== undefined) return { certificate, nowMs };
-  throw new UnprovedRefusal(
-    'the token is of another cluster: this core node does not have the CA that the token names',
-  );
+  const lineage = certificates.map((certificate, at) => ({
+    certificate,
+    ...(crosses?.[at] && { cross: crosses[at] }),
+  }));
+  const trusted = provedBy(known, lineage).join('');
+  if (trusted === '') throw new UnprovedRefusal(ofOtherCluster);
+  return { trusted, nowMs };
 }
 
 function clockProblem(aheadMs: number): string | undefined {
@@ -138,9 +169,9 @@ function clockProblem(aheadMs: number): string | undefined {
 
 function answerIn({ body, status }: Reply): object {
   if (status === 200 && body !== undefined) return body;
-  const { ask, error } = (body ?? {}) as Partial<RefusalBody>;
+  const { ask, error, kind } = (body ?? {}) as Partial<RefusalBody>;
   if (typeof error !== 'string') throw withoutRoutes(status);
-  throw status === 403 ? new JoinRefused(error) : new JoinDelayed(error, ask);
+  throw status === 403 ? new JoinRefused(error, kind) : new JoinDelayed(error, ask);
 }
 
 function withoutRoutes(status: number): JoinDelayed {

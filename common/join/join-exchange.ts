@@ -4,6 +4,7 @@ import type { KeyObject } from 'node:crypto';
 import { parseHostPort } from '../config/host-port.ts';
 import { fetchText } from '../http/send-request.ts';
 import { objectIn } from '../runtime/json-in.ts';
+import type { RoleEnvironment } from '../runtime/role.ts';
 import type { ClientTls } from '../tls/client-tls.ts';
 import { pemTls, publicTls } from '../tls/client-tls.ts';
 import { issueCertificate } from '../x509/issue-certificate.ts';
@@ -27,6 +28,11 @@ export interface Reply {
   readonly status: number;
   /** Undefined if it is not a JSON object. */
   readonly body: object | undefined;
+}
+
+export interface JoinEnvironment extends RoleEnvironment {
+  /** Default: `exchange`. */
+  readonly exchange?: (exchange: Exchange) => Promise<Reply>;
 }
 
 const answerMs = 20_000;

@@ -1,7 +1,8 @@
 // The options with which a core node or a host gets its join token.
 
 import { defineOptions, type OptionValues } from '../config/option.ts';
-import { readSecretLine } from '../files/user-file.ts';
+import { readUserBytes } from '../files/user-file.ts';
+import { decodeText } from '../files/user-text.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { StartError, UsageError } from '../runtime/role.ts';
 import { type JoinToken, parseToken } from './join-token.ts';
@@ -19,9 +20,11 @@ export const joinOptions = defineOptions({
     default: '',
     placeholder: 'FILE',
     section: 'Joining',
-    help: 'file whose first line is the token of --join',
+    help: 'file that begins with the token of --join',
   },
 });
+
+const tokenLinesMax = 100;
 
 export type JoinValues = OptionValues<typeof joinOptions>;
 
@@ -36,9 +39,9 @@ export function readJoinToken(values: JoinValues, { hasJoined }: { hasJoined: bo
   checkJoinValues(values);
   const { join, joinFile } = values;
   if (joinFile === '') return join === '' ? undefined : tokenIn(join, '--join');
-  let line: string;
+  let text: string;
   try {
-    line = readSecretLine(joinFile);
+    text = readTokenText(joinFile);
   } catch (error) {
     if (hasJoined) return undefined;
     // The path may be a token in the wrong place.
@@ -46,7 +49,14 @@ export function readJoinToken(values: JoinValues, { hasJoined }: { hasJoined: bo
       throw new UsageError('--join-file: expected a file; a token goes to --join');
     throw new StartError(`--join-file ${joinFile}: cannot be read: ${messageOf(error)}`, { cause: error });
   }
-  return tokenIn(line, `--join-file ${joinFile}`);
+  return tokenIn(text, `--join-file ${joinFile}`);
+}
+
+/** As many lines from the start of the file as its token needs; all of them if there is none. */
+export function readTokenText(path: string): string {
+  const lines = decodeText(readUserBytes(path), { hasComments: false }).split('\n', tokenLinesMax);
+  const starts = lines.map((_, index) => lines.slice(0, index + 1).join('\n'));
+  return starts.find((text) => !('problem' in parseToken(text))) ?? starts.at(-1)!;
 }
 
 export function tokenIn(text: string, source: string): JoinToken {

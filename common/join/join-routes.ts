@@ -1,13 +1,15 @@
 // The routes by which machines join, on the client port of a core node, and their JSON bodies. A
 // caller shows a self-signed certificate, so the TLS handshake proves which key it has.
 
-import type { Authority } from './authority.ts';
+import type { Authority, AuthorityKeys } from './authority.ts';
 
 export const joinPaths = {
   /** GET. The only one that needs no key. */
   authorities: '/rollcall/join/authorities',
   host: '/rollcall/join/host',
   rights: '/rollcall/join/rights',
+  leave: '/rollcall/join/leave',
+  reader: '/rollcall/join/reader',
   core: '/rollcall/join/core',
   /** Only a core node that has no data and waits for its cluster answers it. */
   waiting: '/rollcall/join/waiting',
@@ -16,6 +18,8 @@ export const joinPaths = {
 export interface AuthoritiesAnswer {
   /** PEM, the newest first. */
   readonly certificates: readonly string[];
+  /** The `Generation.cross` of each. Absent in the answers of 0.3.0. */
+  readonly crosses?: readonly (string | null)[];
   readonly nowMs: number;
 }
 
@@ -28,6 +32,13 @@ export interface WaitingBody extends RefusalBody {
 export interface HostRequest {
   readonly node: string;
   readonly secret?: string | undefined;
+  /** Instead of `secret`: the token that this host has joined with. It does not undo a removal. */
+  readonly usedSecret?: string | undefined;
+  /** `HostAnswer.signer` and `clusterId` of the certificate that it uses for this key. 0.3.0 sends neither. */
+  readonly uses?: string | undefined;
+  readonly clusterId?: string | undefined;
+  /** It follows a refusal of the kind `new-key`. 0.3.0 does not. */
+  readonly canChangeKey?: boolean | undefined;
   /** The name under which this key has joined, if the host has been renamed. */
   readonly formerNode?: string | undefined;
   /** The process that ran as `formerNode` has ended, although its lease may still be there. */
@@ -48,6 +59,19 @@ export interface HostAnswer {
   /** `HostRights.services`. */
   readonly services: readonly string[];
   readonly endpoints: readonly string[];
+  /** The token whose rights it has. This and the following are absent in the answers of 0.3.0. */
+  readonly tokenId?: string | undefined;
+  /** The `signer` that the cluster knows the host to use. */
+  readonly reported?: string | undefined;
+  /** The id of the cluster in etcd's API, in hex. A restore changes it. */
+  readonly clusterId?: string | undefined;
+  readonly isEphemeral?: boolean | undefined;
+}
+
+/** Another datacenter asks for the certificate with which its hosts read this one. The answer is a HostAnswer. */
+export interface ReaderRequest extends Pick<HostRequest, 'node' | 'secret' | 'uses'> {
+  /** The public key of those hosts, in PEM. The caller's own key is only for this route. */
+  readonly delegate: string;
 }
 
 export interface RightsRequest {
@@ -65,14 +89,17 @@ export interface RightsAnswer {
 export interface CoreRequest {
   readonly name: string;
   readonly secret?: string | undefined;
+  /** In hex. Given by a member, and by a learner that was removed before it had started. */
+  readonly memberId?: string | undefined;
   /** Given by a node without data, which is added as a learner. Otherwise it is a member already. */
   readonly peerUrls?: readonly string[] | undefined;
 }
 
 export interface CoreAnswer {
   readonly authority: Authority;
-  /** The keys of the accepted CAs: PEM by digest. */
-  readonly keys: Readonly<Record<string, string>>;
+  readonly keys: AuthorityKeys;
+  /** The digests of the keys of the members, by their ids in hex. Absent in the answers of 0.3.0. */
+  readonly roster?: Readonly<Record<string, string>> | undefined;
   readonly endpoints: readonly string[];
   /** For a node without data. Ids are in hex. */
   readonly place?: {
@@ -86,12 +113,30 @@ export interface RefusalBody {
   readonly error: string;
   /** `host:port` of the core node to ask instead. */
   readonly ask?: string | undefined;
+  readonly kind?: RefusalKind | undefined;
 }
+
+/**
+ * The refusals after which a machine does something else than to ask again.
+ * - `removed`: an operator has removed it, or another machine has its name.
+ * - `unknown`: the cluster has no record of its key. A restore may bring that back.
+ * - `new-key`: its token admits it, but as another machine.
+ */
+export type RefusalKind = 'removed' | 'unknown' | 'new-key';
 
 /** The cluster has decided: asking again or elsewhere would not help. Status 403. */
 export class JoinRefused extends Error {
   override readonly name = 'JoinRefused';
+  readonly kind: RefusalKind | undefined;
+
+  constructor(message: string, kind?: RefusalKind) {
+    super(message);
+    this.kind = kind;
+  }
 }
+
+/** The caller has shown nothing that the cluster knows, and may be guessing. */
+export class UnknownSecret extends JoinRefused {}
 
 /** The same request may succeed in a moment, or at another core node. Status 503. */
 export class JoinDelayed extends Error {

@@ -3,7 +3,7 @@
 //
 //     rollcall1.KIND.CLUSTER.CA.SECRET.ENDPOINTS.CHECKSUM
 //
-// KIND is `core`, `host`, or `sync-NAME`.
+// KIND is `core`, `host`, `sync-NAME`, or `reader`.
 
 import { createHash } from 'node:crypto';
 
@@ -13,6 +13,8 @@ export interface JoinToken {
   readonly kind: MachineKind;
   /** The name of the only sync that may join with it. A sync joins as a host. */
   readonly sync?: string | undefined;
+  /** It is for another datacenter, which joins as a host that may only read. */
+  readonly isReader?: boolean | undefined;
   /** `Authority.cluster`. */
   readonly cluster: string;
   /** The digest of a CA's public key, in hex. */
@@ -36,23 +38,34 @@ export function tokenIdOf(secret: string): string {
   return secretDigest(secret).slice(0, idChars);
 }
 
-export function formatToken({ kind, sync, cluster, authority, secret, endpoints }: JoinToken): string {
+export function formatToken({ kind, sync, isReader, cluster, authority, secret, endpoints }: JoinToken): string {
   const digest = Buffer.from(authority, 'hex').toString('base64url');
   const places = Buffer.from(endpoints.join()).toString('base64url');
-  const body = [version, sync === undefined ? kind : `sync-${sync}`, cluster, digest, secret, places].join('.');
+  const body = [version, useOf({ kind, sync, isReader }), cluster, digest, secret, places].join('.');
   return `${body}.${checksumOf(body)}`;
+}
+
+/** The KIND of its text. */
+export function useOf({ kind, sync, isReader }: Pick<JoinToken, 'kind' | 'sync' | 'isReader'>): string {
+  if (isReader === true) return 'reader';
+  return sync === undefined ? kind : `sync-${sync}`;
+}
+
+/** Without what mail programs, chats and shells put around a token and into it. A token has none of these. */
+export function bareToken(text: string): string {
+  return text.replace(/=\r?\n/g, '').replace(/[\s\p{Cf}\p{Pi}\p{Pf}„‚"'`<>\\]/gu, '');
 }
 
 /** A problem completes "the token …". */
 export function parseToken(text: string): JoinToken | { readonly problem: string } {
-  const parts = text.trim().split('.');
+  const parts = bareToken(text).split('.');
   const [given = '', use = '', cluster = '', digest = '', secret = '', endpoints = '', checksum] = parts;
   if (!/^rollcall\d+$/.test(given)) {
     return { problem: `is not a join token, which begins with "${version}."; "rollcall join-token create" prints one` };
   }
   if (given !== version) return { problem: 'is of a newer release of Rollcall; upgrade this machine' };
   const sync = /^sync-(.+)/.exec(use)?.[1];
-  const kind = sync === undefined ? use : 'host';
+  const kind = sync === undefined && use !== 'reader' ? use : 'host';
   const isWhole = parts.length === 7 && checksum === checksumOf(parts.slice(0, -1).join('.'));
   if (!isWhole || (kind !== 'core' && kind !== 'host')) {
     return { problem: 'is cut off or damaged: its checksum does not match; copy it again' };
@@ -60,6 +73,7 @@ export function parseToken(text: string): JoinToken | { readonly problem: string
   return {
     kind,
     ...(sync === undefined ? {} : { sync }),
+    ...(use === 'reader' ? { isReader: true } : {}),
     cluster,
     authority: Buffer.from(digest, 'base64url').toString('hex'),
     secret,
@@ -69,7 +83,10 @@ export function parseToken(text: string): JoinToken | { readonly problem: string
 
 /** For messages that quote an argument, which may be a token in the wrong place. */
 export function withoutJoinTokens(text: string): string {
-  return text.replace(/\brollcall\d{1,3}\.(?:core\.|host\.|sync-)[\w.-]*/g, '***');
+  return text.replace(
+    /\brollcall\d{1,3}\.(?:core\.|host\.|reader\.|sync-)[\w.-]*(?:[ \t]*\r?\n[\s>]*[\w.-]+)*/g,
+    '***',
+  );
 }
 
 function checksumOf(body: string): string {

@@ -1,15 +1,17 @@
-// Adapter: the directory `tls` in the data directory of a machine that has joined. `machine.json`
-// has what the machine knows, and is written in one step. The certificates beside it are ordinary
-// files, which every connection reads like those of an operator.
+// The directory `tls` in the data directory of a machine that has joined. `machine.json` has what the
+// machine knows, and is written in one step; the other files follow from it. The process uses new
+// contents at once, and a task saves them for commands and for the next start, whenever the disk allows.
 
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { makeDirectory, removeFile, replaceFile, replaceFiles } from '../runtime/durable-files.ts';
 import { messageOf } from '../runtime/error-text.ts';
 import { objectIn } from '../runtime/json-in.ts';
 import { StartError } from '../runtime/role.ts';
+import { Task } from '../runtime/task.ts';
+import type { JoinEnvironment } from './join-exchange.ts';
 import type { MachineKind } from './join-token.ts';
+import type { FileContents, MachineDisk } from './machine-disk.ts';
+import { machineDisk } from './machine-disk.ts';
 
 const stateFile = 'machine.json';
 
@@ -20,17 +22,33 @@ export interface ClientFiles {
   readonly key: string;
 }
 
+export interface MachineEnvironment extends JoinEnvironment {
+  /** Default: the real one. */
+  readonly disk?: MachineDisk;
+}
+
 export class MachineFiles<State extends { readonly kind: MachineKind }> {
   readonly directory: string;
   readonly #dataDir: string;
   readonly #kind: State['kind'];
-  /** By path: what this process has written last. */
-  readonly #written = new Map<string, string>();
+  readonly #disk: MachineDisk;
+  readonly #task: Task;
+  /** By path: what the files should contain, and what they were last seen to contain. */
+  #wanted: FileContents = {};
+  readonly #saved = new Map<string, string | undefined>();
+  #failure: unknown;
 
-  constructor(dataDir: string, kind: State['kind']) {
+  constructor(dataDir: string, kind: State['kind'], environment: MachineEnvironment) {
     this.#dataDir = resolve(dataDir);
     this.#kind = kind;
+    this.#disk = environment.disk ?? machineDisk(environment);
     this.directory = join(this.#dataDir, 'tls');
+    this.#task = new Task(environment, { name: 'save the certificate of this machine', run: () => this.#save() });
+  }
+
+  /** Whether the next start would find the state that was kept last. */
+  get isSaved(): boolean {
+    return this.#saved.get(this.pathOf(stateFile)) === this.#wanted[this.pathOf(stateFile)];
   }
 
   /** `prefix` selects another certificate than the machine's own: `root-`. */
@@ -43,11 +61,15 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
     return join(this.directory, name);
   }
 
+  home(): Promise<string> {
+    return this.#disk.home(this.#dataDir);
+  }
+
   /** Undefined if the machine has not joined. */
   async state(): Promise<State | undefined> {
-    const bytes = await this.#read(stateFile);
-    if (bytes === undefined) return undefined;
-    const state = objectIn(bytes) as State | undefined;
+    const text = await this.#disk.read(this.pathOf(stateFile));
+    if (text === undefined) return undefined;
+    const state = objectIn(text) as State | undefined;
     if (state?.kind === this.#kind) return state;
     if (state?.kind === undefined) {
       throw new StartError(`${this.pathOf(stateFile)} is damaged; to join again, remove ${this.directory}`);
@@ -58,67 +80,75 @@ export class MachineFiles<State extends { readonly kind: MachineKind }> {
 
   /** Creates the key if it is missing. It is on disk before the cluster learns of it. */
   async key(prefix = ''): Promise<KeyObject> {
-    const name = `${prefix}key.pem`;
-    const found = await this.#read(name);
+    const path = this.paths(prefix).key;
+    const found = await this.#disk.read(path);
     try {
-      if (found !== undefined) return createPrivateKey(found);
-      const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-      await this.adoptKey(privateKey, prefix);
-      return privateKey;
+      return found === undefined ? await this.replaceKey(prefix) : createPrivateKey(found);
     } catch (error) {
-      throw new StartError(`${this.pathOf(name)}: ${messageOf(error)}`, { cause: error });
+      throw new StartError(`${path}: ${messageOf(error)}`, { cause: error });
     }
   }
 
-  adoptKey(key: KeyObject, prefix = ''): Promise<void> {
-    return this.write({ [`${prefix}key.pem`]: String(key.export({ type: 'pkcs8', format: 'pem' })) });
+  /** Only for a machine without a certificate. */
+  async replaceKey(prefix = ''): Promise<KeyObject> {
+    const key = newKey();
+    await this.#disk.write({ [this.paths(prefix).key]: pemOf(key) });
+    return key;
   }
 
-  save(state: State): Promise<void> {
-    return this.write({ [stateFile]: `${JSON.stringify(state, null, 2)}\n` });
+  /** Resolves after one attempt to save the state and the files that follow from it, also if that fails. */
+  keep(state: State, files: FileContents): Promise<void> {
+    this.#wanted = { [this.pathOf(stateFile)]: `${JSON.stringify(state, null, 2)}\n`, ...files };
+    this.#disk.use(files);
+    return this.#task.runNow();
   }
 
-  /** Undoes `save`. The other files mean nothing without that one. */
-  discard(): Promise<void> {
-    return removeFile(this.pathOf(stateFile));
+  /** Throws a StartError unless `isSaved`. */
+  demandSaved(): void {
+    if (this.isSaved) return;
+    throw new StartError(`${this.directory} cannot be written: ${messageOf(this.#failure)}`, { cause: this.#failure });
   }
 
-  /** Replaces those files that differ, in this order. */
-  async write(contents: Readonly<Record<string, string>>): Promise<void> {
-    const changed: Record<string, string> = {};
-    for (const [name, text] of Object.entries(contents)) {
-      if (await this.#differs(this.pathOf(name), text)) changed[name] = text;
-    }
-    if (Object.keys(changed).length === 0) return;
-    await makeDirectory(this.directory);
-    await replaceFiles(this.directory, changed);
-    for (const [name, text] of Object.entries(changed)) this.#written.set(this.pathOf(name), text);
-  }
-
-  /** Writes the variables of client commands into the data directory, for systemd and for shells. */
-  async writeEnvironment(
-    name: string,
-    endpoints: readonly string[],
-    { cacert, cert, key }: ClientFiles,
-  ): Promise<void> {
+  /** The file with the variables of client commands, for systemd and for shells. */
+  environmentFile(name: string, endpoints: readonly string[], { cacert, cert, key }: ClientFiles): FileContents {
     const variables = { ENDPOINTS: endpoints.map(endpointUrl).join(), CACERT: cacert, CERT: cert, KEY: key };
     const lines = Object.entries(variables).map(([variable, value]) => `ROLLCALL_${variable}=${quoted(value)}\n`);
-    const [path, text] = [join(this.#dataDir, name), lines.join('')];
-    if (await this.#differs(path, text)) await replaceFile(path, text);
-    this.#written.set(path, text);
+    return { [join(this.#dataDir, name)]: lines.join('') };
   }
 
-  /** A file that cannot be read differs, so writing it reports the problem. */
-  async #differs(path: string, text: string): Promise<boolean> {
-    return text !== (this.#written.get(path) ?? (await readFile(path, 'utf8').catch(() => undefined)));
+  /** Closes, and makes the next start find a machine that has not joined. */
+  async discard(): Promise<void> {
+    await this.close();
+    await this.#disk.remove(this.pathOf(stateFile));
   }
 
-  #read(name: string): Promise<Buffer | undefined> {
-    return readFile(this.pathOf(name)).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined;
-      throw new StartError(`${this.pathOf(name)} cannot be read: ${error.message}`, { cause: error });
+  close(): Promise<void> {
+    return this.#task.stop();
+  }
+
+  async #save(): Promise<void> {
+    const wanted = Object.entries(this.#wanted);
+    for (const [path] of wanted) {
+      // A file that cannot be read differs, so writing it reports the problem.
+      if (!this.#saved.has(path)) this.#saved.set(path, await this.#disk.read(path).catch(() => undefined));
+    }
+    const changed = wanted.filter(([path, text]) => this.#saved.get(path) !== text);
+    // After a failure, some of them may have been replaced.
+    for (const [path] of changed) this.#saved.delete(path);
+    await this.#disk.write(Object.fromEntries(changed)).catch((error: unknown) => {
+      this.#failure = error;
+      throw error;
     });
+    for (const [path, text] of changed) this.#saved.set(path, text);
   }
+}
+
+export function newKey(): KeyObject {
+  return generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
+}
+
+export function pemOf(privateKey: KeyObject): string {
+  return String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
 }
 
 export function endpointUrl(endpoint: string): string {

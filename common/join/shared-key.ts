@@ -1,5 +1,5 @@
-// The key of a sync. Its copies have no disk and must count as one machine, so each derives the same
-// key from their token. The cluster stores only a digest of the secret, from which the key does not follow.
+// The key of a sync or of a link. Its holders have no disk and must count as one machine, so each derives
+// the same key from a secret. The cluster stores only a digest of the secret, from which the key does not follow.
 
 import { createECDH, createPrivateKey, hkdfSync, type KeyObject } from 'node:crypto';
 import type { JoinToken } from './join-token.ts';
@@ -17,4 +17,8 @@ export function sharedKey({ cluster, secret }: Pick<JoinToken, 'cluster' | 'secr
   const text = (bytes: Buffer): string => bytes.toString('base64url');
   const [x, y] = [text(point.subarray(0, scalarBytes)), text(point.subarray(scalarBytes))];
   return createPrivateKey({ format: 'jwk', key: { kty: 'EC', crv: 'P-256', d: text(scalar), x, y } });
+}
+
+export function keyOfLink(secret: string): KeyObject {
+  return sharedKey({ cluster: 'link', secret });
 }

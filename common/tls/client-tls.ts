@@ -10,6 +10,7 @@ import {
   type SecureContextOptions,
   type TLSSocket,
 } from 'node:tls';
+import { codeOf } from '../runtime/error-text.ts';
 import { UsageError } from '../runtime/role.ts';
 import { type AllowedNames, nameProblem } from './certificate-rules.ts';
 import type { Pems } from './credentials.ts';
@@ -43,6 +44,9 @@ export interface ClientTls {
   /** Follows changes of the files until the returned function is called. */
   readonly follow: (environment: CredentialsEnvironment) => () => void;
 }
+
+/** A server that refuses a certificate closes the connection sooner. */
+const slowHandshakeMs = 8_000;
 
 /** The default without any settings: public CAs, no client certificate. */
 export const defaultClientTls: ClientTls = clientTls(new Credentials({}), {
@@ -144,6 +148,7 @@ export function connectTls(
   protocol: 'h2' | 'http/1.1' = 'h2',
 ): TLSSocket {
   const name = tls.serverName ?? host;
+  const startMs = performance.now();
   const socket = connect({
     ...place,
     host,
@@ -157,7 +162,9 @@ export function connectTls(
   });
   // Must be the first listener, so that later ones see this message.
   socket.once('error', (error) => {
-    if (socket.bytesRead === 0 && tls.flags !== undefined) error.message = serverProblem(error, tls.flags);
+    if (socket.bytesRead > 0 || tls.flags === undefined) return;
+    const isSlow = codeOf(error) === 'ECONNRESET' && performance.now() - startMs > slowHandshakeMs;
+    error.message = isSlow ? 'the server has given up on a slow TLS handshake' : serverProblem(error, tls.flags);
   });
   // A server on Node sends no alert for a certificate that it refuses: it just closes.
   socket.once('end', () => {

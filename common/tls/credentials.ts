@@ -13,7 +13,16 @@ import type { Clock, Timer } from '../runtime/clock.ts';
 import { StartError } from '../runtime/role.ts';
 import type { RevokedSerials } from '../x509/revocation-list.ts';
 import { expiryProblem } from './expiry.ts';
-import { certificatesOf, type FileSetting, keyOf, pairProblem, readAtStart, readLater, revokedIn } from './pem-file.ts';
+import {
+  certificatesOf,
+  type FileSetting,
+  heldFiles,
+  keyOf,
+  pairProblem,
+  readAtStart,
+  readLater,
+  revokedIn,
+} from './pem-file.ts';
 import { type Validity, validities } from './validity.ts';
 
 export interface CredentialFiles {
@@ -55,6 +64,12 @@ const followed = new Set<Credentials>();
 export function certificatesInUse(): CertificateInUse[] {
   const all = [...followed].flatMap(({ certificates }) => certificates);
   return [...new Map(all.map((certificate) => [nameOf(certificate), certificate])).values()];
+}
+
+/** Makes this process use these contents, given by path, at once and whatever the files contain. */
+export function holdFiles(contents: Readonly<Record<string, string>>, environment: CredentialsEnvironment): void {
+  for (const [path, text] of Object.entries(contents)) heldFiles.set(path, Buffer.from(text));
+  for (const credentials of followed) void credentials.look(environment);
 }
 
 export class Credentials {

@@ -19,10 +19,13 @@ export interface FileSetting {
 /** Larger than any bundle of CAs, so a longer file is a mistake. */
 const bytesMax = 16 * 1024 * 1024;
 
+/** By path: what this process itself wants a file to contain. The disk may be full or read-only. */
+export const heldFiles = new Map<string, Buffer>();
+
 /** At the start, when there is nothing yet that waiting could delay. */
 export function readAtStart(setting: FileSetting): Buffer {
   try {
-    return decodePem(readUserBytes(setting.path, bytesMax));
+    return heldFiles.get(setting.path) ?? decodePem(readUserBytes(setting.path, bytesMax));
   } catch (error) {
     throw unreadable(setting, error);
   }
@@ -30,7 +33,7 @@ export function readAtStart(setting: FileSetting): Buffer {
 
 export async function readLater(setting: FileSetting): Promise<Buffer> {
   try {
-    return decodePem(await readUserBytesLater(setting.path, bytesMax));
+    return heldFiles.get(setting.path) ?? decodePem(await readUserBytesLater(setting.path, bytesMax));
   } catch (error) {
     throw unreadable(setting, error);
   }

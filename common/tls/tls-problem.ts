@@ -29,7 +29,8 @@ export function clientProblem(error: TlsError, authorizationError: Error | strin
     case 'ERR_TLS_HANDSHAKE_TIMEOUT':
       return 'a TLS handshake timed out';
     case 'ECONNRESET':
-      return 'a client aborted the TLS handshake: perhaps it does not trust the certificate';
+      // One that refuses the certificate looks the same as one that has waited too long.
+      return 'a client aborted the TLS handshake; only its own log can say why';
     default:
       // The client sent this alert, so it concerns our certificate.
       if (/_ALERT_(BAD_CERTIFICATE|UNKNOWN_CA|CERTIFICATE_)/.test(error.code ?? '')) {

@@ -56,6 +56,6 @@ function byEnd(certificates: readonly X509Certificate[]): X509Certificate[] {
   return certificates.toSorted((one, other) => validityOf(one).endMs - validityOf(other).endMs);
 }
 
-function validityOf({ validFrom, validTo }: X509Certificate): Validity {
+export function validityOf({ validFrom, validTo }: X509Certificate): Validity {
   return { startMs: Date.parse(validFrom), endMs: Date.parse(validTo) };
 }

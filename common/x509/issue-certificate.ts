@@ -12,18 +12,8 @@ import {
 } from 'node:crypto';
 import { isIP } from 'node:net';
 import { addressOctets } from '../host/address-octets.ts';
-import {
-  bitString,
-  der,
-  explicit,
-  integer,
-  objectIdentifier,
-  readValue,
-  readValues,
-  sequence,
-  tag,
-  time,
-} from './der.ts';
+import { encoded, extensionsOf, oid, signedFields } from './certificate-fields.ts';
+import { bitString, der, explicit, integer, objectIdentifier, sequence, tag, time } from './der.ts';
 
 export interface CertificateRequest {
   readonly commonName?: string;
@@ -54,21 +44,6 @@ export interface Issuer {
   readonly certificate: X509Certificate;
   readonly key: KeyObject;
 }
-
-const oid = {
-  commonName: '2.5.4.3',
-  organization: '2.5.4.10',
-  ecdsaWithSha256: '1.2.840.10045.4.3.2',
-  rsaWithSha256: '1.2.840.113549.1.1.11',
-  subjectKeyIdentifier: '2.5.29.14',
-  keyUsage: '2.5.29.15',
-  subjectAltName: '2.5.29.17',
-  basicConstraints: '2.5.29.19',
-  authorityKeyIdentifier: '2.5.29.35',
-  extendedKeyUsage: '2.5.29.37',
-  server: '1.3.6.1.5.5.7.3.1',
-  client: '1.3.6.1.5.5.7.3.2',
-} as const;
 
 const yes = Buffer.from([0xff]);
 
@@ -103,8 +78,28 @@ export function certify(
     publicKeyInfo,
     explicit(3, extensions(request, publicKeyInfo, issuerFields?.keyId ?? keyIdentifier(publicKeyInfo))),
   );
-  const certificate = sequence(toBeSigned, algorithm, bitString(sign('sha256', toBeSigned, signer)));
+  return signedBy(signer, toBeSigned);
+}
+
+function signedBy(key: KeyObject, toBeSigned: Buffer): string {
+  const certificate = sequence(toBeSigned, signatureAlgorithm(key), bitString(sign('sha256', toBeSigned, key)));
   return new X509Certificate(certificate).toString();
+}
+
+/** The period of a certificate that no clock can make invalid (RFC 5280 section 4.1.2.5). */
+export const always = { fromMs: 0, toMs: Date.UTC(9999, 11, 31, 23, 59, 59) } as const;
+
+/** The certificate of a CA again, valid `always` and without a limit on the length of paths. `key` signs it. */
+export function withoutLimits(certificate: X509Certificate, key: KeyObject): string {
+  const algorithm = signatureAlgorithm(key);
+  // The serial number stays, because certificates may name their issuer by it.
+  const [version, serial, , issuer, , subject, publicKey] = signedFields(certificate).map(encoded);
+  const list = extensionsOf(certificate).map(({ isOfType, whole }) =>
+    isOfType(oid.basicConstraints) ? extension(oid.basicConstraints, sequence(der(tag.boolean, yes)), true) : whole,
+  );
+  const validity = sequence(time(always.fromMs), time(always.toMs));
+  const fields = [version!, serial!, algorithm, issuer!, validity, subject!, publicKey!];
+  return signedBy(key, sequence(...fields, explicit(3, sequence(...list))));
 }
 
 /** What an existing certificate may be used for; empty for an authority. */
@@ -134,22 +129,10 @@ function nameOf({ commonName, organization }: CertificateRequest): Buffer {
 }
 
 /** Octet by octet as in the certificate: verifiers compare the encoded names and identifiers. */
-function fieldsOf({ raw }: X509Certificate): { readonly subject: Buffer; readonly keyId: Buffer } {
-  const [toBeSigned] = readValues(readValue(raw).value.content);
-  // version, serialNumber, signature, issuer, validity, subject, subjectPublicKeyInfo, extensions
-  const [subject, publicKey, ...more] = readValues(toBeSigned!.content).slice(5);
-  const list = more
-    .filter((field) => field.tag === 0xa3)
-    .flatMap(({ content }) => readValues(readValue(content).value.content));
-  const type = objectIdentifier(oid.subjectKeyIdentifier);
-  const found = list.find(({ content }) => type.equals(content.subarray(0, type.length)));
-  return {
-    subject: der(subject!.tag, subject!.content),
-    keyId:
-      found === undefined
-        ? keyIdentifier(der(publicKey!.tag, publicKey!.content))
-        : readValue(readValues(found.content).at(-1)!.content).value.content,
-  };
+function fieldsOf(certificate: X509Certificate): { readonly subject: Buffer; readonly keyId: Buffer } {
+  const [subject, publicKey] = signedFields(certificate).slice(5).map(encoded);
+  const found = extensionsOf(certificate).find(({ isOfType }) => isOfType(oid.subjectKeyIdentifier));
+  return { subject: subject!, keyId: found?.value.content ?? keyIdentifier(publicKey!) };
 }
 
 function extensions(request: CertificateRequest, publicKey: Buffer, authorityKeyId: Buffer): Buffer {

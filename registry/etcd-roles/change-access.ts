@@ -1,14 +1,12 @@
-// Makes one step of a plan for users and roles (access-plan.ts), and takes a host's away again.
+// Makes one step of a plan for users and roles (access-plan.ts), and ends the leases of a host.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { type ErrorKey, isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { hostRecordKey } from '../model/join-records.ts';
 import { leaseRecordsOf } from '../model/lease-record.ts';
 import type { AccessStep } from './access-plan.ts';
-import { agentUser } from './wanted-access.ts';
 
 /** `password` is for a new user. Without one, the user can only show a certificate. */
 export async function takeStep(service: Service, step: AccessStep, call: Call, password?: string): Promise<void> {
@@ -40,22 +38,6 @@ export async function unless<T>(errors: readonly ErrorKey[], ask: () => T | Prom
     if (errors.some((key) => isApiError(error, key))) return undefined;
     throw error;
   }
-}
-
-export async function deleteHostUser(service: Service, node: string, call: () => Call): Promise<void> {
-  const name = agentUser(node);
-  await unless(['userNotFound'], () => service.userDelete(m.AuthUserDeleteRequest.create({ name }), call()));
-  await unless(['roleNotFound'], () => service.roleDelete(m.AuthRoleDeleteRequest.create({ role: name }), call()));
-}
-
-/**
- * Ends the access of a host that has joined, and deregisters its instances. The record goes first:
- * while it exists, the host may ask for its user again.
- */
-export async function removeJoinedHost(service: Service, node: string, call: () => Call): Promise<void> {
-  await service.deleteRange(m.DeleteRangeRequest.create({ key: Buffer.from(hostRecordKey(node)) }), call());
-  await deleteHostUser(service, node, call);
-  await endLeases(service, node, call);
 }
 
 /** A lease that ends without its record is a deregistration, so nothing is held. */

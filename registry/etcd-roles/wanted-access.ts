@@ -97,6 +97,12 @@ export function joinedHostAccess(
   return { roles: new Map([...roles].map(([role, permissions]) => [role, [...permissions, authority]])), users };
 }
 
+/** The access of another datacenter. */
+export function linkAccess(node: string): WantedAccess {
+  const name = agentUser(node);
+  return { roles: new Map([[name, readRegistry([])]]), users: [{ name, role: name }] };
+}
+
 /** Parts that have the same role must agree on its permissions. */
 export function combinedAccess(parts: readonly WantedAccess[]): WantedAccess {
   return { roles: new Map(parts.flatMap(({ roles }) => [...roles])), users: parts.flatMap(({ users }) => users) };

@@ -1,52 +1,45 @@
-// What a joined host keeps on disk, and the requests that change it: the first certificate comes with
-// a token, later ones with the host's key. host-upkeep.ts decides when to ask.
+// The identity of a joined host: makes the requests that ../identity/host-machine.ts decides on, and keeps
+// their results in the host's files. host-upkeep.ts decides when.
 
-import type { KeyObject } from 'node:crypto';
+import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { readCredentials } from '../../common/client/read-credentials.ts';
 import type { RoleClientValues } from '../../common/client/role-client.ts';
 import { clientOptions } from '../../common/config/client-options.ts';
-import { askCluster, askUntilDecided, NoAnswer, type Question } from '../../common/join/join-client.ts';
-import { type JoinValues, readJoinToken, refuseOtherCluster } from '../../common/join/join-options.ts';
-import { type HostAnswer, type HostRequest, joinPaths, type RightsAnswer } from '../../common/join/join-routes.ts';
-import { type JoinToken, tokenIdOf } from '../../common/join/join-token.ts';
-import { endpointsOf, endpointUrl, MachineFiles } from '../../common/join/machine-files.ts';
+import type { Question } from '../../common/join/join-client.ts';
+import { askCluster, askUntilDecided, NoAnswer } from '../../common/join/join-client.ts';
+import type { JoinValues } from '../../common/join/join-options.ts';
+import { readJoinToken, refuseOtherCluster } from '../../common/join/join-options.ts';
+import type { HostAnswer, RightsAnswer } from '../../common/join/join-routes.ts';
+import { JoinRefused, joinPaths } from '../../common/join/join-routes.ts';
+import type { MachineEnvironment } from '../../common/join/machine-files.ts';
+import { endpointsOf, endpointUrl, MachineFiles, newKey, pemOf } from '../../common/join/machine-files.ts';
 import { sharedKey } from '../../common/join/shared-key.ts';
-import { dataHome } from '../../common/runtime/data-home.ts';
-import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
-import { syncNode } from '../model/sync-records.ts';
+import { StartError, UsageError } from '../../common/runtime/role.ts';
+import type { HostAsk, HostSelf, HostState } from '../identity/host-machine.ts';
+import { afterAnswer, askAfterRefusal, detourOf, firstAsk, hasNewToken, requestOf } from '../identity/host-machine.ts';
+import { syncNode } from '../model/node-name.ts';
 
-export interface HostState extends Omit<HostAnswer, 'renewAfterMs'> {
-  readonly kind: 'host';
-  readonly cluster: string;
-  readonly node: string;
-  /** The token that it has used. It is not shown again, so a removed host stays out. */
-  readonly tokenId: string;
-  /** By this machine's clock. */
-  readonly issuedMs: number;
-  readonly dueMs: number;
-  /** The `DataHome.id` in which it last ran under this name. */
-  readonly home: string;
-}
-
-export interface JoinedHostOptions extends RoleEnvironment {
+export interface JoinedHostOptions extends MachineEnvironment {
   readonly values: JoinValues & RoleClientValues & { readonly dataDir: string };
   readonly node: string;
-}
-
-interface Parts extends JoinedHostOptions {
-  readonly files: MachineFiles<HostState>;
-  readonly key: KeyObject;
-  readonly token: JoinToken | undefined;
 }
 
 export class HostIdentity {
   /** The URLs of the core nodes that the running host has learned of. */
   learnedUrls: () => readonly string[] = () => [];
-  readonly #parts: Parts;
+  readonly self: HostSelf;
+  /** This process has joined. */
+  readonly isNew: boolean;
+  /** Why the cluster does not know the key of its certificate; undefined if it may. */
+  exclusion: JoinRefused | undefined;
+  readonly #options: JoinedHostOptions;
+  readonly #files: MachineFiles<HostState>;
   /** Undefined only during the first join. */
   #state: HostState | undefined;
+  #key: KeyObject;
   /** Renewals in a row that nobody answered. */
   #silences = 0;
+  #tokenProblem: string | undefined;
 
   /**
    * Only the first start needs the cluster. Undefined for a host that has not joined, and is not asked
@@ -54,31 +47,40 @@ export class HostIdentity {
    */
   static async open(options: JoinedHostOptions): Promise<HostIdentity | undefined> {
     const { node, values } = options;
-    const files = new MachineFiles<HostState>(values.dataDir, 'host');
+    const files = new MachineFiles<HostState>(values.dataDir, 'host', options);
     const state = values.dataDir === '' ? undefined : await files.state();
     const token = readJoinToken(values, { hasJoined: state !== undefined });
     if (state === undefined && token === undefined) return undefined;
+    if (token?.isReader) throw new UsageError('--join: this token is only for "rollcall datacenter add"');
     if (token?.sync !== undefined && node !== syncNode(token.sync)) {
       throw new UsageError(`--join: this token is only for the sync "${token.sync}"`);
     }
     if (values.dataDir === '') throw new UsageError('--join: needs --data-dir, where this host keeps its key');
-    if (token?.sync !== undefined) await files.adoptKey(sharedKey(token));
     if (state !== undefined)
       refuseOtherCluster(token, state.cluster, `remove ${files.directory} to leave that cluster`);
-    const identity = new HostIdentity({ ...options, files, key: await files.key(), token }, state);
-    if (state === undefined) await identity.#join(token!, askUntilDecided);
-    else {
-      await identity.#writeFiles(state);
-      const home = (await dataHome(values.dataDir)).id;
-      // On a full disk, a later renaming only waits for the old lease.
-      if (state.node === node && state.home !== home) await files.save({ ...state, home }).catch(() => {});
-    }
+    const key =
+      token?.sync === undefined
+        ? state?.key === undefined
+          ? await files.key()
+          : createPrivateKey(state.key)
+        : sharedKey(token);
+    const self = { node, token, home: await files.home() };
+    const identity = new HostIdentity(options, { files, key, self, state });
+    if (state === undefined) await identity.#attempt(askUntilDecided);
+    else await identity.#keep(state.node === node ? { ...state, home: self.home } : state);
     return identity;
   }
 
-  private constructor(parts: Parts, state: HostState | undefined) {
-    this.#parts = parts;
-    this.#state = state;
+  private constructor(
+    options: JoinedHostOptions,
+    found: { files: MachineFiles<HostState>; key: KeyObject; self: HostSelf; state: HostState | undefined },
+  ) {
+    this.#options = options;
+    this.#files = found.files;
+    this.#key = found.key;
+    this.#state = found.state;
+    this.self = found.self;
+    this.isNew = found.state === undefined;
   }
 
   get state(): HostState {
@@ -87,27 +89,15 @@ export class HostIdentity {
 
   /** The ordinary settings that joining stands for. */
   get settings(): Partial<RoleClientValues> {
-    const endpoints = [...this.#chosenEndpoints(), ...this.state.endpoints].map(endpointUrl);
+    const endpoints = [...new Set([...this.#chosenEndpoints(), ...this.state.endpoints])].map(endpointUrl);
     const withoutUser = { user: '', password: '', passwordFile: '' };
-    return { ...this.#parts.files.paths(), ...withoutUser, endpoints, discoverySrv: '', insecureSkipTlsVerify: false };
+    return { ...this.#files.paths(), ...withoutUser, endpoints, discoverySrv: '', insecureSkipTlsVerify: false };
   }
 
-  /** The token in the settings, unless this host has joined with it. */
-  get newToken(): JoinToken | undefined {
-    const { token } = this.#parts;
-    return token !== undefined && tokenIdOf(token.secret) !== this.#state?.tokenId ? token : undefined;
-  }
-
-  /** Gets a new certificate. A new token may name the CA and the addresses of a cluster that was rebuilt. */
+  /** Gets a new certificate, and whatever it takes for that. Rejects with JoinRefused or JoinDelayed. */
   async renew(): Promise<void> {
-    // A sync shows its token each time, as each of its starts does.
-    const token = this.#parts.token?.sync === undefined ? this.newToken : this.#parts.token;
-    const byKey = async (): Promise<void> =>
-      this.#take(await askCluster(this.#question(joinPaths.host, await this.#request()), this.#parts));
     try {
-      await (token === undefined
-        ? byKey()
-        : this.#join(token, askCluster).catch((error) => byKey().catch(() => Promise.reject(error))));
+      await this.#attempt(askCluster);
       this.#silences = 0;
     } catch (error) {
       if (error instanceof NoAnswer) this.#silences++;
@@ -116,63 +106,121 @@ export class HostIdentity {
   }
 
   askForRights(services: readonly string[]): Promise<RightsAnswer> {
-    return askCluster(this.#question(joinPaths.rights, { node: this.#parts.node, services }), this.#parts);
+    return askCluster(this.#question(joinPaths.rights, { node: this.self.node, services }), this.#options);
   }
 
-  /** Saves the `host:port` of the core nodes for commands and the next start. Not during `renew`. */
-  async setEndpoints(endpoints: readonly string[]): Promise<void> {
-    if (endpoints.toSorted().join() !== this.state.endpoints.toSorted().join())
-      await this.#keep({ ...this.state, endpoints });
+  async leave(): Promise<void> {
+    await askCluster(this.#question(joinPaths.leave, { node: this.self.node }), this.#options);
   }
 
-  async #join(token: JoinToken, ask: typeof askCluster): Promise<void> {
-    const { log, node, values } = this.#parts;
-    const body = { ...(await this.#request()), ...readCredentials(values), secret: token.secret };
-    const question = { ...this.#question(joinPaths.host, body), trust: token };
-    const isNew = this.newToken !== undefined;
-    await this.#take(await ask<HostAnswer>(question, this.#parts), token);
-    if (isNew) log.info('joined the cluster', { node, tokenId: tokenIdOf(token.secret) });
+  /** Saves for commands and the next start the `host:port` of the members, and which way works. Not during `renew`. */
+  async setEndpoints(members: readonly string[], working: readonly string[]): Promise<void> {
+    const isSame = members.length === 0 || members.toSorted().join() === this.state.endpoints.toSorted().join();
+    const state = isSame ? this.state : { ...this.state, endpoints: members };
+    const detour = detourOf(state, this.#chosenEndpoints(), working);
+    if (!isSame || detour?.join() !== state.detour?.join()) await this.#keep({ ...state, detour });
   }
 
-  async #request(): Promise<HostRequest> {
-    const { node, values } = this.#parts;
+  close(): Promise<void> {
+    return this.#files.close();
+  }
+
+  async #attempt(send: typeof askCluster): Promise<void> {
+    /** Why the token did not help. */
+    let problem: JoinRefused | undefined;
+    for (let ask: HostAsk | undefined = firstAsk(this.#state, this.self); ; ) {
+      try {
+        await this.#ask(ask, send);
+        return this.#reportToken(problem?.message);
+      } catch (error) {
+        const refusal = error instanceof StartError ? error.cause : error;
+        if (!(refusal instanceof JoinRefused)) throw error;
+        if (ask.key === 'own' && refusal.kind !== undefined) this.exclusion = refusal;
+        if (refusal.kind === 'removed' && ask.key === 'own' && this.#state?.node === this.self.node) {
+          await this.#keep({ ...this.#state, isRemoved: true });
+        }
+        if (refusal.kind === 'new-key' && ask.key === 'next' && this.#state !== undefined) {
+          await this.#keep({ ...this.#state, next: undefined });
+        }
+        if (ask.token && refusal.kind === undefined) problem = refusal;
+        ask =
+          this.#state === undefined && refusal.kind !== 'new-key'
+            ? undefined
+            : askAfterRefusal(ask, refusal.kind, this.self);
+        if (ask === undefined) throw this.#state !== undefined && problem !== undefined ? problem : error;
+      }
+    }
+  }
+
+  async #ask(ask: HostAsk, send: typeof askCluster): Promise<void> {
+    const { clock, log, values } = this.#options;
+    const { self } = this;
+    const key = ask.key === 'own' ? this.#key : await this.#nextKey();
+    const before = this.#state;
+    const request = requestOf(before, self, ask);
+    const body = request.secret === undefined ? request : { ...request, ...readCredentials(values) };
+    const alsoTrusted = hasNewToken(before, self) ? self.token!.authority : undefined;
+    const trust = before === undefined ? { trust: self.token! } : { alsoTrusted };
+    const answer = await send<HostAnswer>({ ...this.#question(joinPaths.host, body, key), ...trust }, this.#options);
+    const state = afterAnswer(before, self, { answer, key: pemOf(key), request, nowMs: clock.wallMs() });
+    const chosen = this.#chosenEndpoints();
+    this.#key = key;
+    this.exclusion = undefined;
+    await this.#keep(before === undefined ? { ...state, detour: detourOf(state, chosen, chosen) } : state);
+    const { node, tokenId } = state;
+    if (request.uses === undefined) log.info('joined the cluster', { node, tokenId });
+    else if (before!.node !== node) log.info('this host has been renamed', { node, formerNode: before!.node });
+    else if (before!.tokenId !== tokenId) log.info('this host has the rights of another token now', { tokenId });
+  }
+
+  /** It is on disk before the cluster learns of it. */
+  async #nextKey(): Promise<KeyObject> {
+    const { node } = this.self;
     const state = this.#state;
-    if (state === undefined || state.node === node) return { node };
-    return { node, formerNode: state.node, isFormerOver: state.home === (await dataHome(values.dataDir)).id };
+    if (state === undefined) return this.#files.replaceKey();
+    if (state.next?.node !== node) await this.#keep({ ...state, next: { node, key: pemOf(newKey()) } });
+    this.#files.demandSaved();
+    return createPrivateKey(this.state.next!.key);
   }
 
-  #question(path: string, body: object): Question {
-    const ofToken = this.newToken?.endpoints ?? [];
+  #reportToken(refusal: string | undefined): void {
+    const problem =
+      refusal ?? (hasNewToken(this.#state, this.self) ? 'the core nodes must be upgraded first' : undefined);
+    if (problem !== undefined && problem !== this.#tokenProblem) {
+      this.#options.log.warn(`the join token has no effect, and this host keeps its rights: ${problem}`);
+    }
+    this.#tokenProblem = problem;
+  }
+
+  #question(path: string, body: object, key = this.#key): Question {
+    const ofToken = hasNewToken(this.#state, this.self) ? this.self.token!.endpoints : [];
     const saved = this.#state?.endpoints ?? [];
     const endpoints = [
       ...new Set([...this.#chosenEndpoints(), ...ofToken, ...saved, ...endpointsOf(this.learnedUrls())]),
     ];
-    return { endpoints, trust: this.#state?.trusted ?? '', key: this.#parts.key, path, body, failures: this.#silences };
+    return {
+      endpoints,
+      trust: this.#state?.trusted ?? '',
+      key,
+      path,
+      body,
+      failures: this.#silences,
+    };
   }
 
-  #chosenEndpoints(): string[] {
-    const { endpoints } = this.#parts.values;
-    return endpoints.join() === clientOptions.endpoints.default ? [] : endpointsOf(endpoints);
+  #chosenEndpoints(): readonly string[] {
+    const { endpoints } = this.#options.values;
+    return endpoints.join() === clientOptions.endpoints.default ? (this.#state?.detour ?? []) : endpointsOf(endpoints);
   }
 
-  async #take({ renewAfterMs, ...answer }: HostAnswer, token?: JoinToken): Promise<void> {
-    const { clock, node, values } = this.#parts;
-    const { cluster, tokenId } = token === undefined ? this.state : { ...token, tokenId: tokenIdOf(token.secret) };
-    const issuedMs = clock.wallMs();
-    const home = (await dataHome(values.dataDir)).id;
-    const dueMs = issuedMs + renewAfterMs;
-    await this.#keep({ ...answer, kind: 'host', cluster, node, tokenId, issuedMs, dueMs, home });
-  }
-
-  async #keep(state: HostState): Promise<void> {
-    await this.#parts.files.save(state);
-    await this.#writeFiles(state);
+  #keep(state: HostState): Promise<void> {
+    const paths = this.#files.paths();
     this.#state = state;
-  }
-
-  async #writeFiles({ certificate, endpoints, trusted }: HostState): Promise<void> {
-    const { files } = this.#parts;
-    await files.write({ 'ca.pem': trusted, 'cert.pem': certificate });
-    await files.writeEnvironment('client.env', endpoints, files.paths());
+    return this.#files.keep(state, {
+      [paths.cacert]: state.trusted,
+      [paths.key]: state.key ?? pemOf(this.#key),
+      [paths.cert]: state.certificate,
+      ...this.#files.environmentFile('client.env', state.detour ?? state.endpoints, paths),
+    });
   }
 }

@@ -1,6 +1,5 @@
-// Decides when a joined host updates its identity. It renews the certificate when that is due, when
-// the cluster has a new CA, and when it is refused. In between, it saves changed addresses of the
-// core nodes.
+// Keeps the identity of a running host up to date: tells ../identity/host-machine.ts what the host sees,
+// renews when that is due, and in between saves changed addresses of the core nodes.
 
 import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { followKeys } from '../../common/client/follow-keys.ts';
@@ -8,27 +7,32 @@ import { isDenied } from '../../common/client/is-denied.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
 import { type Authority, digestOf } from '../../common/join/authority.ts';
 import { JoinRefused } from '../../common/join/join-routes.ts';
+import { endpointsOf } from '../../common/join/machine-files.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { isTlsProblem } from '../../common/tls/tls-problem.ts';
-import type { Member } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isDue, isOutForGood } from '../identity/host-machine.ts';
 import { joinedEndpoints, parseJoinRecord } from '../model/join-records.ts';
 import { authorityKey } from '../model/key-kinds.ts';
 import type { HostIdentity, JoinedHostOptions } from './host-identity.ts';
 
 const lookEveryMs = 1_000;
-const retry = { minMs: 1_000, maxMs: 20_000 } as const;
+const retry = { minMs: 1_000, maxMs: 60_000 } as const;
+
+export type FollowedClient = Service & Pick<ClusterClient, 'endpointStatus' | 'listedMembers'>;
 
 export class HostUpkeep {
   readonly #identity: HostIdentity;
   readonly #options: JoinedHostOptions;
   /** The identity makes one change at a time, so one task makes all. */
   readonly #task: Task;
-  #client: ClusterClient | undefined;
+  #client: FollowedClient | undefined;
   #mirror: Mirror | undefined;
   /** As the cluster has it now. */
   #authority: { readonly serial: number; readonly signer: string } | undefined;
-  #members: readonly Member[] = [];
+  /** What that was when the last request began. */
+  #askedAt: object | undefined;
   #isDenied = false;
   /** Renewals in a row after which another was due. */
   #fruitless = 0;
@@ -43,22 +47,22 @@ export class HostUpkeep {
   }
 
   get isDue(): boolean {
-    const { dueMs, issuedMs, node, serial, signer } = this.#identity.state;
-    const nowMs = this.#options.clock.wallMs();
-    const newest = this.#authority;
-    const isOutdated =
-      newest !== undefined && newest.serial >= serial && (newest.serial > serial || newest.signer !== signer);
+    const { self, state } = this.#identity;
     const endpoints = this.#client?.endpointStatus() ?? [];
-    const isShutOut =
+    const isRefused =
       endpoints.every(({ state }) => state !== 'ready') &&
       endpoints.some(({ error }) => isTlsProblem(new Error(error)));
-    const isRefused = isShutOut || this.#isDenied || this.refusal !== undefined;
-    return nowMs >= dueMs || nowMs < issuedMs || node !== this.#options.node || isOutdated || isRefused;
+    return isDue(state, self, {
+      nowMs: this.#options.clock.wallMs(),
+      authority: this.#authority && { ...this.#authority, isNews: this.#authority !== this.#askedAt },
+      isShutOut: isRefused || this.#isDenied,
+    });
   }
 
   /** Keeps the identity up to date from now on. */
-  follow(client: ClusterClient): void {
+  follow(client: FollowedClient): void {
     this.#client = client;
+    if (this.#task.isStopped) return;
     this.#task.want(lookEveryMs);
     const followed = followKeys({
       ...this.#options,
@@ -88,8 +92,10 @@ export class HostUpkeep {
 
   #see(authority: Authority | undefined): void {
     const { random } = this.#options;
-    if (authority === undefined || authority.serial === this.#authority?.serial) return;
-    this.#authority = { serial: authority.serial, signer: digestOf(authority.lineage[0]!) };
+    if (authority === undefined) return;
+    const [{ serial }, signer] = [authority, digestOf(authority.lineage[0]!)];
+    if (serial === this.#authority?.serial && signer === this.#authority.signer) return;
+    this.#authority = { serial, signer };
     this.#fruitless = 0;
     this.#task.resetPauses();
     // Core nodes need a moment to fetch the key of a new CA.
@@ -98,23 +104,37 @@ export class HostUpkeep {
 
   /** Resolves with the pause before the next look. */
   async #look(): Promise<number> {
-    if (!this.#isRenewalWanted && !this.isDue) return this.#saveMembers().then(() => lookEveryMs);
-    this.#isRenewalWanted = false;
+    if (!this.#isRenewalWanted && !this.isDue) return this.#saveEndpoints().then(() => lookEveryMs);
+    // It stays wanted until the cluster has answered.
+    this.#isRenewalWanted = true;
+    const seen = this.#authority;
+    const { signer } = this.#identity.state;
     await this.#identity.renew().catch((error: unknown) => {
-      this.refusal = error instanceof JoinRefused ? error.message : undefined;
+      if (error instanceof JoinRefused) this.refusal = error.message;
+      if (error instanceof JoinRefused && isOutForGood(this.#identity.state, error.kind)) this.#giveUp();
       throw error;
     });
-    this.refusal = undefined;
+    [this.#askedAt, this.#isRenewalWanted, this.refusal] = [seen, false, undefined];
+    // The cluster counts a host for a new CA only when it reports that.
+    if (this.#identity.state.signer !== signer && this.#fruitless++ === 0) return 0;
     // Even after a success it pauses, so that nothing can make it ask in a loop.
     this.#fruitless = this.isDue ? this.#fruitless + 1 : 0;
     return backoffMs(this.#fruitless, { ...retry, random: this.#options.random });
   }
 
+  #giveUp(): void {
+    this.#options.log.error(`${this.refusal}; it does not ask again until it is restarted`);
+    this.close();
+  }
+
   /** Keeps the addresses of replaced core nodes out of `client.env`, and out of the next start. */
-  async #saveMembers(): Promise<void> {
-    const members = this.#client?.listedMembers() ?? this.#members;
-    const endpoints = members === this.#members ? [] : joinedEndpoints(members, () => true);
-    if (endpoints.length > 0) await this.#identity.setEndpoints(endpoints);
-    this.#members = members;
+  #saveEndpoints(): Promise<void> {
+    const working = (this.#client?.endpointStatus() ?? []).flatMap(({ endpoint, state }) =>
+      state === 'ready' ? endpoint : [],
+    );
+    return this.#identity.setEndpoints(
+      joinedEndpoints(this.#client?.listedMembers() ?? [], () => true),
+      endpointsOf(working),
+    );
   }
 }

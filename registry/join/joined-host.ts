@@ -1,23 +1,27 @@
 // Puts together what a host does because it has joined: its identity, the upkeep of that, and its
 // rights to services. server/join/DESIGN.md has the protocol.
 
-import type { ClusterClient } from '../../common/client/cluster-client.ts';
 import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { RoleClientValues } from '../../common/client/role-client.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
+import { hasNewToken } from '../identity/host-machine.ts';
 import { instancePrefix } from '../model/instance-slot.ts';
 import { allowsService } from '../model/join-records.ts';
 import type { JoinedAccess } from '../start-roles.ts';
 import { HostIdentity, type JoinedHostOptions } from './host-identity.ts';
+import type { FollowedClient } from './host-upkeep.ts';
 import { HostUpkeep } from './host-upkeep.ts';
 import { notAllowedText, RightsOnDemand } from './rights-on-demand.ts';
 
 /** A start waits this long for a certificate that is overdue, and then goes on without it. */
 const startPatienceMs = 3_000;
+/** A host that stops waits this long to be removed. Otherwise that happens later. */
+const leavePatienceMs = 5_000;
 /** A registration waits this long to learn whether the cluster would refuse it. */
 const rightsPatienceMs = 2_000;
 
@@ -27,16 +31,21 @@ export class JoinedHost implements JoinedAccess {
   readonly #upkeep: HostUpkeep;
   readonly rights: RightsOnDemand;
   readonly #refusedServices: ThrottledLog;
-  #client: ClusterClient | undefined;
+  #client: FollowedClient | undefined;
 
   /** Undefined for a host that has not joined, and is not asked to. Rejects with a UsageError or StartError. */
   static async open(options: JoinedHostOptions): Promise<JoinedHost | undefined> {
     const identity = await HostIdentity.open(options);
     if (identity === undefined) return undefined;
     const upkeep = new HostUpkeep(identity, options);
-    if (upkeep.isDue || identity.newToken !== undefined) await atMost(options.clock, startPatienceMs, upkeep.renew());
+    const { isEphemeral, isRemoved } = identity.state;
+    const mayBeOut =
+      !identity.isNew && (isEphemeral === true || isRemoved === true || hasNewToken(identity.state, identity.self));
+    if (upkeep.isDue || mayBeOut) await atMost(options.clock, startPatienceMs, upkeep.renew());
     // Under a name that it cannot get, it could register nothing.
     if (identity.state.node !== options.node && upkeep.refusal !== undefined) {
+      upkeep.close();
+      await identity.close();
       throw new StartError(`cannot rename the host "${identity.state.node}": ${upkeep.refusal}`);
     }
     return new JoinedHost(options, identity, upkeep);
@@ -46,7 +55,14 @@ export class JoinedHost implements JoinedAccess {
     this.#options = options;
     this.#identity = identity;
     this.#upkeep = upkeep;
-    this.rights = new RightsOnDemand({ ...options, ask: (services) => identity.askForRights(services) });
+    this.rights = new RightsOnDemand({
+      ...options,
+      ask: (services) =>
+        this.whyNotConnect() === undefined
+          ? identity.askForRights(services)
+          : Promise.reject(new Error(this.whyNotConnect())),
+      tokenId: () => identity.state.tokenId,
+    });
     this.#refusedServices = new ThrottledLog(options.log, options.clock, { burst: 10, perSecond: 0.1 });
   }
 
@@ -58,21 +74,43 @@ export class JoinedHost implements JoinedAccess {
     return this.#upkeep.refusal;
   }
 
+  /** A host neither knocks with a certificate that is of no use, nor acts under the name of its original. */
+  readonly whyNotConnect = (): string | undefined => {
+    const { exclusion, state } = this.#identity;
+    return (
+      exclusion?.message ??
+      (state.node === this.#options.node ? undefined : `this host still has the certificate of "${state.node}"`)
+    );
+  };
+
   refusalOf(service: string): MaybePromise<string | undefined> {
     return allowsService(this.#identity.state, service) ? undefined : this.#refusalBeyondToken(service);
   }
 
   /** Keeps the certificate valid from now on. The result asks for the right to each new service. */
-  over(client: ClusterClient): ClusterClient {
+  over<Client extends FollowedClient>(client: Client): Client {
     this.#client = client;
     this.#identity.learnedUrls = () => client.endpointStatus().map(({ endpoint }) => endpoint);
     this.#upkeep.follow(client);
     return this.rights.over(client);
   }
 
-  close(): void {
+  /** Call it after the host has deregistered for good. An ephemeral one is then removed. Never rejects. */
+  async leave(): Promise<void> {
+    this.#upkeep.close();
+    if (this.#identity.state.isEphemeral !== true || this.whyNotConnect() !== undefined) return;
+    const { clock, log } = this.#options;
+    const left = this.#identity.leave().then(
+      () => log.info('this ephemeral host has left the cluster'),
+      (error: unknown) => log.warn('the cluster removes this ephemeral host only later', { reason: messageOf(error) }),
+    );
+    await atMost(clock, leavePatienceMs, left);
+  }
+
+  close(): Promise<void> {
     this.#upkeep.close();
     this.rights.close();
+    return this.#identity.close();
   }
 
   /** An operator may have granted more than the token allows, so only the cluster can tell. */

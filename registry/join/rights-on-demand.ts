@@ -16,6 +16,7 @@ import { parseKey } from '../model/key-layout.ts';
 export interface RightsOptions extends TaskEnvironment {
   readonly node: string;
   readonly ask: (services: readonly string[]) => Promise<RightsAnswer>;
+  readonly tokenId: () => string;
 }
 
 export const notAllowedText = 'the join token of this host does not allow this service';
@@ -27,8 +28,8 @@ const retry = { minMs: 5_000, maxMs: 60_000 } as const;
 
 export class RightsOnDemand {
   readonly #options: RightsOptions;
-  /** By service. What the token allows does not change while the process runs. */
-  readonly #answers = new Map<string, 'asked' | 'refused'>();
+  /** By service, for the token with this id. */
+  #known = { tokenId: '', answers: new Map<string, 'asked' | 'refused'>() };
   /** The services for the next request, which begins when the last one has ended. */
   #next: { readonly services: Set<string>; readonly done: Promise<void> } | undefined;
   #last: Promise<unknown> = Promise.resolve();
@@ -44,6 +45,12 @@ export class RightsOnDemand {
       isPatient: true,
       run: () => this.#askAhead(),
     });
+  }
+
+  get #answers(): Map<string, 'asked' | 'refused'> {
+    const tokenId = this.#options.tokenId();
+    if (tokenId !== this.#known.tokenId) this.#known = { tokenId, answers: new Map() };
+    return this.#known.answers;
   }
 
   close(): void {

@@ -4,7 +4,7 @@
 
 import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { type ChangeNote, parseNote } from '../model/change-note.ts';
+import { type ChangeNote, clusterActor, noteKey, parseNote } from '../model/change-note.ts';
 import { keyOfDrained } from '../model/drained-instances.ts';
 import { failedPrefix } from '../model/failed-records.ts';
 import { type HeldRecord, heldPrefix, keyOfHeld, parseHeldRecord } from '../model/held-record.ts';
@@ -100,6 +100,10 @@ export class ChangeReader {
       if (key.startsWith(notesPrefix(this.#prefix))) {
         const note = type === EventEventType.PUT ? parseNote(kv.value) : undefined;
         if (note !== undefined) notes.set(kv.modRevision, note);
+        if (note?.node !== undefined && key === noteKey(clusterActor, this.#prefix)) {
+          const facts = { kind: 'node', event: 'deregistered', name: note.node, node: note.node } as const;
+          marked.push(withNote(journalEntry({ ...timeOf(kv.modRevision), ...facts, revision: kv.modRevision }), note));
+        }
       } else if (key.startsWith(leasesPrefix(this.#prefix))) {
         if (type === EventEventType.PUT) this.#know(kv);
         else if (prevKv !== undefined) this.#end(prevKv);

@@ -12,7 +12,12 @@ export interface ChangeNote {
   /** `agent on host-a`, `alice on host-b`. */
   readonly by: string;
   readonly why: string;
+  /** A host that has lost its name. The journal gets an entry even if no key of it was left. */
+  readonly node?: string | undefined;
 }
+
+/** The writer and actor of notes about hosts that have lost their names. No host can have this name. */
+export const clusterActor = 'the cluster';
 
 const textCharsMax = 300;
 
@@ -22,16 +27,20 @@ export function noteKey(writer: string, prefix?: string): string {
 }
 
 /** The operation to add to the transaction of the change. */
-export function noteOperation(writer: string, { by, why }: ChangeNote, prefix?: string): RequestOp {
-  const value = JSON.stringify({ by: by.slice(0, textCharsMax), why: why.slice(0, textCharsMax) });
+export function noteOperation(writer: string, { by, why, node }: ChangeNote, prefix?: string): RequestOp {
+  const value = JSON.stringify({ by: by.slice(0, textCharsMax), why: why.slice(0, textCharsMax), node });
   return put(noteKey(writer, prefix), value);
 }
 
 /** Undefined if the value is not a note. */
 export function parseNote(value: Buffer): ChangeNote | undefined {
   try {
-    const { by, why } = JSON.parse(value.toString()) as Partial<Record<string, unknown>>;
-    return { by: typeof by === 'string' ? by : '', why: typeof why === 'string' ? why : '' };
+    const { by, why, node } = JSON.parse(value.toString()) as Partial<Record<string, unknown>>;
+    return {
+      by: typeof by === 'string' ? by : '',
+      why: typeof why === 'string' ? why : '',
+      ...(typeof node === 'string' && { node }),
+    };
   } catch {
     return undefined;
   }

@@ -1,5 +1,5 @@
 // Another datacenter, as a cluster has it stored: where its cluster is, and which cluster that must
-// be. It has no secrets: those are in files on the hosts (sites/remote-access.ts). Pure.
+// be. Hosts get in with its link, or with files of their own (sites/remote-access.ts). Pure.
 
 import { parseEndpoints } from '../../common/client/endpoint-address.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
@@ -33,6 +33,18 @@ export interface DatacenterRecord {
   readonly clusterId: string;
   /** Its instances are reached at their own addresses, although they have WAN addresses. */
   readonly lanAddresses: boolean;
+  readonly link?: LinkAccess | undefined;
+}
+
+/** What lets the hosts of this cluster read a linked datacenter. The leader keeps it valid. */
+export interface LinkAccess {
+  /** Their key follows from it. */
+  readonly secret: string;
+  /** PEM. */
+  readonly certificate: string;
+  readonly trusted: string;
+  /** As in `HostAnswer`. */
+  readonly signer: string;
 }
 
 /** Why another datacenter cannot have this name, or undefined. */
@@ -43,8 +55,8 @@ export function datacenterProblem(name: string): string | undefined {
   return topLabels.has(name) ? `datacenter ${quoted(name)}: DNS names of this form have another meaning` : undefined;
 }
 
-export function formatDatacenter({ urls, clusterId, lanAddresses }: DatacenterRecord): string {
-  return JSON.stringify({ urls, clusterId, lanAddresses });
+export function formatDatacenter({ urls, clusterId, lanAddresses, link }: DatacenterRecord): string {
+  return JSON.stringify({ urls, clusterId, lanAddresses, link });
 }
 
 export function parseDatacenter(value: Buffer | string, name: string): Parsed<DatacenterRecord> {
@@ -52,7 +64,7 @@ export function parseDatacenter(value: Buffer | string, name: string): Parsed<Da
   if (problem !== undefined) return { problem };
   const parsed = parseFields(value);
   if ('problem' in parsed) return parsed;
-  const { urls, clusterId = '', lanAddresses = false } = parsed.value;
+  const { urls, clusterId = '', lanAddresses = false, link } = parsed.value;
   if (!isTextList(urls, datacenterLimits.urls)) {
     return { problem: `field urls must be a list of at most ${datacenterLimits.urls} URLs` };
   }
@@ -60,8 +72,16 @@ export function parseDatacenter(value: Buffer | string, name: string): Parsed<Da
     return { problem: 'field clusterId must be up to 16 hex digits' };
   }
   if (typeof lanAddresses !== 'boolean') return { problem: 'field lanAddresses must be true or false' };
+  if (link !== undefined && !isLinkAccess(link)) return { problem: 'field link is damaged; add the datacenter again' };
   const remote = parseRemoteUrls(urls);
-  return 'problem' in remote ? remote : { value: { name, urls: remote.value, clusterId, lanAddresses } };
+  return 'problem' in remote
+    ? remote
+    : { value: { name, urls: remote.value, clusterId, lanAddresses, ...(link && { link }) } };
+}
+
+function isLinkAccess(value: unknown): value is LinkAccess {
+  const { secret, certificate, trusted, signer } = (value ?? {}) as Record<string, unknown>;
+  return [secret, certificate, trusted, signer].every((field) => typeof field === 'string');
 }
 
 /** The registry must not make hosts connect to their own sockets. */

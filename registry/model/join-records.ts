@@ -1,16 +1,21 @@
 // What a cluster stores about joining: its CAs, its tokens, and the keys of its machines. Only root
-// may write these keys, and none of them holds a secret. server/join/DESIGN.md says how they are used.
+// may read or write these keys, but for the authority. server/join/DESIGN.md says how they are used.
 
 import type { Authority } from '../../common/join/authority.ts';
 import type { MachineKind } from '../../common/join/join-token.ts';
+import { secretDigest } from '../../common/join/join-token.ts';
 import { endpointsOf } from '../../common/join/machine-files.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { Member } from '../../common/wire/api/generated/messages.ts';
-import { coresPrefix, hostsPrefix, tokensPrefix } from './key-kinds.ts';
+import { labelOfService } from './dns-label.ts';
+import { coresPrefix, hostsPrefix, linksPrefix, removalsPrefix, tokensPrefix } from './key-kinds.ts';
 
 export const tokenRecordKey = (tokenId: string): string => `${tokensPrefix}${tokenId}`;
 export const hostRecordKey = (node: string): string => `${hostsPrefix}${node}`;
 export const coreRecordKey = (name: string): string => `${coresPrefix}${name}`;
+
+export const removalKey = (node: string): string => `${removalsPrefix}${node}`;
+export const linkKey = (datacenter: string): string => `${linksPrefix}${datacenter}`;
 
 /** Data that is one for all hosts. A stolen credential would open all of it, so a host gets it only on request. */
 export interface SharedRights {
@@ -32,8 +37,11 @@ export interface TokenRecord extends HostRights {
   readonly kind: MachineKind;
   /** As in `JoinToken`. */
   readonly sync?: string | undefined;
-  /** SHA-256 of the secret, in hex. The token's id is its beginning. */
+  readonly isReader?: boolean | undefined;
+  /** See `tokenDigest`. */
   readonly digest: string;
+  /** Its hosts are ephemeral: they are removed when they have been away for so long. */
+  readonly forgetAfterMs?: number | undefined;
   readonly createdMs: number;
   /** Absent: never. */
   readonly expiresMs?: number;
@@ -50,7 +58,7 @@ export type TokenUse = { readonly from: string } & Readonly<Partial<Record<Machi
 interface MachineRecord {
   /** The digest of the machine's public key. */
   readonly key: string;
-  /** The digest of the CA that has signed its certificate. */
+  /** The digest of the CA that has signed the certificate that it uses. */
   readonly signer: string;
 }
 
@@ -58,20 +66,78 @@ export interface HostRecord extends MachineRecord, HostRights {
   readonly tokenId: string;
   readonly joinedMs: number;
   readonly renamedMs?: number;
+  /** The oldest first. */
+  readonly formerNames?: readonly FormerName[];
+  /** That of its token. */
+  readonly forgetAfterMs?: number | undefined;
+  /** What an operator has granted. Another token does not take it away. */
+  readonly granted?: HostRights | undefined;
+  /** Present while its role may still have the rights of an earlier token, or lack what was granted. */
+  readonly formerRights?: HostRights | undefined;
+  /** Only for the link of another datacenter: the digest of the key with which its hosts connect. */
+  readonly delegate?: string | undefined;
+}
+
+/**
+ * - `left`: the machine has renamed itself.
+ * - `taken`: a copy of the machine may have done that, so the original may come back for the name.
+ * - `copy`: the original has come back, so the machine that had this name was a copy.
+ */
+export interface FormerName {
+  readonly name: string;
+  readonly kind: 'left' | 'taken' | 'copy';
+  readonly atMs: number;
+}
+
+/** A host has lost this name. Nobody gets the name before `isClear`. */
+export interface RemovalRecord {
+  /** The digest of the key that had the name; empty if only a user had it. */
+  readonly key: string;
+  readonly cause: 'forgotten' | 'ephemeral' | 'renamed' | 'replaced';
+  readonly atMs: number;
+  /** Its user, its role and its keys have been deleted. `services` are those that the role named. */
+  readonly isClear?: boolean;
+  readonly services?: readonly string[];
+  /** The leader has done that once more, for what was on its way. */
+  readonly isFinal?: boolean;
+}
+
+/** This cluster's side of the link to another datacenter. */
+export interface LinkRecord {
+  /** The name under which it has joined there. */
+  readonly node: string;
+  /** Its key follows from this, and so do the keys of the hosts. */
+  readonly secret: string;
+  /** The operator has given the URLs, so they do not follow the members. */
+  readonly hasOwnUrls: boolean;
 }
 
 export interface CoreRecord extends MachineRecord {
-  /** In hex. The record counts only while the cluster has this member. */
+  /** In hex. The record counts only while the cluster has this member, or if it is `withoutPlace`. */
   readonly memberId: string;
   /** It was added as a learner, and the leader promotes it. */
   readonly wantsVote: boolean;
+  /** Its member is removed only to make room, so it may ask for another place. */
+  readonly givesWay?: true | undefined;
+  /** The `Authority.serial` that it uses. Absent in the records of 0.3.0. */
+  readonly serial?: number;
+  /** It has the key of `signer` only in memory. */
+  readonly isUnsaved?: true | undefined;
 }
 
-export type JoinRecord = Authority | TokenRecord | HostRecord | CoreRecord;
+/** The member id of a core node that has been admitted, and may ask for a place as a learner. */
+export const withoutPlace = '0';
+
+export type JoinRecord = Authority | TokenRecord | HostRecord | CoreRecord | RemovalRecord | LinkRecord;
 
 /** Undefined if somebody has put something else under the key. */
 export function parseJoinRecord<T extends JoinRecord>(value: Buffer | undefined): T | undefined {
   return objectIn(value) as T | undefined;
+}
+
+/** SHA-256 of the secret, in hex. That of a reader is marked, or 0.3.0 would admit hosts with it. */
+export function tokenDigest(secret: string, isReader: boolean | undefined): string {
+  return `${isReader === true ? 'reader ' : ''}${secretDigest(secret)}`;
 }
 
 export function tokenState(token: TokenRecord, nowMs: number): 'valid' | 'revoked' | 'expired' | 'used up' {
@@ -81,7 +147,10 @@ export function tokenState(token: TokenRecord, nowMs: number): 'valid' | 'revoke
 }
 
 /** `host:port` of the voting members that have joined. Loopback counts only if a member has nothing else. */
-export function joinedEndpoints(members: readonly Member[], hasJoined: (member: bigint) => boolean): string[] {
+export function joinedEndpoints(
+  members: readonly (Pick<Member, 'id' | 'isLearner'> & { readonly clientUrls: readonly string[] })[],
+  hasJoined: (member: bigint) => boolean,
+): string[] {
   const voters = members.filter(({ id, isLearner }) => !isLearner && hasJoined(id));
   return voters.flatMap(({ clientUrls }) => {
     const endpoints = endpointsOf(clientUrls);
@@ -90,8 +159,19 @@ export function joinedEndpoints(members: readonly Member[], hasJoined: (member: 
   });
 }
 
+/** Readers take names with the same DNS label for one service, so the label decides. */
 export function allowsService({ services }: Pick<HostRights, 'services'>, service: string): boolean {
-  return services.some((pattern) => matches(pattern, service));
+  const label = labelOfService(service);
+  return services.some((pattern) => matches(labelPattern(pattern), label));
+}
+
+/** `Team.A-*` becomes `team-a-*`. */
+function labelPattern(pattern: string): string {
+  if (!pattern.includes('*')) return labelOfService(pattern);
+  return pattern
+    .toLowerCase()
+    .replace(/[^a-z0-9_*-]+/g, '-')
+    .replace(/^-+|(?<!-)-+$/g, '');
 }
 
 /** `billing-*` matches `billing-api`. Each part is taken where it first occurs, so this is linear. */

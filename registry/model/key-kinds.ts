@@ -225,6 +225,21 @@ export const hostsPrefix = declare('/rollcall-join/hosts/NODE', 'JSON', ['core']
   restore: 'named',
   content: 'the key and the rights of a joined host',
 })();
+export const claimsPrefix = declare('/rollcall-join/claims/LABEL', 'JSON', ['core'], 'state', {
+  content: 'the joined host whose name has this DNS label, if name and label differ',
+})();
+export const removalsPrefix = declare('/rollcall-join/removals/NODE', 'JSON', ['core', 'operator'], 'state', {
+  content: 'a host that has lost this name, until its keys are deleted; after `node forget`, for a day',
+})();
+export const expulsionKey = declare('/rollcall-join/expulsion', 'JSON', ['operator'], 'state', {
+  content: 'is put when an operator ends the access of a machine, so that links replace their keys',
+})();
+export const passwordsKey = declare('/rollcall-join/passwords', 'JSON', ['core', 'operator'], 'state', {
+  content: 'exists if clients with a password need no certificate',
+})();
+export const linksPrefix = declare('/rollcall-join/links/NAME', 'JSON', ['operator'], 'data', {
+  content: 'the secret with which core nodes renew the link to another datacenter',
+})();
 export const coresPrefix = declare('/rollcall-join/cores/NAME', 'JSON', ['core'], 'state', {
   content: 'the key of a joined core node',
 })();

@@ -1,4 +1,4 @@
-// How this host gets into another datacenter: the file `NAME.env` in --datacenter-dir, with the
+// How this host gets into another datacenter: by the link in its record, or by the file `NAME.env` in --datacenter-dir, with the
 // variables of a host there. The credentials for the own cluster are never used. The registry says
 // where a datacenter is, so the file must say whom its password may be sent to: by a CA, or by URLs.
 
@@ -9,10 +9,13 @@ import { readCredentials } from '../../common/client/read-credentials.ts';
 import { clientOptions } from '../../common/config/client-options.ts';
 import { loadOptions } from '../../common/config/load-options.ts';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
+import { pemOf } from '../../common/join/machine-files.ts';
+import { keyOfLink } from '../../common/join/shared-key.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { UsageError } from '../../common/runtime/role.ts';
-import { readClientTls } from '../../common/tls/client-tls.ts';
-import type { DatacenterRecord } from '../model/datacenter-record.ts';
+import { pemTls, readClientTls } from '../../common/tls/client-tls.ts';
+import { protocolOptions } from '../../common/tls/protocol.ts';
+import type { DatacenterRecord, LinkAccess } from '../model/datacenter-record.ts';
 
 /** A link between sites can go silent, and failover should not choose a site behind it. */
 const keepAlive = { keepAliveMs: 6_000, keepAliveTimeoutMs: 4_000 } as const;
@@ -41,6 +44,7 @@ export function accessPath(directory: string, datacenter: string): string {
 
 /** Throws a UsageError that names the file. Without a file, the host connects without credentials. */
 export function remoteAccess(record: DatacenterRecord, { directory, readFile }: AccessFiles): RemoteAccess {
+  if (record.link !== undefined) return linkedAccess(record, record.link);
   const path = accessPath(directory, record.name);
   const { values, credentials } = inFile(path, () => {
     const text = directory === '' ? '' : readIfPresent(path, readFile);
@@ -62,12 +66,31 @@ export function remoteAccess(record: DatacenterRecord, { directory, readFile }: 
     fingerprint: JSON.stringify([record, values, credentials]),
     open(options) {
       const tls = inFile(path, () => readClientTls({ ...values, insecureSkipTlsVerify: false }, { flags: tlsFlags }));
-      const settings = { ...keepAlive, endpoints: record.urls, tls, credentials, ...options };
-      if (record.clusterId === '') return createClient(settings);
-      const onlyCluster = BigInt(`0x${record.clusterId}`);
-      return withCheckedReads(createClient({ ...settings, onlyCluster }), onlyCluster);
+      return connect(record, { tls, credentials, ...options });
     },
   };
+}
+
+function linkedAccess(record: DatacenterRecord, { certificate, secret, trusted }: LinkAccess): RemoteAccess {
+  return {
+    fingerprint: JSON.stringify(record),
+    open(options) {
+      const pems = { ...protocolOptions, ca: trusted, cert: certificate, key: pemOf(keyOfLink(secret)) };
+      const flags = {
+        cacert: 'the CA of the link',
+        cert: 'the certificate of the link',
+        key: 'whose token may be revoked',
+      };
+      return connect(record, { tls: pemTls(pems, { flags }), ...options });
+    },
+  };
+}
+
+function connect({ clusterId, urls }: DatacenterRecord, options: Omit<ClientOptions, 'endpoints'>): ClusterClient {
+  const settings = { ...keepAlive, endpoints: urls, ...options };
+  if (clusterId === '') return createClient(settings);
+  const onlyCluster = BigInt(`0x${clusterId}`);
+  return withCheckedReads(createClient({ ...settings, onlyCluster }), onlyCluster);
 }
 
 /** etcd tells only known users which cluster it is, so the client may have let another one pass. */

@@ -33,7 +33,11 @@ export function nodeDashboard(
     name,
     needsCertificate,
     foreignLayouts = [],
-  }: { readonly name: string; readonly needsCertificate: boolean; readonly foreignLayouts?: readonly KeyLayout[] },
+  }: {
+    readonly name: string;
+    readonly needsCertificate: () => boolean;
+    readonly foreignLayouts?: readonly KeyLayout[];
+  },
   environment: RoleEnvironment,
 ): NodeDashboard {
   const { service } = node;
@@ -48,7 +52,7 @@ export function nodeDashboard(
       showsAllKeys: true,
       get access() {
         // Where clients have these files is unknown here.
-        const certificate = needsCertificate ? { cert: 'CERT_FILE', key: 'KEY_FILE' } : {};
+        const certificate = needsCertificate() ? { cert: 'CERT_FILE', key: 'KEY_FILE' } : {};
         return { cacert: 'CA_FILE', ...certificate, ...(node.hasUsers ? { user: 'USER' } : {}) };
       },
     },

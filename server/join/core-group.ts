@@ -3,13 +3,16 @@
 // the first one founds only when every other one says that it has none.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { digestOf, firstAuthority, type NewGeneration, signed, signerOf } from '../../common/join/authority.ts';
+import { signed, signerOf, trustedPem } from '../../common/join/authority.ts';
 import { claimsOf } from '../../common/join/join-client.ts';
+import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
 import { exchange } from '../../common/join/join-exchange.ts';
 import { joinPaths } from '../../common/join/join-routes.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
+import { pemOf } from '../../common/join/machine-files.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { ListenUrl } from '../options/server-config.ts';
+import type { GivenAuthority } from './first-secrets.ts';
 import { type WaitingCertificate, whileWaiting } from './waiting-port.ts';
 
 const askEveryMs = 500;
@@ -23,12 +26,14 @@ export interface CoreGroup extends RoleEnvironment {
   readonly listenClients: readonly ListenUrl[];
   /** The token for core nodes and the CA, both of --init-dir. */
   readonly token: JoinToken;
-  readonly authority: NewGeneration;
+  readonly own: GivenAuthority;
 }
 
 /** Whether a server at one of the token's addresses has its CA. */
-export async function isRunning(token: JoinToken): Promise<boolean> {
-  const answers = await Promise.allSettled(token.endpoints.map((endpoint) => claimsOf(endpoint, token)));
+export async function isRunning(token: JoinToken, environment: JoinEnvironment): Promise<boolean> {
+  const answers = await Promise.allSettled(
+    token.endpoints.map((endpoint) => claimsOf({ endpoint }, [token.authority], environment)),
+  );
   return answers.some(({ status }) => status === 'fulfilled');
 }
 
@@ -38,7 +43,7 @@ export function awaitGroup(group: CoreGroup, key: KeyObject): Promise<'found' | 
   return whileWaiting(group.listenClients, certificateOf(group, key), async () => {
     let logged = '';
     for (;;) {
-      if (await isRunning(token)) return 'join';
+      if (await isRunning(token, group)) return 'join';
       const answers = isFirst ? await Promise.all(others.map((endpoint) => isWaiting(endpoint, group, key))) : [];
       const silent = others.filter((_, i) => answers[i] === false);
       if (isFirst && silent.length === 0) return 'found';
@@ -52,8 +57,8 @@ export function awaitGroup(group: CoreGroup, key: KeyObject): Promise<'found' | 
   });
 }
 
-function isWaiting(endpoint: string, { authority }: CoreGroup, key: KeyObject): Promise<boolean> {
-  const post = { body: {}, trusted: authority.certificate, key };
+function isWaiting(endpoint: string, { own }: CoreGroup, key: KeyObject): Promise<boolean> {
+  const post = { body: {}, trusted: trustedPem(own.authority), key };
   return exchange({ endpoint, path: joinPaths.waiting, connectMs, post }).then(
     ({ status }) => status === 200,
     () => false,
@@ -61,13 +66,12 @@ function isWaiting(endpoint: string, { authority }: CoreGroup, key: KeyObject): 
 }
 
 /** It opens no port of a member: it is not for clients, and names no user. */
-function certificateOf({ address, authority, clock }: CoreGroup, key: KeyObject): WaitingCertificate {
+function certificateOf({ address, own, clock }: CoreGroup, key: KeyObject): WaitingCertificate {
   const nowMs = clock.wallMs();
-  const first = firstAuthority(authority.certificate, nowMs);
-  const signer = signerOf(first, { [digestOf(authority)]: authority.key })!;
+  const signer = signerOf(own.authority, own.keys)!;
   const subject = { commonName: 'waiting', publicKey: createPublicKey(key), names: [address] };
   return {
-    cert: signed({ ...subject, usages: ['server'] }, signer, { lifeMs: first.certificateLifeMs, nowMs }),
-    key: String(key.export({ type: 'pkcs8', format: 'pem' })),
+    cert: signed({ ...subject, usages: ['server'] }, signer, { lifeMs: own.authority.certificateLifeMs, nowMs }),
+    key: pemOf(key),
   };
 }

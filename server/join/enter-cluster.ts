@@ -5,14 +5,13 @@
 import type { KeyObject } from 'node:crypto';
 import { findAddress } from '../../common/host/find-address.ts';
 import { hostNetwork } from '../../common/host/host-network.ts';
-import { digestOf, firstAuthority, newGeneration, trustedPem } from '../../common/join/authority.ts';
-import { askUntilDecided } from '../../common/join/join-client.ts';
+import { digestOf, newGeneration } from '../../common/join/authority.ts';
 import { readJoinToken, refuseOtherCluster } from '../../common/join/join-options.ts';
-import { type CoreAnswer, type CoreRequest, joinPaths } from '../../common/join/join-routes.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
 import { endpointsOf, endpointUrl, MachineFiles } from '../../common/join/machine-files.ts';
 import { randomMark } from '../../common/runtime/random.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../../common/runtime/role.ts';
+import type { CoreState } from '../../registry/identity/core-machine.ts';
 import { ownNodeName } from '../../registry/model/own-node-name.ts';
 import type { FirstMembers } from '../node/durable-state.ts';
 import {
@@ -27,25 +26,24 @@ import { dataDirOf, type ServerConfig, serverConfig } from '../options/server-co
 import type { ServerValues } from '../options/server-options.ts';
 import { defaultPeerLimits } from '../peer/limits.ts';
 import { holdsMember } from '../proxy-mode/choose-mode.ts';
+import type { Entry } from './core-entry.ts';
+import { firstMembersOf, foundingEntry, joiningEntry } from './core-entry.ts';
 import { awaitGroup, type CoreGroup, isRunning } from './core-group.ts';
-import { CoreIdentity, type CoreState, clientsCaFile } from './core-identity.ts';
-import { readAuthority, readCertificates, readTokens } from './first-secrets.ts';
+import { CoreIdentity, clientsCaFile } from './core-identity.ts';
+import type { GivenAuthority } from './first-secrets.ts';
+import { givenAuthority, readAuthority, readCertificates, readTokens } from './first-secrets.ts';
 import { listenForCallers } from './own-ports.ts';
+import { discardMember, restoreFounder } from './restore-founder.ts';
+import type { UpkeepParts } from './upkeep.ts';
 
 /** Members dial a missing one at least this often. */
 const foundingWaitMs = defaultPeerLimits.backOffMostMs + 700;
 
-export interface EnteredCluster {
+export interface EnteredCluster extends Pick<UpkeepParts, 'identity' | 'firstTokens' | 'certificateLifeMs'> {
   readonly config: ServerConfig;
-  readonly identity: CoreIdentity;
-  readonly files: MachineFiles<CoreState>;
   /** For a node without data that was added to a running cluster. */
   readonly place: FirstMembers | undefined;
-  /** From --init-dir: the cluster accepts them from its start. */
-  readonly firstTokens: readonly JoinToken[];
-  /** From --cert-lifetime. */
-  readonly certificateLifeMs: number | undefined;
-  readonly given: Pick<ServerValues, 'initDir' | 'replaceCa'>;
+  readonly given: Pick<ServerValues, 'initDir' | 'replaceCa' | 'clientCertAuth'>;
 }
 
 interface Start extends RoleEnvironment {
@@ -55,17 +53,20 @@ interface Start extends RoleEnvironment {
   readonly saved: CoreState | undefined;
   readonly hasData: boolean;
   readonly address: string;
+  readonly lostId: string | undefined;
 }
 
-type Entry = Omit<CoreState, 'kind' | 'name' | 'address'>;
-
-/** Undefined for a node that has not joined, and is not asked to. Rejects with a UsageError or StartError. */
+/**
+ * Undefined for a node that has not joined, and is not asked to. `lostId` is the place, in hex, that it has lost
+ * before it had started. Rejects with a UsageError or StartError.
+ */
 export async function enterCluster(
   given: ServerValues,
   environment: RoleEnvironment,
+  lostId?: string,
 ): Promise<EnteredCluster | undefined> {
   const dataDir = dataDirOf(given);
-  const files = new MachineFiles<CoreState>(dataDir, 'core');
+  const files = new MachineFiles<CoreState>(dataDir, 'core', environment);
   const saved = await files.state();
   if (saved === undefined && !wantsToJoin(given)) return refuseJoiningOptions(given);
   checkJoining(given);
@@ -76,7 +77,7 @@ export async function enterCluster(
     );
   }
   if (saved !== undefined) refuseOtherCluster(token, saved.authority.cluster, 'start with an empty --data-dir');
-  const hasData = await holdsMember(dataDir, given.walDir);
+  const hasData = lostId === undefined && (await holdsMember(dataDir, given.walDir));
   const name = given.name !== 'default' ? given.name : (saved?.name ?? (hasData ? given.name : ownNodeName()));
   if (hasData && saved !== undefined && name !== saved.name) {
     throw new StartError(
@@ -87,10 +88,13 @@ export async function enterCluster(
   const address = given.address || saved?.address || hostsOfUrls(given)[0] || (await ownAddress(token, environment));
   const placed = { ...given, ...urlsAt(address, given), name, dataDir };
   const values = withOwnCertificates(placed, files.paths(), files.pathOf(clientsCaFile));
-  const start = { ...environment, given, config: serverConfig(values), files, saved, hasData, address };
+  const start = { ...environment, given, config: serverConfig(values), files, saved, hasData, address, lostId };
+  if (hasData && given.fromBackup !== '')
+    environment.log.info('--from-backup has no effect, because this node has data');
   const firstTokens = readTokens(given.initDir);
   const entry = await entryOf(start, token, firstTokens);
   const { isFounder, place } = entry;
+  if (lostId !== undefined) await discardMember(dataDir, given.walDir);
   if (saved === undefined) refuseOtherAuthority(given, entry);
   if (given.certFile !== '' || given.peerCertFile !== '') {
     environment.log.warn(
@@ -107,12 +111,13 @@ export async function enterCluster(
     endpoint,
     clientAuthorities: readCertificates('--trusted-ca-file', given.trustedCaFile),
   });
+  // Otherwise the next start would not know what this one has got from the cluster, or given to it.
+  if (entry !== saved) files.demandSaved();
   // Two clusters that were founded at the same address get different ids.
   const config = isFounder ? serverConfig({ ...values, initialClusterToken: entry.authority.cluster }) : start.config;
   return {
     config,
     identity,
-    files,
     place: place && firstMembersOf(place),
     firstTokens,
     certificateLifeMs: given.certLifetime,
@@ -122,6 +127,7 @@ export async function enterCluster(
 
 function refuseJoiningOptions(given: ServerValues): undefined {
   const { address, certLifetime, certNames, coreNodes, initDir, replaceCa } = given;
+  if (given.fromBackup !== '') throw new UsageError('--from-backup: needs --init');
   if (replaceCa) throw new UsageError('--replace-ca: needs --init');
   if (initDir !== '') throw new UsageError('--init-dir: needs --init');
   if (address !== '') throw new UsageError('--address: needs --init or --join');
@@ -154,19 +160,48 @@ async function entryOf(start: Start, token: JoinToken | undefined, firstTokens: 
   await listenForCallers([...config.listenClients, ...config.listenPeers], clock, 0);
   const known = isInGroup
     ? await tokenOfGroup(groupOf(start, firstTokens), await start.files.key())
-    : (token ?? (await tokenOfRunningCluster(firstTokens)));
-  if (known !== undefined || (saved?.others.length ?? 0) > 0) return join(start, known);
+    : (token ?? (await tokenOfRunningCluster(firstTokens, start)));
+  // The operator who gives a backup says that the other members are lost.
+  if (known !== undefined || (given.fromBackup === '' && (saved?.others.length ?? 0) > 0)) return join(start, known);
   const caller = await listenForCallers(config.listenPeers, clock, foundingWaitMs);
-  if (caller === undefined) return saved ?? newEntry(start);
+  if (caller === undefined) return given.fromBackup === '' ? (saved ?? newEntry(start)) : restoredEntry(start);
   throw new StartError(
     `--init: the member of a running cluster at ${caller} dials this address, so no second cluster is founded. ` +
-      'To replace a core node that has lost its data, start it with --join and a token of "rollcall join-token create --core"',
+      'To replace a core node that has lost its data, start it with --join and a token of "rollcall join-token create --core"' +
+      (given.fromBackup === '' ? '' : '. To restore a backup, stop all old core nodes first'),
   );
 }
 
-async function tokenOfRunningCluster(tokens: readonly JoinToken[]): Promise<JoinToken | undefined> {
+function newEntry(start: Start): Entry {
+  return foundingEntry(ownAuthority(start, true), { hasData: start.hasData, lifeMs: start.given.certLifetime });
+}
+
+async function restoredEntry(start: Start): Promise<Entry> {
+  const own = ownAuthority(start, false);
+  await restoreFounder({ ...start, own });
+  return foundingEntry(own, { hasData: true, lifeMs: start.given.certLifetime });
+}
+
+/** `isNew` does not hold for data that is there already: its cluster may depend on that CA. */
+function ownAuthority({ clock, given, hasData, random }: Start, isNew: boolean): GivenAuthority {
+  const nowMs = clock.wallMs();
+  if (given.initDir !== '') return readAuthority(given.initDir, { isNew: isNew && !hasData, nowMs });
+  const first = newGeneration(randomMark(random));
+  return givenAuthority([first], first.key, nowMs);
+}
+
+function join(start: Start, token: JoinToken | undefined): Promise<Entry> {
+  const { config, hasData } = start;
+  const place = {
+    ownEndpoints: endpointsOf(config.node.clientUrls),
+    peerUrls: hasData ? undefined : config.advertisePeerUrls,
+  };
+  return joiningEntry({ ...start, ...place, name: config.name }, token);
+}
+
+async function tokenOfRunningCluster(tokens: readonly JoinToken[], start: Start): Promise<JoinToken | undefined> {
   const token = tokens.find(({ kind }) => kind === 'core');
-  return token !== undefined && (await isRunning(token)) ? token : undefined;
+  return token !== undefined && (await isRunning(token, start)) ? token : undefined;
 }
 
 function groupOf(start: Start, tokens: readonly JoinToken[]): CoreGroup {
@@ -182,7 +217,7 @@ function groupOf(start: Start, tokens: readonly JoinToken[]): CoreGroup {
     listenClients: config.listenClients,
     // The cluster may have grown since the token was made.
     token: { ...token, endpoints: [...new Set([...others, ...token.endpoints])] },
-    authority: readAuthority(given.initDir),
+    own: ownAuthority(start, false),
   };
 }
 
@@ -195,46 +230,11 @@ async function tokenOfGroup(group: CoreGroup, key: KeyObject): Promise<JoinToken
 async function adoptInGroup(start: Start, { others, token }: CoreGroup): Promise<Entry> {
   const acceptsPlaintext = start.config.listenPeers.some(({ secure }) => !secure);
   if (acceptsPlaintext || others.length === 0) return newEntry(start);
-  if (await isRunning(token)) return join(start, token);
+  if (await isRunning(token, start)) return join(start, token);
   throw new StartError(
     '--core-nodes: this node has the data of a cluster that was not started with --init, and its members would not ' +
       'reach each other with TLS. Nothing was changed; see "From the manifests of 0.2.0" in docs/upgrading.md',
   );
-}
-
-function newEntry({ clock, given, hasData, random }: Start): Entry {
-  const nowMs = clock.wallMs();
-  const first = given.initDir === '' ? newGeneration(randomMark(random), nowMs) : readAuthority(given.initDir);
-  const authority = firstAuthority(first.certificate, nowMs);
-  return {
-    authority: { ...authority, certificateLifeMs: given.certLifetime ?? authority.certificateLifeMs },
-    keys: { [digestOf(first)]: first.key },
-    others: [],
-    isFounder: !hasData,
-  };
-}
-
-/** Without a token, the node's own key is its credential. */
-async function join(start: Start, token: JoinToken | undefined): Promise<Entry> {
-  const { config, files, hasData, log, saved } = start;
-  const body: CoreRequest = {
-    name: config.name,
-    secret: token?.secret,
-    peerUrls: hasData ? undefined : config.advertisePeerUrls,
-  };
-  const own = endpointsOf(config.node.clientUrls);
-  const known = [...(token?.endpoints ?? []), ...(saved?.others ?? [])];
-  const endpoints = known.filter((endpoint) => !own.includes(endpoint));
-  if (endpoints.length === 0) {
-    throw new StartError('--join: the token names only this address; create a new one on a core node that runs');
-  }
-  const trust = saved === undefined ? token! : trustedPem(saved.authority);
-  const question = { endpoints, trust, key: await files.key(), path: joinPaths.core, body };
-  const { authority, keys, place, endpoints: all } = await askUntilDecided<CoreAnswer>(question, start);
-  log.info(
-    hasData ? 'this member now has the CA of its cluster' : 'joined as a learner, which votes when it has caught up',
-  );
-  return { authority, keys, place, others: all.filter((endpoint) => !own.includes(endpoint)), isFounder: false };
 }
 
 /** A member that changed its CA alone would be cut off from the others. */
@@ -252,13 +252,4 @@ function refuseOtherAuthority(
     'this node has certificates of another CA, which the others trust. To let them renew themselves, ' +
       'start one core node with --init and an --init-dir that has the ca.pem and ca-key.pem of that CA',
   );
-}
-
-function firstMembersOf({ clusterId, memberId, members }: NonNullable<CoreAnswer['place']>): FirstMembers {
-  const id = (hex: string): bigint => BigInt(`0x${hex}`);
-  return {
-    identity: { clusterId: id(clusterId), memberId: id(memberId) },
-    members: members.map((member) => ({ ...member, id: id(member.id) })),
-    founding: false,
-  };
 }

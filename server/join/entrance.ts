@@ -1,154 +1,130 @@
-// The join routes of a core node (common/join/join-routes.ts): reads and checks requests, limits how
-// many are in progress, and turns refusals into responses. The admissions decide.
+// The entrance of a core node, without its port: gives each request of the join routes
+// (common/join/join-routes.ts) to its admission, limits how many are in progress, and turns refusals into replies.
 
 import type { KeyObject } from 'node:crypto';
-import type { IncomingMessage } from 'node:http';
-import type { TLSSocket } from 'node:tls';
 import { keyDigest } from '../../common/join/authority.ts';
-import * as join from '../../common/join/join-routes.ts';
-import { type BodyProblem, BodyReader } from '../../common/port/gateway/request-body.ts';
-import { type Guard, Routes } from '../../common/port/routes/routes.ts';
-import { smallBodyBytesMax } from '../../common/port/serve/small-sides.ts';
-import { messageOf } from '../../common/runtime/error-text.ts';
-import { objectIn } from '../../common/runtime/json-in.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Reply } from '../../common/join/join-exchange.ts';
+import type { AuthoritiesAnswer, RefusalBody } from '../../common/join/join-routes.ts';
+import { JoinDelayed, JoinRefused, joinPaths, UnknownSecret } from '../../common/join/join-routes.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
-import { segmentProblem } from '../../registry/model/key-layout.ts';
-import { nodeNameProblem } from '../../registry/model/node-name.ts';
-import { isPeerUrl } from '../peer/peer-target.ts';
-import { UnknownSecret } from './token-check.ts';
+import type { Received } from '../../registry/identity/admit-host.ts';
+import type { Fields } from '../../registry/model/stored-json.ts';
+import type { CoreParts } from './core-admission.ts';
+import { CoreAdmission } from './core-admission.ts';
+import type { HostParts } from './host-admission.ts';
+import { answerHost, answerLeaving, answerReader } from './host-admission.ts';
+import { grantServices } from './host-role.ts';
+import { coreRequest, hostRequest, readerRequest, rightsRequest } from './join-requests.ts';
 
 /** Further callers come back later, so that a fleet that joins leaves room for other work. */
 const requestsMax = 128;
 /** Only the caller with a wrong secret waits, and meanwhile it takes nobody's turn. */
 const wrongSecretDelayMs = 1_000;
-const listMax = 200;
+const withoutLeader = 'it has no leader; if that lasts, see "When the majority is lost" in docs/recovery.md';
 
-/** A request with the IP address of its caller. */
-export type Received<Request> = Request & { readonly from: string };
-
-export interface EntranceOptions extends RoleEnvironment {
-  /** PEM, the newest first. */
-  readonly certificates: () => readonly string[];
-  /** Why this node cannot decide now; undefined if it can. */
-  readonly whyNotReady: () => string | undefined;
-  readonly host: (request: Received<join.HostRequest>, key: KeyObject) => Promise<join.HostAnswer>;
-  readonly rights: (request: join.RightsRequest, key: KeyObject) => Promise<join.RightsAnswer>;
-  readonly core: (request: Received<join.CoreRequest>, key: KeyObject) => Promise<join.CoreAnswer>;
+export interface EntranceParts extends HostParts, Omit<CoreParts, 'node'> {
+  readonly node: HostParts['node'] & CoreParts['node'];
+  /** Whether this node and its cluster agree about the CA. */
+  readonly isSettled: () => boolean;
 }
 
-type Fields = Readonly<Record<string, unknown>>;
+export interface Caller {
+  /** The handshake has proved that the caller has the private half. */
+  readonly publicKey: KeyObject | undefined;
+  /** Its IP address. */
+  readonly from: string;
+}
 
-export function openEntrance(options: EntranceOptions): { readonly routes: Routes; close(): void } {
-  const { clock, log } = options;
-  const bodies = new BodyReader(clock, smallBodyBytesMax);
-  const refusals = new ThrottledLog(log, clock, { burst: 20, perSecond: 0.2 });
+export const machinePaths = [
+  joinPaths.host,
+  joinPaths.rights,
+  joinPaths.leave,
+  joinPaths.reader,
+  joinPaths.core,
+] as const;
+export type MachinePath = (typeof machinePaths)[number];
+
+export class Entrance {
+  readonly #parts: EntranceParts;
+  readonly #cores: CoreAdmission;
+  readonly #refusals: ThrottledLog;
   /** A key has one request for each route at a time, so no machine takes the turns of the others. */
-  const inProgress = new Set<string>();
-  const decide = async <Answer>(turn: string, work: () => Promise<Answer>): Promise<Answer> => {
-    if (inProgress.has(turn)) throw new join.JoinDelayed('it is still working on the last request of this machine');
-    const problem = inProgress.size >= requestsMax ? 'many machines are joining' : options.whyNotReady();
-    if (problem !== undefined) throw new join.JoinDelayed(problem);
-    inProgress.add(turn);
+  readonly #inProgress = new Set<string>();
+
+  constructor(parts: EntranceParts) {
+    this.#parts = parts;
+    this.#cores = new CoreAdmission(parts);
+    this.#refusals = new ThrottledLog(parts.log, parts.clock, { burst: 20, perSecond: 0.2 });
+  }
+
+  authorities(): AuthoritiesAnswer {
+    const { lineage } = this.#parts.identity.state.authority;
+    return {
+      certificates: lineage.map(({ certificate }) => certificate),
+      crosses: lineage.map(({ cross }) => cross ?? null),
+      nowMs: this.#parts.clock.wallMs(),
+    };
+  }
+
+  /** `fields` is undefined if the body is not a JSON object. Rejects only for a programmer's error. */
+  async reply(path: MachinePath, fields: object | undefined, { from, publicKey }: Caller): Promise<Reply> {
     try {
-      return await work();
-    } finally {
-      inProgress.delete(turn);
-    }
-  };
-  const machine: Guard = async (context, proceed) => {
-    try {
-      if (keyOf(context.req) === undefined) throw new join.JoinRefused('this route needs a client certificate');
-      await proceed();
+      if (publicKey === undefined) throw new JoinRefused('this route needs a client certificate');
+      if (fields === undefined) throw new JoinRefused('the request must be a JSON object of at most 64 KiB');
+      const caller = { key: keyDigest(publicKey), from };
+      const body = await this.#inTurn(`${path} ${caller.key}`, () =>
+        this.#answer(path, fields as Fields, caller, publicKey),
+      );
+      return { status: 200, body };
     } catch (error) {
-      const isRefused = error instanceof join.JoinRefused;
-      if (!isRefused && !(error instanceof join.JoinDelayed || error instanceof ApiError)) throw error;
-      if (isRefused) refusals.warn(`refused a machine: ${error.message}`, { peer: context.req.socket.remoteAddress });
+      if (error instanceof JoinDelayed)
+        return { status: 503, body: { error: error.message, ask: error.ask } satisfies RefusalBody };
+      if (error instanceof ApiError) return { status: 503, body: { error: error.message } satisfies RefusalBody };
+      if (!(error instanceof JoinRefused)) throw error;
+      if (error.kind !== 'new-key') this.#refusals.warn(`refused a machine: ${error.message}`, { peer: from });
       if (error instanceof UnknownSecret)
-        await new Promise<void>((resolve) => clock.after(wrongSecretDelayMs, resolve));
-      context.status = isRefused ? 403 : 503;
-      context.body = { error: messageOf(error), ask: (error as join.JoinDelayed).ask } satisfies join.RefusalBody;
+        await new Promise<void>((resolve) => this.#parts.clock.after(wrongSecretDelayMs, resolve));
+      return { status: 403, body: { error: error.message, kind: error.kind } satisfies RefusalBody };
     }
-  };
-  const routes = new Routes({ machine });
-  const post = <Request>(
-    path: string,
-    read: (fields: Fields) => Request,
-    answer: (request: Received<Request>, key: KeyObject) => Promise<object>,
-  ) => {
-    routes.post(path, 'machine', async (context) => {
-      const key = keyOf(context.req)!;
-      const body = await new Promise<Buffer | BodyProblem>((resolve) => bodies.read(context.req, resolve));
-      const fields = typeof body === 'string' ? undefined : objectIn(body);
-      if (fields === undefined) throw new join.JoinRefused('the request must be a JSON object of at most 64 KiB');
-      const request = {
-        ...read(fields as Fields),
-        from: context.req.socket.remoteAddress?.replace(/^::ffff:/, '') ?? '',
-      };
-      context.body = await decide(`${path} ${keyDigest(key)}`, () => answer(request, key));
-    });
-  };
-  routes.get(join.joinPaths.authorities, 'public', (context) => {
-    context.body = { certificates: options.certificates(), nowMs: clock.wallMs() } satisfies join.AuthoritiesAnswer;
-  });
-  post(join.joinPaths.host, hostRequest, options.host);
-  post(join.joinPaths.rights, rightsRequest, options.rights);
-  post(join.joinPaths.core, coreRequest, options.core);
-  return { routes, close: () => bodies.close() };
-}
+  }
 
-/** The handshake has proved that the caller has the private half. */
-function keyOf({ socket }: IncomingMessage): KeyObject | undefined {
-  return (socket as Partial<TLSSocket>).getPeerX509Certificate?.()?.publicKey;
-}
+  async #inTurn(turn: string, work: () => Promise<object>): Promise<object> {
+    if (this.#inProgress.has(turn)) throw new JoinDelayed('it is still working on the last request of this machine');
+    if (this.#inProgress.size >= requestsMax) throw new JoinDelayed('many machines are joining');
+    this.#inProgress.add(turn);
+    return work().finally(() => this.#inProgress.delete(turn));
+  }
 
-type Check = (text: string) => string | undefined;
+  async #answer(path: MachinePath, fields: Fields, caller: Received<object>, publicKey: KeyObject): Promise<object> {
+    const parts = this.#parts;
+    const alone =
+      path === joinPaths.core ? await this.#cores.answerAlone({ ...coreRequest(fields), ...caller }) : undefined;
+    if (alone !== undefined) return alone;
+    if (parts.node.raft.leader === 0n) throw new JoinDelayed(withoutLeader);
+    if (!parts.isSettled() || !parts.view.isLive) throw new JoinDelayed('it is starting');
+    switch (path) {
+      case joinPaths.host:
+        if (fields.secret !== undefined) this.#awaitAllMembers();
+        return answerHost(parts, { ...hostRequest(fields), ...caller }, publicKey);
+      case joinPaths.rights:
+        return grantServices(parts, { ...rightsRequest(fields), ...caller });
+      case joinPaths.leave:
+        return answerLeaving(parts, { ...hostRequest(fields), ...caller });
+      case joinPaths.reader:
+        return answerReader(parts, { ...readerRequest(fields), ...caller });
+      case joinPaths.core:
+        return this.#cores.answer({ ...coreRequest(fields), ...caller });
+    }
+  }
 
-const anyText: Check = () => undefined;
-const nodeName: Check = (text) => nodeNameProblem('the name', text);
-
-function text(value: unknown, field: string, check = anyText): string {
-  const problem = typeof value === 'string' ? check(value) : 'expected text';
-  if (problem !== undefined) throw new join.JoinRefused(`${field}: ${problem}`);
-  return value as string;
-}
-
-function optional(value: unknown, field: string, check = anyText): string | undefined {
-  return value === undefined ? undefined : text(value, field, check);
-}
-
-function list(value: unknown, field: string, check: Check): string[] {
-  if (Array.isArray(value) && value.length > 0 && value.length <= listMax)
-    return value.map((each) => text(each, field, check));
-  throw new join.JoinRefused(`${field}: expected a list of 1 to ${listMax} entries`);
-}
-
-function hostRequest(fields: Fields): join.HostRequest {
-  return {
-    node: text(fields.node, 'node', nodeName),
-    formerNode: optional(fields.formerNode, 'formerNode', nodeName),
-    isFormerOver: fields.isFormerOver === true,
-    secret: optional(fields.secret, 'secret'),
-    user: optional(fields.user, 'user'),
-    password: optional(fields.password, 'password'),
-  };
-}
-
-function rightsRequest(fields: Fields): join.RightsRequest {
-  return {
-    node: text(fields.node, 'node', nodeName),
-    services: list(fields.services, 'services', (name) => segmentProblem('service', name)),
-  };
-}
-
-function coreRequest({ name, peerUrls, secret }: Fields): join.CoreRequest {
-  return {
-    name: text(name, 'name', (given) => segmentProblem('member', given)),
-    secret: optional(secret, 'secret'),
-    peerUrls:
-      peerUrls === undefined
-        ? undefined
-        : list(peerUrls, 'peerUrls', (url) => (isPeerUrl(url) ? undefined : 'expected a URL')),
-  };
+  /** A member that was set up by hand would not take the certificate of the host for its user. */
+  #awaitAllMembers(): void {
+    const { node, view } = this.#parts;
+    const missing = node.membership.members.find(
+      ({ id, isLearner }) => !isLearner && view.records.coreOf(id) === undefined,
+    );
+    if (missing !== undefined)
+      throw new JoinDelayed(`the core node "${missing.name}" must be started with --join first`);
+  }
 }

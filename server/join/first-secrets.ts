@@ -4,12 +4,15 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readSecretLine } from '../../common/files/user-file.ts';
-import type { NewGeneration } from '../../common/join/authority.ts';
-import { tokenIn } from '../../common/join/join-options.ts';
+import { whyUnfit, whyUnusable } from '../../common/join/adopted-authority.ts';
+import type { Generation } from '../../common/join/authority.ts';
+import { digestOf, firstAuthority, lineageIn, unlimited } from '../../common/join/authority.ts';
+import { readTokenText, tokenIn } from '../../common/join/join-options.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
+import { pemOf } from '../../common/join/machine-files.ts';
 import { StartError } from '../../common/runtime/role.ts';
 import { certificatesOf, keyOf, readAtStart } from '../../common/tls/pem-file.ts';
+import type { CoreState } from '../../registry/identity/core-machine.ts';
 
 /** The PEM certificates in a file; none for an empty path. Throws a StartError. */
 export function readCertificates(flag: string, path: string): string[] {
@@ -20,8 +23,16 @@ export function readCertificates(flag: string, path: string): string[] {
     .flatMap((part) => (part.startsWith('-----') ? new X509Certificate(part).toString() : []));
 }
 
-/** Throws a StartError. */
-export function readAuthority(directory: string): NewGeneration {
+/** A CA with its key, and the lineage that leads to it. */
+export type GivenAuthority = Pick<CoreState, 'authority' | 'keys'>;
+
+export function givenAuthority(lineage: readonly Generation[], key: string, nowMs: number): GivenAuthority {
+  const keys = { [digestOf(lineage[0]!)]: key };
+  return { authority: unlimited(firstAuthority(lineage, nowMs), keys), keys };
+}
+
+/** `isNew`: no cluster depends on this CA yet. Throws a StartError. */
+export function readAuthority(directory: string, { isNew, nowMs }: { isNew: boolean; nowMs: number }): GivenAuthority {
   const flag = '--init-dir';
   const keyFile = { flag, path: join(directory, 'ca-key.pem') };
   const key = keyOf(readAtStart(keyFile), keyFile);
@@ -29,14 +40,17 @@ export function readAuthority(directory: string): NewGeneration {
     .map((pem) => new X509Certificate(pem))
     .find((each) => each.checkPrivateKey(createPrivateKey(key)));
   if (certificate === undefined) throw new StartError(`${flag} ${directory}: ca-key.pem is not the key of ca.pem`);
-  const isRoot = certificate.ca && certificate.verify(certificate.publicKey);
-  if (!isRoot || !/^(ec|rsa)$/.test(certificate.publicKey.asymmetricKeyType ?? '')) {
-    throw new StartError(`${flag} ${directory}: ca.pem must be a self-signed CA with an EC or RSA key`);
-  }
-  return { certificate: certificate.toString(), key };
+  // The dates of our own CAs mean nothing: nobody has a copy that does not come from the cluster.
+  const isOwn = certificate.subject.startsWith('O=rollcall\nCN=rollcall CA ');
+  const problem = whyUnusable(certificate) ?? (isNew && !isOwn ? whyUnfit(certificate, nowMs) : undefined);
+  if (problem !== undefined) throw new StartError(`${flag} ${directory}: ca.pem ${problem}`);
+  const lineage = lineageIn(key);
+  const own = { certificate: certificate.toString() };
+  const isOfKey = lineage.length > 0 && digestOf(lineage[0]!) === digestOf(own);
+  return givenAuthority(isOfKey ? lineage : [own], pemOf(createPrivateKey(key)), nowMs);
 }
 
 export function readTokens(directory: string): JoinToken[] {
   const paths = directory === '' ? [] : ['core.token', 'host.token', 'sync.token'].map((name) => join(directory, name));
-  return paths.filter(existsSync).map((path) => tokenIn(readSecretLine(path), path));
+  return paths.filter(existsSync).map((path) => tokenIn(readTokenText(path), path));
 }

@@ -1,49 +1,156 @@
-// Gives a host its certificate, user and role, and later the right to each service that it asks for.
-// They are the same that `rollcall cert create` and `rollcall auth setup` would make.
+// Answers hosts and links: reads what registry/identity/admit-host.ts needs to know, takes the steps that it
+// decides on, and signs the certificate.
 
-import type { KeyObject } from 'node:crypto';
-import { type KeyRange, prefixRange } from '../../common/client/prefix-range.ts';
+import { createPublicKey, type KeyObject } from 'node:crypto';
+import { mayWrite } from '../../common/client/may-write.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { keyDigest, renewalAfterMs, trustedPem } from '../../common/join/authority.ts';
-import {
-  type HostAnswer,
-  type HostRequest,
-  JoinRefused,
-  type RightsAnswer,
-  type RightsRequest,
-} from '../../common/join/join-routes.ts';
+import type { HostAnswer, HostRequest, ReaderRequest } from '../../common/join/join-routes.ts';
+import { JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
+import { tokenIdOf } from '../../common/join/join-token.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { agentUser, joinedHostAccess } from '../../registry/etcd-roles/wanted-access.ts';
-import { drainedKey } from '../../registry/model/drained-instances.ts';
-import { instancePrefix } from '../../registry/model/instance-slot.ts';
-import { allowsService, type HostRecord, hostRecordKey } from '../../registry/model/join-records.ts';
-import { isSyncNode, syncServicesMax } from '../../registry/model/sync-records.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import { unless } from '../../registry/etcd-roles/change-access.ts';
+import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
+import type { HostCase, HostStep, Received } from '../../registry/identity/admit-host.ts';
+import { admitHost, admitReader, holderOf, leave } from '../../registry/identity/admit-host.ts';
+import type { KnownRecords } from '../../registry/identity/known-records.ts';
+import { claimKey, foldedName } from '../../registry/identity/known-records.ts';
+import { clearHost } from '../../registry/join/end-access.ts';
+import type { JoinStore } from '../../registry/join/join-store.ts';
+import type { HostRecord } from '../../registry/model/join-records.ts';
+import { hostRecordKey, removalKey, tokenRecordKey } from '../../registry/model/join-records.ts';
+import { failedNodesPrefix } from '../../registry/model/key-kinds.ts';
+import { nodeKey } from '../../registry/model/key-layout.ts';
+import { readerRecordsOf } from '../../registry/model/reader-record.ts';
+import type { CoreNode } from '../node/core-node.ts';
 import type { CoreIdentity } from './core-identity.ts';
-import type { Received } from './entrance.ts';
-import { claimName, type NameParts, notRecorded } from './host-names.ts';
-import type { JoinStore } from './join-store.ts';
+import { joinedHostMark } from './host-connections.ts';
+import type { RoleParts } from './host-role.ts';
+import { settleRole } from './host-role.ts';
+import type { JoinView } from './join-view.ts';
 
-/** The organization in the certificates that count only while their key is recorded. */
-export const joinedHostMark = 'rollcall joined host';
-/** Each grant rewrites the whole role on every member. */
-const hostServicesMax = 1_000;
+/** A join takes at most five. The others are for changes by others that come between a read and its step. */
+const stepsMax = 12;
+/** Their keys fit one transaction. */
+const namesMax = 12;
 
-export interface HostParts extends NameParts, RoleEnvironment {
+export interface HostParts extends RoleParts, RoleEnvironment {
+  readonly node: Pick<CoreNode, 'hasUsers' | 'service' | 'identity'>;
+  readonly view: JoinView;
   readonly identity: CoreIdentity;
-  readonly foreignPrefixes: readonly string[];
   /** `host:port` of the core nodes that have joined. */
   readonly endpoints: () => readonly string[];
 }
 
-export async function admitHost(
+export async function answerHost(
   parts: HostParts,
   request: Received<HostRequest>,
   publicKey: KeyObject,
 ): Promise<HostAnswer> {
-  const { endpoints, foreignPrefixes, identity, log, random, store } = parts;
-  const { node } = request;
-  const record = await claimName(parts, { ...request, key: keyDigest(publicKey), signer: identity.signer.digest });
-  await store.grant(joinedHostAccess(node, [], { ...record, foreignPrefixes }));
-  if (request.secret !== undefined) log.info('a host has joined', { node, tokenId: record.tokenId });
+  const { clock, identity, store } = parts;
+  const { node, secret, usedSecret } = request;
+  const host = await takeSteps(store, async () => {
+    const { live, records } = await readAbout(parts, request, secret ?? usedSecret);
+    const holder = holderOf(records, request);
+    const isRenewal =
+      holder === node && [undefined, records.hosts.get(node)!.tokenId].includes(idOf(secret ?? usedSecret));
+    const isStranger = holder === undefined && !records.hosts.has(node);
+    const [role = [], roles, ownsName] = await Promise.all([
+      holder === undefined || isRenewal ? [] : store.permissionsOf(agentUser(holder)),
+      holder === node ? undefined : store.rolesOf(agentUser(node)),
+      // Only who has a token may try a password here.
+      isStranger && records.tokens.has(idOf(secret) ?? '') && ownsByHand(parts, request),
+    ]);
+    const terms = { signer: identity.signer.digest, clusterId: clusterIdOf(parts), nowMs: clock.wallMs() };
+    return [
+      records,
+      admitHost({ request, records, live, role, hasUser: roles !== undefined, ownsByHand: ownsName, ...terms }),
+    ];
+  });
+  return certified(parts, node, host, publicKey);
+}
+
+export async function answerReader(parts: HostParts, request: Received<ReaderRequest>): Promise<HostAnswer> {
+  const { clock, identity, store } = parts;
+  const delegate = createPublicKey(request.delegate);
+  const link = await takeSteps(store, async () => {
+    const { records } = await readAbout(parts, request, request.secret);
+    const facts = { records, signer: identity.signer.digest, nowMs: clock.wallMs() };
+    return [records, admitReader(facts, request, keyDigest(delegate))];
+  });
+  return certified(parts, request.node, link, delegate);
+}
+
+export async function answerLeaving(parts: HostParts, request: Received<Pick<HostRequest, 'node'>>): Promise<object> {
+  const { clock, store } = parts;
+  const { live, records } = await readAbout(parts, request, undefined);
+  if (!(await store.commit(records, leave({ live, records, request, nowMs: clock.wallMs() })))) throw changing();
+  await clearHost(store, request.node);
+  return {};
+}
+
+async function takeSteps(store: JoinStore, decide: () => Promise<[KnownRecords, HostStep]>): Promise<HostRecord> {
+  for (let steps = 0; steps < stepsMax; steps++) {
+    const [records, step] = await decide();
+    if ('sign' in step) return step.sign;
+    if ('clear' in step) await clearHost(store, step.clear);
+    else if ((await store.commit(records, step)) && step.note !== undefined) await clearHost(store, step.note.node);
+  }
+  throw changing();
+}
+
+function changing(): JoinDelayed {
+  return new JoinDelayed('other requests are changing the same host or token');
+}
+
+/** The view only says which names may matter. What they have now is read from the cluster. */
+async function readAbout(
+  { store, view }: HostParts,
+  { formerNode, key, node }: Received<Pick<HostRequest, 'node' | 'formerNode'>>,
+  secret: string | undefined,
+): Promise<Pick<HostCase, 'live' | 'records'>> {
+  const known = view.records;
+  const removed = [...known.removals].flatMap(([name, each]) => (each.key === key ? name : []));
+  const related = [...known.namesOfKey(key), ...known.namesakes(node), ...view.registeredAs(node), ...removed];
+  const names = [...new Set([node, foldedName(node), formerNode ?? node, ...related])].slice(0, namesMax);
+  const tokens = [idOf(secret), ...names.map((name) => known.hosts.get(name)?.tokenId)].filter(
+    (id) => id !== undefined,
+  );
+  const readersOf = (name: string): string => readerRecordsOf(`host on ${name}`);
+  const records = await store.read([
+    ...tokens.map(tokenRecordKey),
+    ...names.flatMap((name) => [
+      hostRecordKey(name),
+      removalKey(name),
+      claimKey(name),
+      nodeKey(name),
+      failedNodesPrefix() + name,
+    ]),
+    // A host without an agent has only the record of a reader.
+    ...names.map((name) => prefixRange(readersOf(name))),
+  ]);
+  const claimant = records.claims.get(foldedName(node))?.node ?? node;
+  const isViewBehind =
+    known.namesOfKey(key).some((name) => records.hosts.get(name)?.key !== key) ||
+    !names.includes(claimant) ||
+    [...records.hosts.values()].some(({ tokenId }) => !tokens.includes(tokenId));
+  if (isViewBehind) throw changing();
+  return { records, live: names.filter((name) => records.has(nodeKey(name)) || records.hasBelow(readersOf(name))) };
+}
+
+function idOf(secret: string | undefined): string | undefined {
+  return secret === undefined ? undefined : tokenIdOf(secret);
+}
+
+function clusterIdOf({ node }: HostParts): string {
+  return node.identity.clusterId.toString(16);
+}
+
+async function certified(parts: HostParts, node: string, host: HostRecord, publicKey: KeyObject): Promise<HostAnswer> {
+  const { endpoints, identity, random } = parts;
+  await settleRole(parts, node, host);
   const { authority } = identity.state;
   const subject = { organization: joinedHostMark, commonName: agentUser(node), publicKey };
   return {
@@ -52,44 +159,21 @@ export async function admitHost(
     signer: identity.signer.digest,
     serial: authority.serial,
     renewAfterMs: renewalAfterMs(authority.certificateLifeMs, random.next()),
-    services: record.services,
+    services: host.services,
     endpoints: endpoints(),
+    tokenId: host.tokenId,
+    reported: host.signer,
+    clusterId: clusterIdOf(parts),
+    isEphemeral: host.forgetAfterMs !== undefined,
   };
 }
 
-export async function grantServices(
-  parts: HostParts,
-  { node, services }: RightsRequest,
-  publicKey: KeyObject,
-): Promise<RightsAnswer> {
-  const { foreignPrefixes, store } = parts;
-  const { record } = await store.read<HostRecord>(hostRecordKey(node));
-  if (record?.key !== keyDigest(publicKey)) throw notRecorded(node);
-  const granted = await store.servicesOf(node);
-  const wanted = services.filter((service) => allowsService(record, service));
-  await makeRoom(store, node, { granted, wanted });
-  await store.grant(joinedHostAccess(node, wanted, { ...record, foreignPrefixes }));
-  // An operator may have granted more than the token allows.
-  const refused = services.filter((service) => !wanted.includes(service) && !granted.includes(service));
-  return { refused, allowed: record.services };
-}
-
-/** At the limit, takes back the rights to the services that the host does not run any more. */
-async function makeRoom(
-  store: JoinStore,
-  node: string,
-  { granted, wanted }: Record<'granted' | 'wanted', readonly string[]>,
-): Promise<void> {
-  const servicesMax = isSyncNode(node) ? syncServicesMax : hostServicesMax;
-  const all = new Set([...granted, ...wanted]);
-  if (all.size <= servicesMax) return;
-  const isUsed = async (service: string): Promise<boolean> =>
-    wanted.includes(service) || store.has(prefixRange(instancePrefix(service, node)));
-  const used = await Promise.all(granted.map(isUsed));
-  const unused = granted.filter((_, index) => !used[index]);
-  const rangesOf = (service: string): KeyRange[] =>
-    [instancePrefix(service, node), drainedKey(service, `${node}~`)].map((prefix) => prefixRange(prefix));
-  await store.revoke(agentUser(node), granted.flatMap(rangesOf).length, unused.flatMap(rangesOf));
-  if (all.size - unused.length > servicesMax)
-    throw new JoinRefused(`a host that has joined can run at most ${servicesMax} services`);
+async function ownsByHand({ node: core }: HostParts, { node, password = '', user }: HostRequest): Promise<boolean> {
+  if (!core.hasUsers) return true;
+  if (user === undefined) return false;
+  const login = m.AuthenticateRequest.create({ name: user, password });
+  const answer = await unless(['authFailed'], () => core.service.authenticate(login, outgoingCall({ peer: 'join' })));
+  if (answer === undefined) throw new JoinRefused(`the cluster does not accept the user "${user}" with this password`);
+  const call = outgoingCall({ peer: 'join', metadata: new Map([['token', answer.token]]) });
+  return mayWrite(core.service, nodeKey(node), call);
 }

@@ -1,34 +1,51 @@
-// What a core node that has joined does by itself, several times a second: it compares what should
-// be with what is, and makes the next step. So every step is repeated until it has worked, whoever leads.
+// What a core node that has joined does by itself, several times a second: it takes the steps that
+// registry/identity/upkeep.ts decides on, and asks its peers for keys that it lacks.
 
-import { type Authority, signerOf, trustedPem } from '../../common/join/authority.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import { digestOf, newGeneration, trustedPem, withSuccessor } from '../../common/join/authority.ts';
 import { askCluster } from '../../common/join/join-client.ts';
-import { type CoreAnswer, joinPaths } from '../../common/join/join-routes.ts';
+import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
+import type { CoreAnswer, CoreRequest } from '../../common/join/join-routes.ts';
+import { JoinRefused, joinPaths } from '../../common/join/join-routes.ts';
+import type { JoinToken } from '../../common/join/join-token.ts';
 import { secretDigest, tokenIdOf } from '../../common/join/join-token.ts';
 import { backoffMs } from '../../common/runtime/backoff.ts';
-import { newSecret } from '../../common/runtime/random.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { newSecret, randomMark } from '../../common/runtime/random.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { unless } from '../../registry/etcd-roles/change-access.ts';
 import { coreAccess, rootAccess } from '../../registry/etcd-roles/wanted-access.ts';
-import { coreRecordKey, joinedEndpoints, tokenRecordKey } from '../../registry/model/join-records.ts';
-import { authorityKey } from '../../registry/model/key-kinds.ts';
+import { heard, learned, mustAskPeers, reconciled } from '../../registry/identity/core-machine.ts';
+import type { Change } from '../../registry/identity/known-records.ts';
+import { KnownRecords } from '../../registry/identity/known-records.ts';
+import type { UpkeepFacts, UpkeepStep } from '../../registry/identity/upkeep.ts';
+import { leaderSteps, ownStep, publication } from '../../registry/identity/upkeep.ts';
+import { clearHost } from '../../registry/join/end-access.ts';
+import type { HostRecord } from '../../registry/model/join-records.ts';
+import { hostRecordKey, joinedEndpoints, tokenRecordKey } from '../../registry/model/join-records.ts';
+import { authorityKey, readersPrefix, rotationKey } from '../../registry/model/key-kinds.ts';
+import { readerOfKey } from '../../registry/model/reader-record.ts';
 import type { CoreNode } from '../node/core-node.ts';
-import type { EnteredCluster } from './enter-cluster.ts';
-import type { JoinStore } from './join-store.ts';
+import type { ServerValues } from '../options/server-options.ts';
+import type { CoreIdentity } from './core-identity.ts';
+import type { RoleParts } from './host-role.ts';
+import { settleRole } from './host-role.ts';
 import type { JoinView } from './join-view.ts';
-import { publish, rotateAuthority } from './rotation.ts';
 
 export const questionPauses = { minMs: 500, maxMs: 10_000 } as const;
+/** So many are taken at once, and share log entries. */
+const stepsMax = 32;
+const readersEveryMs = 4_000;
 
-export interface UpkeepParts
-  extends RoleEnvironment,
-    Pick<EnteredCluster, 'identity' | 'firstTokens' | 'certificateLifeMs' | 'given'> {
-  readonly node: Pick<CoreNode, 'identity' | 'membership' | 'raft' | 'hasUsers'>;
-  readonly store: JoinStore;
+export interface UpkeepParts extends RoleParts, JoinEnvironment {
+  readonly node: Pick<CoreNode, 'identity' | 'membership' | 'raft' | 'hasUsers' | 'removed'>;
+  readonly identity: CoreIdentity;
   readonly view: JoinView;
-  readonly foreignPrefixes: readonly string[];
   readonly isConnected: (member: bigint) => boolean;
+  /** From --init-dir: the cluster accepts them from its start. */
+  readonly firstTokens: readonly JoinToken[];
+  /** From --cert-lifetime. */
+  readonly certificateLifeMs: number | undefined;
+  readonly given: Pick<ServerValues, 'initDir' | 'replaceCa'>;
 }
 
 export class Upkeep {
@@ -39,33 +56,35 @@ export class Upkeep {
   #questions = 0;
   /** --cert-lifetime counts once for each start, so that two nodes with different values do not fight. */
   #wantedLifeMs: number | undefined;
+  /** By subject: since when each pass has asked about it, on the monotonic clock. */
+  #since = new Map<string, number>();
+  /** The hosts that have the record of a reader. One without an agent has no other. */
+  #readers = { nodes: new Set<string>(), atMs: Number.NEGATIVE_INFINITY };
 
   constructor(parts: UpkeepParts) {
     this.#parts = parts;
     this.#wantedLifeMs = parts.certificateLifeMs;
   }
 
-  /**
-   * Asks the other core nodes for a key that this one lacks. A node without a leader asks too: the
-   * others may refuse it because the CA was replaced while it was off. Resolves with the pause after a question.
-   */
+  /** Resolves with the pause after a question. */
   async fetchKeys(): Promise<number | undefined> {
     const { identity, node, random, view } = this.#parts;
-    const { authority, keys, name, others } = identity.state;
-    const newest = (view.authority.record?.serial ?? 0) > authority.serial ? view.authority.record! : authority;
-    const lacksKey = newest === authority ? identity.signer.index > 0 : signerOf(newest, keys)?.index !== 0;
-    if (others.length === 0 || (!lacksKey && node.raft.leader !== 0n)) {
+    const { authority, name, others } = identity.state;
+    const { memberId } = node.identity;
+    // `others` may be older than its log.
+    const endpoints = [...others, ...joinedEndpoints(node.membership.members, (id) => id !== memberId)];
+    if (endpoints.length === 0 || !mustAskPeers(identity.state, view.records.authority, node.raft.leader !== 0n)) {
       this.#questions = 0;
       return undefined;
     }
-    const question = {
-      endpoints: others,
-      trust: trustedPem(authority),
-      key: identity.key,
-      path: joinPaths.core,
-      body: { name },
-    };
-    await identity.learn(await askCluster<CoreAnswer>(question, this.#parts));
+    const body: CoreRequest = { name, memberId: memberId.toString(16) };
+    const question = { endpoints, trust: trustedPem(authority), key: identity.key, path: joinPaths.core, body };
+    const answer = await askCluster<CoreAnswer>(question, this.#parts).catch((error: unknown) => {
+      // The port for members would say so too, but not to a certificate of a retired CA.
+      if (error instanceof JoinRefused && error.kind === 'removed') node.removed();
+      throw error;
+    });
+    await identity.keep(heard(identity.state, answer));
     return backoffMs(this.#questions++, { ...questionPauses, random });
   }
 
@@ -75,107 +94,131 @@ export class Upkeep {
    */
   async authorityConflict(): Promise<string | undefined> {
     const { given, identity, node, store } = this.#parts;
-    const { authority: own, keys } = identity.state;
-    if (own.serial > 0 || this.#mayReplaceAuthority) return undefined;
-    const stored = (await store.read<Authority>(authorityKey, 'local')).record;
-    if (stored === undefined || signerOf(stored, keys) !== undefined) return undefined;
-    await identity.discard();
-    const cause =
-      given.initDir === ''
-        ? '--init: the cluster has a CA already, and this node lacks its key'
-        : `--init-dir ${given.initDir}: the cluster has another CA than this one`;
-    const remedy =
-      node.membership.members.length > 1
-        ? 'Replace --init by --join, with a token of "rollcall join-token create --core"'
-        : 'Give --init-dir with its ca.pem and ca-key.pem. If they are lost, or yours are newer, add --replace-ca';
-    return `${cause}. ${remedy}`;
+    if (identity.state.authority.serial > 0) return undefined;
+    const stored = (await store.read([authorityKey], 'local')).authority;
+    if (stored === undefined || reconciled(stored, identity.state, this.#mayReplace) !== undefined) return undefined;
+    await identity.files.discard();
+    return otherAuthorityText(given.initDir, node.membership.members.length);
   }
 
-  get #mayReplaceAuthority(): boolean {
+  get #mayReplace(): boolean {
     const { given, node } = this.#parts;
     return given.replaceCa && node.membership.members.length === 1;
   }
 
-  async followCluster(): Promise<void> {
-    const { identity, node, view } = this.#parts;
-    if (!view.isLive) return;
-    const stored = view.authority.record;
-    const own = identity.state.authority;
-    if (stored === undefined) return this.#setUp();
-    if (stored.serial < own.serial && stored.cluster === own.cluster) {
-      // The store was restored from a backup.
-      return void (await publish(this.#parts, own));
+  /** Resolves with true if more steps are waiting. */
+  async pass(): Promise<boolean> {
+    const { node, view } = this.#parts;
+    const before = this.#since;
+    this.#since = new Map();
+    if (!view.isLive) return false;
+    const own = ownStep(this.#facts(before));
+    if (own !== undefined) return own !== 'wait' && this.#take(own).then(() => true);
+    [this.isSettled, this.#wantedLifeMs] = [true, undefined];
+    if (node.raft.role !== 'leader') return false;
+    await this.#readReaders();
+    const steps = view.records.authority === undefined ? [] : leaderSteps(this.#facts(before));
+    const outcomes = await Promise.allSettled(steps.slice(0, stepsMax).map((step) => this.#take(step)));
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+    return steps.length > stepsMax;
+  }
+
+  #facts(before: ReadonlyMap<string, number>): UpkeepFacts {
+    const { clock, identity, isConnected, node, view } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    return {
+      records: view.records,
+      own: identity.state,
+      self: { id: node.identity.memberId, key: identity.keyDigest, isSaved: identity.files.isSaved },
+      members: node.membership.members,
+      isConnected,
+      isLive: (name) => view.registeredAs(name).includes(name) || this.#readers.nodes.has(name),
+      ageMs: (subject) => nowMs - this.#since.set(subject, before.get(subject) ?? nowMs).get(subject)!,
+      wantedLifeMs: this.#wantedLifeMs,
+      mayReplace: this.#mayReplace,
+      nowMs: clock.wallMs(),
+    };
+  }
+
+  async #readReaders(): Promise<void> {
+    const { clock, store, view } = this.#parts;
+    const atMs = clock.monotonicMs();
+    if (atMs - this.#readers.atMs < readersEveryMs) return;
+    const isInDoubt = ([node, host]: [string, HostRecord]): boolean =>
+      host.forgetAfterMs !== undefined && !view.registeredAs(node).includes(node);
+    const request = m.RangeRequest.create({ ...prefixRange(`${readersPrefix()}host-on-`), keysOnly: true });
+    const kvs = [...view.records.hosts].some(isInDoubt) ? (await store.service.range(request, store.call())).kvs : [];
+    this.#readers = { nodes: new Set(kvs.map(({ key }) => readerOfKey(key).node)), atMs };
+  }
+
+  async #take(step: UpkeepStep): Promise<unknown> {
+    const { identity, log, store, view } = this.#parts;
+    if ('writes' in step) return store.commit(view.records, step);
+    if ('learn' in step) return identity.keep(learned(identity.state, step.learn));
+    if ('setUp' in step) return this.#setUp(step.setUp);
+    if ('rotate' in step) return this.#rotate();
+    if ('clear' in step) return clearHost(store, step.clear, { isFinal: true });
+    if ('settle' in step) return this.#settle(step.settle);
+    if ('secure' in step) {
+      const peerUrls = step.secure.peerUrls.map((url) => url.replace(/^http:/, 'https:'));
+      return store.service.memberUpdate(m.MemberUpdateRequest.create({ id: step.secure.id, peerUrls }), store.call());
     }
-    if (JSON.stringify(stored) !== JSON.stringify(own)) return this.#takeOver(stored);
-    if (this.#wantedLifeMs !== undefined && this.#wantedLifeMs !== stored.certificateLifeMs) {
-      return void (await publish(this.#parts, { ...stored, certificateLifeMs: this.#wantedLifeMs }));
-    }
-    this.#wantedLifeMs = undefined;
-    await this.#record();
-    if (node.raft.role !== 'leader') return;
-    await this.#tendMembers();
-    await rotateAuthority(this.#parts, stored);
+    const { id, name } = step.promote;
+    const promote = () => store.service.memberPromote(m.MemberPromoteRequest.create({ id }), store.call());
+    return (
+      (await unless(['learnerNotReady'], promote)) && log.info('a core node has caught up, and votes now', { name })
+    );
+  }
+
+  async #settle(node: string): Promise<void> {
+    const { store } = this.#parts;
+    const records = await store.read([hostRecordKey(node)]);
+    const host = records.hosts.get(node);
+    if (host === undefined) return;
+    await settleRole(this.#parts, node, host);
+    await store.commit(records, { writes: { [hostRecordKey(node)]: { ...host, formerRights: undefined } } });
+  }
+
+  async #rotate(): Promise<void> {
+    const { clock, identity, random, store, view } = this.#parts;
+    const records = await store.read([authorityKey, rotationKey]);
+    if (!records.has(rotationKey) || records.authority?.serial !== identity.state.authority.serial) return;
+    const next = newGeneration(randomMark(random), identity.signer);
+    const authority = withSuccessor(identity.state.authority, identity.signer, next);
+    // The key is on disk before anybody depends on it.
+    identity.files.demandSaved();
+    await identity.keep(learned(identity.state, { keys: { [digestOf(next)]: next.key } }));
+    identity.files.demandSaved();
+    const { writes } = publication({ records: view.records, nowMs: clock.wallMs() }, authority);
+    await store.commit(records, { writes: { ...writes, [rotationKey]: undefined }, line: ['added a new CA'] });
   }
 
   /** The authority is written last: it says that the rest is done. */
-  async #setUp(): Promise<void> {
-    const { clock, firstTokens, foreignPrefixes, identity, log, node, random, store } = this.#parts;
+  async #setUp(founding: Change): Promise<void> {
+    const { clock, firstTokens, foreignPrefixes, identity, log, node, random, store, view } = this.#parts;
     // Nobody knows this password. A user without one could never be given one.
     await store.grant(rootAccess, newSecret(random));
     await store.grant(coreAccess(foreignPrefixes));
+    const nothing = new KnownRecords();
     for (const { kind, secret, sync } of firstTokens) {
       const token = { kind, sync, digest: secretDigest(secret), services: ['*'], kv: false, createdMs: clock.wallMs() };
-      await store.swap(tokenRecordKey(tokenIdOf(secret)), 0, token);
+      await store.commit(nothing, { writes: { [tokenRecordKey(tokenIdOf(secret))]: token } });
     }
     if (identity.state.isFounder) await store.service.authEnable(m.AuthEnableRequest.create(), store.call());
     else if (!node.hasUsers)
       log.warn('authentication is off; when all machines have joined, run "rollcall auth enable"');
-    await publish(this.#parts, identity.state.authority);
+    await store.commit(view.records, { ...founding, absent: [authorityKey] });
   }
+}
 
-  async #takeOver(stored: Authority): Promise<void> {
-    const { identity, log } = this.#parts;
-    const { authority: own, keys } = identity.state;
-    if (signerOf(stored, keys) !== undefined) return identity.learn({ authority: stored });
-    if (own.serial > 0 || !this.#mayReplaceAuthority) return;
-    log.warn('--replace-ca: the CA of the restored data is replaced; hosts that lack the new one need a new token');
-    await publish(this.#parts, { ...own, cluster: stored.cluster });
-  }
-
-  /** Tells the cluster which key and CA this node has, and remembers the other core nodes. */
-  async #record(): Promise<void> {
-    const { identity, node, store, view } = this.#parts;
-    const { memberId } = node.identity;
-    const { record, revision = 0 } = view.cores.get(identity.state.name) ?? {};
-    const wanted = {
-      key: identity.keyDigest,
-      signer: identity.signer.digest,
-      memberId: memberId.toString(16),
-      wantsVote: false,
-    };
-    if (JSON.stringify(record) !== JSON.stringify(wanted))
-      await store.swap(coreRecordKey(identity.state.name), revision, wanted);
-    const others = joinedEndpoints(node.membership.members, (id) => id !== memberId && view.coreOf(id) !== undefined);
-    if (others.join() !== identity.state.others.join()) await identity.setOthers(others);
-    this.isSettled = true;
-  }
-
-  /** Promotes the learners that have joined. Once all members have certificates, they dial each other with TLS. */
-  async #tendMembers(): Promise<void> {
-    const { log, node, store, view } = this.#parts;
-    const { members } = node.membership;
-    for (const { id, isLearner, name } of members) {
-      if (!isLearner || name === '' || view.coreOf(id)?.wantsVote !== true) continue;
-      const promote = () => store.service.memberPromote(m.MemberPromoteRequest.create({ id }), store.call());
-      if (await unless(['learnerNotReady'], promote)) log.info('a core node has caught up, and votes now', { name });
-    }
-    if (!members.every(({ id }) => (view.coreOf(id)?.signer ?? '') !== '')) return;
-    for (const { id, peerUrls } of members.filter((member) => member.peerUrls.some((url) => url.startsWith('http:')))) {
-      const request = m.MemberUpdateRequest.create({
-        id,
-        peerUrls: peerUrls.map((url) => url.replace(/^http:/, 'https:')),
-      });
-      await store.service.memberUpdate(request, store.call());
-    }
-  }
+export function otherAuthorityText(initDir: string, members: number): string {
+  const cause =
+    initDir === ''
+      ? '--init: the cluster has a CA already, and this node lacks its key'
+      : `--init-dir ${initDir}: the cluster has another CA than this one`;
+  const remedy =
+    members > 1
+      ? 'Replace --init by --join, with a token of "rollcall join-token create --core"'
+      : 'Give --init-dir with its latest ca.pem and ca-key.pem. If they are lost, add --replace-ca';
+  return `${cause}. ${remedy}`;
 }

@@ -4,6 +4,7 @@
 
 import type { Admission } from '../../common/port/serve/admission.ts';
 import { RoleOver } from '../../common/runtime/role.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { AcceptToken } from '../apply/auth-apply.ts';
@@ -53,6 +54,8 @@ export interface CoreNode {
   readonly hasUsers: boolean;
   /** Calls `listener` after every change of `hasUsers`, and of users and roles. */
   onUsersChange(listener: () => void): void;
+  /** Rejects unless the call has the credentials of a user, or authentication is off. */
+  requireUser(call: Call): MaybePromise<unknown>;
   readonly lessor: Lessor;
   readonly membership: Membership;
   readonly alarms: Alarms;
@@ -212,6 +215,7 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
     },
     onUsersChange: (listener) => state.auth.onChange(listener),
     service: calls.service,
+    requireUser: calls.requireUser,
     store,
     lessor,
     membership,

@@ -52,6 +52,7 @@ export interface NodeServiceParts {
 }
 
 export interface NodeService {
+  readonly requireUser: (call: Call) => MaybePromise<unknown>;
   readonly service: Service;
   readonly quota: Quota;
   readonly sizes: StoreSizes;
@@ -161,6 +162,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
   const served = clients.over(leaderRequirement.over(admitted));
   return {
     service: audit === undefined ? served : auditedService(served, { ...audit, userOf }),
+    requireUser: (call) => callers.admit(call, (rules, requester) => rules.someone(requester)),
     clients,
     admission,
     shares,

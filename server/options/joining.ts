@@ -35,6 +35,13 @@ export const joiningOptions = defineOptions({
     section,
     help: 'with --init: use the CA in DIR (ca.pem, ca-key.pem), and accept the tokens of "rollcall join-token prepare"',
   },
+  'from-backup': {
+    kind: 'string',
+    default: '',
+    placeholder: 'FILE',
+    section,
+    help: 'with --init and the CA in --init-dir: found the cluster with the data of this snapshot; has no effect on later starts',
+  },
   'core-nodes': {
     kind: 'list',
     default: undefined,
@@ -79,6 +86,7 @@ export function checkJoining(values: ServerValues): void {
   }
   if (proxy !== 'off') throw new UsageError('--proxy: a node with --init or --join is a member');
   if (initDir !== '' && !init) throw new UsageError('--init-dir: needs --init');
+  if (values.fromBackup !== '' && !init) throw new UsageError('--from-backup: needs --init');
   if (values.replaceCa && !init) throw new UsageError('--replace-ca: needs --init');
   const parsed = address === '' ? undefined : parseAddress(address);
   if (parsed !== undefined && 'problem' in parsed) throw new UsageError(`--address: ${parsed.problem}`);

@@ -37,6 +37,7 @@ async function startCluster(t: ExecutionContext) {
 
 test('without a certificate, only health and the join routes answer', async (t) => {
   const { core, role } = await startCluster(t);
+  await core.run('auth', 'passwords', 'off');
   // It resumes TLS sessions, which Node reports as authorized.
   const agent = new Agent({ ca: core.file('tls/ca.pem') });
   const statusOf = async (method: string, path: string): Promise<number> => {
@@ -144,7 +145,7 @@ test('a secret goes only to a server that has proved the CA, and only with a rig
     await nextEvent(listener, 'listening');
     return `127.0.0.1:${(listener.address() as AddressInfo).port}`;
   };
-  const other = newGeneration('other', Date.now());
+  const other = newGeneration('other');
   const join = (endpoint: string, clock = realClock) => {
     const body = { node: 'host-4', secret: trust.secret };
     return askCluster<HostAnswer>(
@@ -165,7 +166,7 @@ test('a secret goes only to a server that has proved the CA, and only with a rig
 test('a server that has proved nothing can neither end a join nor lead it elsewhere', async (t) => {
   const { core, token } = await startCluster(t);
   const trust = await token();
-  const { certificate: cert, key } = newGeneration('other', Date.now());
+  const { certificate: cert, key } = newGeneration('other');
   const stranger = async (status: number, body: object): Promise<string> => {
     const listener = createServer({ cert, key }, (_, response) => response.writeHead(status).end(JSON.stringify(body)));
     t.teardown(() => void listener.close());

@@ -52,6 +52,8 @@ export interface GatewayOptions {
   readonly guards?: Guards;
   /** Adds the role's routes. */
   readonly routes?: (router: Routes) => void;
+  /** Routes with guards of their own, which are tried first. */
+  readonly openRoutes?: readonly Routes[];
   /** Milliseconds between pings on a WebSocket. Default 30 s. */
   readonly pingMs?: number;
 }
@@ -114,7 +116,7 @@ class ServiceGateway implements Gateway {
     const router = new Routes(options.guards);
     options.routes?.(router);
     this.declarations = router.declarations;
-    this.#koa = this.#createKoa(router).callback();
+    this.#koa = this.#createKoa([...(options.openRoutes ?? []), router]).callback();
     this.#webSockets = new WebSocketServer({
       noServer: true,
       WebSocket: GatewayWebSocket,
@@ -173,7 +175,7 @@ class ServiceGateway implements Gateway {
     this.#bodies.close();
   }
 
-  #createKoa(router: Routes): Koa {
+  #createKoa(routers: readonly Routes[]): Koa {
     const app = createKoa(this.#log);
     app.use(async (context, next) => {
       if (context.method === 'OPTIONS') {
@@ -203,7 +205,7 @@ class ServiceGateway implements Gateway {
       context.req.resume();
       sendError(context.res, refusal);
     });
-    app.use(router.middleware());
+    for (const router of routers) app.use(router.middleware());
     return app;
   }
 

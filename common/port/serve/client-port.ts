@@ -54,8 +54,8 @@ export interface Sides {
 }
 
 export interface ClientPortOptions extends ListenAddress, BindOptions, Sides {
-  /** Where clients without an acceptable certificate go. Absent: they are refused. */
-  readonly entrance?: Sides | undefined;
+  /** Where a client without an acceptable certificate goes, by whether it has shown one. Absent: it is refused. */
+  readonly entrance?: ((hasShown: boolean) => Sides) | undefined;
   readonly clock: Clock;
   readonly log: Logger;
   /** The option that sets the address, for error messages: `--listen-client-urls`. */
@@ -141,7 +141,9 @@ class Sniffer {
     this.#table = new ConnectionTable({ ...options, connectionsMax: withinDescriptors(connectionsMax) });
     const secured = (socket: TLSSocket, accepted: Socket): void => this.#secured(socket, accepted);
     const unverified =
-      entrance && ((socket: TLSSocket, accepted: Socket) => this.#toEntrance(entrance, socket, accepted));
+      entrance &&
+      ((socket: TLSSocket, accepted: Socket) =>
+        this.#toEntrance(entrance(socket.getPeerX509Certificate() !== undefined), socket, accepted));
     this.#tls = tls === undefined ? undefined : new TlsAcceptor({ tls, clock, log, secured, unverified });
   }
 

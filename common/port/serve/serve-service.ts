@@ -6,21 +6,13 @@ import type { MetricsRegistry } from '../../metrics/metrics.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { Declaration } from '../../runtime/route-declaration.ts';
 import { apiError } from '../../wire/api/errors.ts';
-import { RangeResponse } from '../../wire/api/generated/messages.ts';
-import { type MethodName, methods, type Service } from '../../wire/api/generated/service.ts';
+import type { Service } from '../../wire/api/generated/service.ts';
 import { LargeAnswers } from '../../wire/api/large-answers.ts';
 import type { Method } from '../../wire/api/method.ts';
 import { ApiError, Status } from '../../wire/api/status.ts';
-import { WatchResponseCodec } from '../../wire/api/watch-response-codec.ts';
 import type { MethodStats } from '../../wire/grpc/method-stats.ts';
-import { createGrpcServer, type StreamHandler, type UnaryHandler } from '../../wire/grpc/server.ts';
-import { serverLimits } from '../../wire/http2/limits.ts';
-import { orSelfEncoded } from '../../wire/protobuf/self-encoded.ts';
-import { createGateway, jsonBytesMax, maxRequestBytesDefault } from '../gateway/gateway.ts';
 import type { BindOptions } from '../listener/bind.ts';
-import { healthHandler, healthMethods } from '../operations/grpc-health.ts';
 import { registerGrpcMetrics } from '../operations/grpc-metrics.ts';
-import { reflectionMethods, serveReflection } from '../operations/grpc-reflection.ts';
 import {
   addHealthRoutes,
   addOperationsRoutes,
@@ -30,10 +22,12 @@ import {
 } from '../operations/operations-routes.ts';
 import { BrowserPolicy, type BrowserRules } from '../routes/browser-policy.ts';
 import type { Guards, Routes } from '../routes/routes.ts';
+import type { Sides } from './client-port.ts';
 import { type ClientPort, type ListenAddress, listen } from './client-port.ts';
-import { HttpSide } from './http-side.ts';
-import { http2Side } from './http2-side.ts';
+import type { GuestOptions } from './guest-sides.ts';
+import { guestSides } from './guest-sides.ts';
 import { type OperationsPort, openOperationsPort } from './operations-port.ts';
+import { serviceSides } from './service-sides.ts';
 import { smallSides } from './small-sides.ts';
 
 export interface ServeServiceOptions extends BrowserRules, Pick<BindOptions, 'mayBeInstance'> {
@@ -66,6 +60,8 @@ export interface ServeServiceOptions extends BrowserRules, Pick<BindOptions, 'ma
    * nothing else. Absent: they are refused.
    */
   readonly entranceRoutes?: Routes | undefined;
+  /** What those of them may do that have a password. */
+  readonly forGuests?: GuestOptions | undefined;
   /** Additional ports for health and metrics only (etcd's --listen-metrics-urls). Default none. */
   readonly listenMetrics?: readonly ListenAddress[];
   /** Limit of open connections on each port. Default 10,000. */
@@ -107,54 +103,48 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
   const operations = new Operations(options);
   const browsers = new BrowserPolicy(options);
   const largeAnswers = new LargeAnswers();
-  const gateway = createGateway({
-    ...options,
-    browsers,
-    largeAnswers,
-    stats,
+  const shared = { ...options, browsers, largeAnswers, stats };
+  const main = serviceSides({
+    ...shared,
     routes: (router) => {
       addOperationsRoutes(router, operations);
       options.routes?.(router, stats);
     },
   });
-  const http2 = createGrpcServer({
-    stats,
-    largeAnswers,
-    methods: [...servedMethods(), ...Object.values(healthMethods), ...reflectionMethods],
-    implement: implementation(options),
-    refusal: (head) => browsers.callRefusal(head),
-    clock: options.clock,
-    ...(options.maxRequestBytes === undefined ? {} : { maxRequestBytes: options.maxRequestBytes }),
-    http2: {
-      concurrentStreamsMax: Math.min(options.concurrentStreamsMax ?? Infinity, serverLimits.concurrentStreamsMax),
-    },
-    handlerFailed: (error, path) =>
-      options.log.error('a call failed unexpectedly', {
-        where: path,
-        error: error instanceof Error ? error.stack : String(error),
-      }),
-    fallback: http2Side({
-      handle: (request, response) => gateway.handle(request, response),
-      clock: options.clock,
-      bodyBytesMax: jsonBytesMax(options.maxRequestBytes ?? maxRequestBytesDefault),
-    }),
-  });
-  const http = new HttpSide(gateway, options.clock, options.log);
-  const { entranceRoutes } = options;
+  const { entranceRoutes, forGuests } = options;
   if (entranceRoutes !== undefined) addHealthRoutes(entranceRoutes, operations);
   const entrance = entranceRoutes && smallSides(entranceRoutes, { ...options, browsers, refusal: needsCertificate });
+  const guest =
+    forGuests &&
+    guestSides({
+      ...shared,
+      ...forGuests,
+      routes: (router) => {
+        addOperationsRoutes(router, operations);
+        forGuests.routes(router);
+      },
+    });
+  const sides = guest === undefined ? [main] : [main, guest];
+  const unverified =
+    entrance && ((hasShown: boolean): Sides => (!hasShown && forGuests?.guests.isOpen ? guest!.accepting : entrance));
   const ports: ClientPort[] = [];
   let operationsPort: OperationsPort | undefined;
   const close = async (graceMs: number, options = { farewell: false }): Promise<void> => {
-    http.dismiss();
+    for (const { http } of sides) http.dismiss();
     const stopped = Promise.all(ports.map((port) => port.close(options)));
     if (!options.farewell) await stopped;
-    const drained = http2.close(graceMs);
+    const drained = sides.map(({ http2 }) => http2.close(graceMs));
     await stopped;
-    await Promise.all([drained, http.close(graceMs), operationsPort?.close(), entrance?.close()]);
+    await Promise.all([
+      ...drained,
+      ...sides.map(({ http }) => http.close(graceMs)),
+      operationsPort?.close(),
+      entrance?.close(),
+    ]);
   };
   try {
-    for (const address of options.listen) ports.push(await listen({ ...options, ...address, http2, http, entrance }));
+    for (const address of options.listen)
+      ports.push(await listen({ ...options, ...address, ...main, entrance: unverified }));
     const listenMetrics = options.listenMetrics ?? [];
     operationsPort = await openOperationsPort({
       ...options,
@@ -171,7 +161,7 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
   return {
     addresses: ports.map((port) => port.address),
     metricsAddresses: operationsPort.addresses,
-    routes: gateway.declarations,
+    routes: main.declarations,
     metricsRoutes: operationsPort.routes,
     get connections() {
       return ports.reduce((sum, port) => sum + port.connections, 0);
@@ -180,35 +170,11 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
       closed ??= close(graceMs, options);
       return closed;
     },
-    refuseCalls: () => http2.refuseCalls(),
-    endEndless: () => http2.endEndless(apiError('stopped')),
-  };
-}
-
-/**
- * Every method of the service. Watch responses are encoded once for many watchers, and range
- * responses may encode themselves.
- */
-function servedMethods(): Method[] {
-  const range: Method = { ...methods.range, response: orSelfEncoded(RangeResponse) } as unknown as Method;
-  const watch: Method = { ...methods.watch, response: new WatchResponseCodec() } as unknown as Method;
-  return Object.values<Method>({ ...methods, range, watch });
-}
-
-function implementation({
-  service,
-  health,
-  clock,
-}: ServeServiceOptions): (method: Method) => UnaryHandler | StreamHandler | undefined {
-  // Reports that the server is serving only while there is a leader, so that probes move traffic
-  // away. etcd always reports it.
-  const ofHealth = healthHandler(() => health.hasLeader(), clock);
-  return (method) => {
-    const handler = ofHealth(method);
-    if (handler !== undefined) return handler;
-    if (reflectionMethods.includes(method)) return serveReflection;
-    // The table says which kind each method is, but its rows have lost their types.
-    const own: unknown = service[method.name as MethodName].bind(service);
-    return own as UnaryHandler | StreamHandler;
+    refuseCalls() {
+      for (const { http2 } of sides) http2.refuseCalls();
+    },
+    endEndless() {
+      for (const { http2 } of sides) http2.endEndless(apiError('stopped'));
+    },
   };
 }

@@ -1,7 +1,10 @@
+import { writeFileSync } from 'node:fs';
 import test from 'ava';
-import { formatToken, type JoinToken, parseToken } from '../../../common/join/join-token.ts';
+import { readJoinToken } from '../../../common/join/join-options.ts';
+import { formatToken, type JoinToken, parseToken, withoutJoinTokens } from '../../../common/join/join-token.ts';
 import { allowsService } from '../../../registry/model/join-records.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
+import { memoryDirectory } from '../../harness/rollcall.ts';
 
 const token: JoinToken = {
   kind: 'host',
@@ -33,11 +36,27 @@ test('a command does not repeat a token that is in the wrong place', async (t) =
   }
 });
 
-test('in the services of a token, only * is special', (t) => {
+test('the services of a token are compared as readers see them, and only * is special', (t) => {
   const allowed = (pattern: string, ...names: string[]): string[] =>
     names.filter((name) => allowsService({ services: [pattern], kv: false }, name));
-  t.deepEqual(allowed('web', 'web', 'webs', 'a-web', 'Web'), ['web']);
-  t.deepEqual(allowed('billing-*', 'billing-', 'billing-api', 'billing'), ['billing-', 'billing-api']);
+  t.deepEqual(allowed('web', 'web', 'webs', 'a-web', 'Web'), ['web', 'Web']);
+  t.deepEqual(allowed('billing-*', 'billing-', 'billing-api', 'billing', 'billing-!'), ['billing-api']);
+  t.deepEqual(allowed('*-db', '-db', '.-db', 'a-db'), ['a-db']);
+  t.deepEqual(allowed('Team.*', 'team.a', 'team-a', 'team.', 'teams'), ['team.a', 'team-a']);
   t.deepEqual(allowed('a*ab*b', 'aabb', 'aab', 'axabyb'), ['aabb', 'axabyb']);
   t.deepEqual(allowed('a.?', 'a.?', 'abc'), ['a.?']);
+});
+
+test('a token in quotes, or broken over lines, is read', (t) => {
+  const text = formatToken(token);
+  const lines = text.match(/.{1,40}/g)!;
+  const mangled = [`"${text}"`, `'${text}'`, `“${text}”`, `<${text}>`, `\u200b${text}\u00a0`];
+  for (const glue of ['\n', '\r\n', ' \n  ', '\n> ', '=\r\n', '\\\n', ' ']) mangled.push(lines.join(glue));
+  const joinFile = `${memoryDirectory(t)}/token`;
+  for (const each of mangled) {
+    t.deepEqual(parseToken(each), token, each);
+    writeFileSync(joinFile, `${each}\n\nBest regards\n`);
+    t.deepEqual(readJoinToken({ join: '', joinFile }, { hasJoined: false }), token, each);
+  }
+  t.false(withoutJoinTokens(`unknown command ${lines.join('\n')}`).includes(lines[1]!));
 });

@@ -213,7 +213,7 @@ withOpenssl('a client that only looks whether the port is open is not reported',
   await eventually('the report', () => lines.length > 0);
   t.deepEqual(
     lines.map((line) => line.replace(/ peer=.*/, '')),
-    ['a client aborted the TLS handshake: perhaps it does not trust the certificate'],
+    ['a client aborted the TLS handshake; only its own log can say why'],
   );
 });
 

@@ -1,0 +1,67 @@
+// The sides of a client port for guests: clients that have shown no certificate, and may log in with a password.
+// They have their own service and routes, so nothing that is open to other clients is open to them by mistake.
+
+import type { Duplex } from 'node:stream';
+import type { Right } from '../../runtime/route-declaration.ts';
+import type { Call } from '../../wire/api/call.ts';
+import type { Service } from '../../wire/api/generated/service.ts';
+import { ApiError, Status } from '../../wire/api/status.ts';
+import { GatewayCall } from '../gateway/gateway-call.ts';
+import type { Guard, Routes } from '../routes/routes.ts';
+import type { Http2Acceptor, HttpAcceptor, Sides } from './client-port.ts';
+import type { ServiceSides, ServiceSidesOptions } from './service-sides.ts';
+import { serviceSides } from './service-sides.ts';
+
+export interface Guests {
+  /** While it is false, clients without a certificate get only the entrance. */
+  readonly isOpen: boolean;
+  /** Refuses every call without a login, except the login itself. */
+  readonly service: Service;
+  /** Rejects unless the guest has logged in. */
+  requireLogin(call: Call): Promise<void>;
+  onClosed(listener: () => void): void;
+}
+
+export interface GuestOptions {
+  readonly guests: Guests;
+  /** They need no login. */
+  readonly openRoutes: readonly Routes[];
+  /** They need a login, whichever right they declare. */
+  readonly routes: (router: Routes) => void;
+}
+
+export const needsLogin = new ApiError(
+  Status.UNAUTHENTICATED,
+  'rollcall: a valid client certificate is required, or a user with a password; on a core node, admin.env in its data directory names a certificate',
+);
+
+export function guestSides(
+  options: GuestOptions & Omit<ServiceSidesOptions, 'service' | 'health'>,
+): ServiceSides & { readonly accepting: Sides } {
+  const { guards = {}, guests } = options;
+  const afterLogin =
+    (guard: Guard | undefined): Guard =>
+    async (context, proceed, needs) => {
+      await guests.requireLogin(new GatewayCall(context.req));
+      return guard === undefined ? proceed() : guard(context, proceed, needs);
+    };
+  const rights = ['public', 'cluster', ...Object.keys(guards)] as Right[];
+  const sides = serviceSides({
+    ...options,
+    service: guests.service,
+    health: undefined,
+    guards: Object.fromEntries(rights.map((right) => [right, afterLogin(guards[right])])),
+  });
+  const sockets = new Set<Duplex>();
+  guests.onClosed(() => {
+    for (const socket of sockets) socket.destroy();
+  });
+  const tracked = (side: HttpAcceptor): HttpAcceptor & Http2Acceptor => ({
+    accept(socket) {
+      sockets.add(socket.once('close', () => sockets.delete(socket)));
+      return side.accept(socket);
+    },
+    close: (graceMs = 0) => side.close(graceMs),
+  });
+  return { ...sides, accepting: { http: tracked(sides.http), http2: tracked(sides.http2) } };
+}

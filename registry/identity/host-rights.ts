@@ -1,0 +1,106 @@
+// Decides what the role of a joined host has: the rights of its last token, and what an operator has
+// granted. A role does not say where a permission came from, so the record keeps the two apart whenever
+// the token changes. Pure.
+
+import type { KeyRange } from '../../common/client/prefix-range.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Permission } from '../../common/wire/api/generated/messages.ts';
+import type { WantedAccess } from '../etcd-roles/wanted-access.ts';
+import { agentUser, joinedHostAccess, linkAccess } from '../etcd-roles/wanted-access.ts';
+import { instancePrefix } from '../model/instance-slot.ts';
+import type { HostRecord, HostRights, SharedRights } from '../model/join-records.ts';
+import { allowsService } from '../model/join-records.ts';
+import { parseKey } from '../model/key-layout.ts';
+import { isSyncNode } from '../model/node-name.ts';
+import { copiedQueriesPrefix } from '../model/routing-keys.ts';
+
+export const noRights: HostRights = { services: [], kv: false };
+const flags = ['kv', 'acl', 'queries'] as const;
+
+/** What `combined` keeps of the services. Beyond it, the oldest can no longer be told from grants. */
+const patternsMax = 1_000;
+
+export function rightsOf({ services, kv, acl, queries }: HostRights): HostRights {
+  return { services, kv, acl, queries };
+}
+
+export function combined(...all: readonly (HostRights | undefined)[]): HostRights {
+  const has = (flag: keyof SharedRights): boolean => all.some((rights) => rights?.[flag] === true);
+  const services = [...new Set(all.flatMap((rights) => rights?.services ?? []))].slice(-patternsMax);
+  return { services, kv: has('kv'), acl: has('acl'), queries: has('queries') };
+}
+
+/** The services whose instances a role lets this node write. */
+export function servicesIn(role: readonly Permission[], node: string): string[] {
+  return role.flatMap(({ key }) => {
+    const parsed = parseKey(key.toString());
+    return parsed.kind === 'instance' && parsed.id === `${node}~` ? parsed.service : [];
+  });
+}
+
+/** What an operator has granted to this host, and has not taken back. */
+export function grantedIn(role: readonly Permission[], node: string, host: HostRecord): HostRights {
+  const { granted = noRights } = host;
+  const ofTokens = combined(host.formerRights, host);
+  const present = new Set(role.map(idOf));
+  const basic = new Set(permissionsOf(node, noRights).map(idOf));
+  const has = (flag: keyof SharedRights): boolean => {
+    const added = permissionsOf(node, { ...noRights, [flag]: true })
+      .map(idOf)
+      .filter((id) => !basic.has(id));
+    return added.length > 0 && added.every((id) => present.has(id));
+  };
+  const services = servicesIn(role, node).filter(
+    (name) => granted.services.includes(name) || !allowsService(ofTokens, name),
+  );
+  const [kv = false, acl, queries] = flags.map((flag) => has(flag) && (granted[flag] === true || !ofTokens[flag]));
+  // Until the role is settled, it may lack what was granted under the last name.
+  return combined({ services, kv, acl, queries }, host.formerRights && granted);
+}
+
+/** What the role must have. The right to a service of the token is added when the host asks for it. */
+export function dueAccess(
+  node: string,
+  host: HostRecord,
+  services: readonly string[],
+  foreignPrefixes: readonly string[],
+): WantedAccess {
+  if (host.delegate !== undefined) return linkAccess(node);
+  const granted = host.formerRights && host.granted;
+  return joinedHostAccess(node, [...services, ...(granted?.services ?? [])], {
+    ...combined(host, granted),
+    foreignPrefixes,
+  });
+}
+
+/** The permissions that the role has only because of an earlier token, and the keys that go with them. */
+export function excessIn(
+  role: readonly Permission[],
+  node: string,
+  host: HostRecord,
+): { permissions: KeyRange[]; keys: KeyRange[] } {
+  const { formerRights, granted = noRights } = host;
+  if (formerRights === undefined) return { permissions: [], keys: [] };
+  const all = servicesIn(role, node);
+  const kept = all.filter((name) => allowsService(host, name) || granted.services.includes(name));
+  const lost = all.filter((name) => allowsService(formerRights, name) && !kept.includes(name));
+  const due = combined(host, granted);
+  const allowed = new Set(permissionsOf(node, { ...due, services: kept }).map(idOf));
+  const former = new Set(permissionsOf(node, { ...formerRights, services: lost }).map(idOf));
+  const permissions = role.filter((each) => former.has(idOf(each)) && !allowed.has(idOf(each)));
+  // A single key that its owner may not write would keep it from renewing its lease.
+  const copies = isSyncNode(node) && !due.queries && permissions.length > 0 ? [copiedQueriesPrefix(node)] : [];
+  const keys = [...lost.map((service) => instancePrefix(service, node)), ...copies].map((prefix) =>
+    prefixRange(prefix),
+  );
+  return { permissions: permissions.map(({ key, rangeEnd }) => ({ key, rangeEnd })), keys };
+}
+
+/** `rights.services` are names here, not patterns. */
+function permissionsOf(node: string, rights: HostRights): readonly KeyRange[] {
+  return joinedHostAccess(node, rights.services, { ...rights, foreignPrefixes: [] }).roles.get(agentUser(node))!;
+}
+
+function idOf({ key, rangeEnd }: KeyRange): string {
+  return `${key.toString('hex')} ${rangeEnd.toString('hex')}`;
+}

@@ -1,0 +1,91 @@
+// Decides what the link to another datacenter asks there, and what this cluster then tells its hosts.
+// Only core nodes have the key that renews the link. Hosts get a key that follows from it, and another one
+// after each removal of a machine, so that machine cannot read the other datacenter either. Pure.
+
+import { createHash, createPublicKey, X509Certificate } from 'node:crypto';
+import { digestsIn, keyDigest } from '../../common/join/authority.ts';
+import type { Question } from '../../common/join/join-client.ts';
+import type { HostAnswer, ReaderRequest } from '../../common/join/join-routes.ts';
+import { joinPaths } from '../../common/join/join-routes.ts';
+import type { JoinToken } from '../../common/join/join-token.ts';
+import { endpointsOf, endpointUrl } from '../../common/join/machine-files.ts';
+import { keyOfLink } from '../../common/join/shared-key.ts';
+import { validityOf } from '../../common/tls/validity.ts';
+import type { DatacenterRecord, LinkAccess } from '../model/datacenter-record.ts';
+import { datacenterLimits } from '../model/datacenter-record.ts';
+import { dnsLabel } from '../model/dns-label.ts';
+import type { LinkRecord } from '../model/join-records.ts';
+import { linkSuffix } from './admit-host.ts';
+
+function derived(secret: string, purpose: string): string {
+  return createHash('sha256').update(`${purpose} ${secret}`).digest('hex').slice(0, 32);
+}
+
+/** The same token and cluster give the same link, so the command can be repeated. */
+export function newLink(
+  token: JoinToken,
+  own: { readonly cluster: string; readonly datacenter: string },
+  hasOwnUrls: boolean,
+): LinkRecord {
+  const secret = derived(token.secret, own.cluster);
+  const node =
+    dnsLabel(own.datacenter, datacenterLimits.nameOctets) + linkSuffix(keyDigest(createPublicKey(keyOfLink(secret))));
+  return { node, secret, hasOwnUrls };
+}
+
+/** `expulsion` is the revision of that key. */
+export function linkQuestion(
+  link: LinkRecord,
+  expulsion: number,
+  way: { readonly urls: readonly string[]; readonly trust: JoinToken | LinkAccess },
+): Question {
+  const { trust } = way;
+  const delegate = String(
+    createPublicKey(keyOfLink(hostsSecret(link, expulsion))).export({ type: 'spki', format: 'pem' }),
+  );
+  const isToken = 'endpoints' in trust;
+  const body: ReaderRequest = {
+    node: link.node,
+    delegate,
+    ...(isToken ? { secret: trust.secret } : { uses: trust.signer }),
+  };
+  const key = keyOfLink(link.secret);
+  return {
+    endpoints: endpointsOf(way.urls),
+    trust: isToken ? trust : trust.trusted,
+    key,
+    path: joinPaths.reader,
+    body,
+  };
+}
+
+function hostsSecret({ secret }: LinkRecord, expulsion: number): string {
+  return derived(secret, String(expulsion));
+}
+
+/** The record after this answer; `before` itself if that is still right, because hosts reconnect at each change. */
+export function linkedRecord(
+  before: DatacenterRecord,
+  { link, expulsion, answer, nowMs }: { link: LinkRecord; expulsion: number; answer: HostAnswer; nowMs: number },
+): DatacenterRecord {
+  const { certificate, clusterId = '', signer, trusted } = answer;
+  const members = answer.endpoints.map(endpointUrl).sort().slice(0, datacenterLimits.urls);
+  const urls = link.hasOwnUrls || members.length === 0 ? before.urls : members;
+  const after = {
+    ...before,
+    urls,
+    clusterId,
+    link: { secret: hostsSecret(link, expulsion), certificate, signer, trusted },
+  };
+  const terms = (record: DatacenterRecord): string =>
+    JSON.stringify([
+      record.urls,
+      record.clusterId,
+      record.link?.secret,
+      record.link?.signer,
+      digestsIn(record.link?.trusted ?? ''),
+    ]);
+  if (terms(before) !== terms(after)) return after;
+  const { startMs, endMs } = validityOf(new X509Certificate(before.link!.certificate));
+  return nowMs >= startMs && nowMs < (startMs + endMs) / 2 ? before : after;
+}

@@ -1,0 +1,47 @@
+// Joins another datacenter with a token for readers, and stores the link. From then on, the leader of this
+// cluster keeps it valid.
+
+import { askCluster } from '../../common/join/join-client.ts';
+import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
+import type { HostAnswer } from '../../common/join/join-routes.ts';
+import type { JoinToken } from '../../common/join/join-token.ts';
+import { endpointUrl } from '../../common/join/machine-files.ts';
+import { linkedRecord, linkQuestion, newLink } from '../identity/link.ts';
+import type { DatacenterRecord } from '../model/datacenter-record.ts';
+import { formatDatacenter } from '../model/datacenter-record.ts';
+import { linkKey } from '../model/join-records.ts';
+import { datacentersPrefix, expulsionKey } from '../model/key-kinds.ts';
+import { changeRecords } from './end-access.ts';
+import type { JoinStore } from './join-store.ts';
+
+export interface WantedLink {
+  /** Its `urls` are empty unless the operator has given some. */
+  readonly datacenter: DatacenterRecord;
+  readonly own: { readonly cluster: string; readonly datacenter: string };
+  readonly token: JoinToken;
+  /** Rejects if the record must not be stored. */
+  readonly check: (record: DatacenterRecord) => Promise<void>;
+}
+
+/** Resolves with the record that hosts get. */
+export async function addLink(
+  store: JoinStore,
+  { check, datacenter, own, token }: WantedLink,
+  environment: JoinEnvironment,
+): Promise<DatacenterRecord> {
+  const { name, urls } = datacenter;
+  const link = newLink(token, own, urls.length > 0);
+  const key = datacentersPrefix() + name;
+  const expulsion = (await store.read([expulsionKey])).revisionOf(expulsionKey);
+  const way = { urls: link.hasOwnUrls ? urls : token.endpoints.map(endpointUrl), trust: token };
+  const answer = await askCluster<HostAnswer>(linkQuestion(link, expulsion, way), environment);
+  const record = linkedRecord(
+    { ...datacenter, urls: way.urls },
+    { link, expulsion, answer, nowMs: environment.clock.wallMs() },
+  );
+  await check(record);
+  await changeRecords(store, [key, linkKey(name)], () => ({
+    writes: { [key]: JSON.parse(formatDatacenter(record)), [linkKey(name)]: link },
+  }));
+  return record;
+}

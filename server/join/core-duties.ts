@@ -1,0 +1,128 @@
+// Puts together what a core node does because it has joined, without any socket or thread: its entrance,
+// its upkeep and its links. joined-node.ts adds the rest; the simulator runs this part as it is.
+
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { TaskOptions } from '../../common/runtime/task.ts';
+import { Task } from '../../common/runtime/task.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { rootName } from '../../registry/etcd-roles/wanted-access.ts';
+import { JoinStore } from '../../registry/join/join-store.ts';
+import { joinedEndpoints } from '../../registry/model/join-records.ts';
+import { expulsionKey } from '../../registry/model/key-kinds.ts';
+import type { CoreNode } from '../node/core-node.ts';
+import { decorated } from '../service/decorated-service.ts';
+import type { CoreParts } from './core-admission.ts';
+import { Entrance } from './entrance.ts';
+import type { HostConnections } from './host-connections.ts';
+import { JoinView } from './join-view.ts';
+import { linksEveryMs, renewLinks } from './links.ts';
+import type { UpkeepParts } from './upkeep.ts';
+import { questionPauses, Upkeep } from './upkeep.ts';
+
+const upkeepEveryMs = 250;
+/** The view has usually seen the last steps by then. */
+const hurriedMs = 20;
+const usualRetry = { minMs: upkeepEveryMs, maxMs: 1_000 } as const;
+
+export interface CoreDutiesOptions
+  extends JoinEnvironment,
+    Pick<UpkeepParts, 'identity' | 'firstTokens' | 'certificateLifeMs' | 'given' | 'foreignPrefixes'>,
+    Pick<CoreParts, 'learnersMax' | 'isConnected' | 'responds'> {
+  readonly node: CoreNode;
+  readonly connections: HostConnections;
+  /** Is called again and again once the node votes and agrees with its cluster. */
+  readonly onSettled: () => void;
+  readonly onRecords: () => void;
+  /** This node cannot be part of its cluster. */
+  readonly onFailure: (error: Error) => void;
+}
+
+export interface CoreDuties {
+  readonly entrance: Entrance;
+  readonly view: JoinView;
+  close(): Promise<void>;
+}
+
+export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
+  const { connections, identity, log, node } = options;
+  const service = decorated(node.service, {
+    unary: (handler) => async (request, call) => handler(request, asRoot(call)),
+    stream: (open) => (call, out) => open(asRoot(call), out),
+  });
+  const store = new JoinStore(service, () => outgoingCall({ peer: 'join' }), log);
+  const view = new JoinView();
+  connections.store = store;
+  const endpoints = () => joinedEndpoints(node.membership.members, (id) => view.records.coreOf(id) !== undefined);
+  const parts = { ...options, store, view, endpoints };
+  const upkeep = new Upkeep(parts);
+  const onRecords = (keys: readonly string[] | undefined): void => {
+    connections.changed(view.records, keys);
+    if (keys?.includes(expulsionKey)) links.hurry();
+    options.onRecords();
+  };
+  const follow = async (): Promise<number | undefined> => {
+    const conflict = await upkeep.authorityConflict();
+    if (conflict !== undefined) return void options.onFailure(new Error(conflict));
+    if (links.isStopped) return undefined;
+    if (node.membership.voters.includes(node.identity.memberId)) view.follow(service, options, onRecords);
+    const hasMore = await upkeep.pass();
+    if (upkeep.isSettled && !links.isStopped) options.onSettled();
+    return hasMore ? hurriedMs : undefined;
+  };
+  const tendLinks = async (): Promise<number> => {
+    if (node.raft.role === 'leader' && view.isLive) await renewLinks(parts);
+    return linksEveryMs;
+  };
+  // Each has a loop of its own, so that a slow cluster does not delay a certificate.
+  const links = repeat('renew the links to other datacenters', tendLinks, options, {
+    minMs: linksEveryMs,
+    maxMs: 4 * linksEveryMs,
+  });
+  const loops = [
+    links,
+    repeat('renew the certificates of this node', () => identity.renewIfDue(), options),
+    repeat('get the CA from another core node', () => upkeep.fetchKeys(), options, questionPauses),
+    repeat('keep the records of joined machines', follow, options),
+  ];
+  return {
+    entrance: new Entrance({ ...parts, isSettled: () => upkeep.isSettled }),
+    view,
+    close() {
+      for (const loop of loops) void loop.stop();
+      view.close();
+      return identity.files.close();
+    },
+  };
+}
+
+/** An election makes steps fail for a moment, which is not worth a line in the log. */
+function repeat(
+  name: string,
+  step: () => Promise<unknown>,
+  environment: RoleEnvironment,
+  retry: Required<TaskOptions>['retry'] = usualRetry,
+): Task {
+  const task = new Task(environment, {
+    name,
+    retry,
+    isPatient: true,
+    run: () => step().then((pauseMs) => pauseMs ?? upkeepEveryMs),
+  });
+  task.want(upkeepEveryMs);
+  return task;
+}
+
+function asRoot(call: Call): Call {
+  return {
+    metadata: call.metadata,
+    timeoutMs: call.timeoutMs,
+    peer: call.peer,
+    certificateName: rootName,
+    get cancelled() {
+      return call.cancelled;
+    },
+    onCancel: (listener) => call.onCancel(listener),
+  };
+}

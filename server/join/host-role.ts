@@ -1,0 +1,92 @@
+// Gives a joined host its user and role, the right to each service that it asks for, and takes away what an
+// earlier token gave. They are the same that `rollcall auth setup` would make. registry/identity/host-rights.ts decides.
+
+import type { KeyRange } from '../../common/client/prefix-range.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { RightsAnswer, RightsRequest } from '../../common/join/join-routes.ts';
+import { JoinRefused } from '../../common/join/join-routes.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
+import type { Received } from '../../registry/identity/admit-host.ts';
+import { afterGrant, notRecorded } from '../../registry/identity/admit-host.ts';
+import { dueAccess, excessIn, servicesIn } from '../../registry/identity/host-rights.ts';
+import { changeRecords } from '../../registry/join/end-access.ts';
+import type { JoinStore } from '../../registry/join/join-store.ts';
+import { drainedKey } from '../../registry/model/drained-instances.ts';
+import { instancePrefix } from '../../registry/model/instance-slot.ts';
+import type { HostRecord } from '../../registry/model/join-records.ts';
+import { allowsService, hostRecordKey, removalKey } from '../../registry/model/join-records.ts';
+import { isSyncNode } from '../../registry/model/node-name.ts';
+import { syncServicesMax } from '../../registry/model/sync-records.ts';
+
+/** Each grant rewrites the whole role on every member. */
+const hostServicesMax = 1_000;
+
+export interface RoleParts {
+  readonly store: JoinStore;
+  readonly clock: Clock;
+  readonly foreignPrefixes: readonly string[];
+}
+
+export async function settleRole(parts: RoleParts, node: string, host: HostRecord): Promise<void> {
+  const { store } = parts;
+  const role = host.formerRights === undefined ? [] : ((await store.permissionsOf(agentUser(node))) ?? []);
+  const { keys, permissions } = excessIn(role, node, host);
+  // Before, because only the rights show a repeated attempt what is left. After, because the host may still write.
+  await store.deleteAll(keys);
+  await store.revoke(agentUser(node), role.length, permissions);
+  await store.deleteAll(keys);
+  await grant(parts, node, host, []);
+}
+
+export async function grantServices(
+  parts: RoleParts,
+  { key, node, services }: Received<RightsRequest>,
+): Promise<RightsAnswer> {
+  const { store } = parts;
+  const records = await store.read([hostRecordKey(node), removalKey(node)]);
+  const host = records.hosts.get(node);
+  if (host?.key !== key) throw notRecorded(records, node, key);
+  const granted = servicesIn((await store.permissionsOf(agentUser(node))) ?? [], node);
+  const wanted = services.filter((service) => allowsService(host, service));
+  await makeRoom(store, node, { granted, wanted });
+  await grant(parts, node, host, wanted);
+  // An operator may have granted more than the token allows.
+  const refused = services.filter((service) => !wanted.includes(service) && !granted.includes(service));
+  return { refused, allowed: host.services };
+}
+
+/** Users and roles have no transactions, so this looks afterwards whether the host still had these rights. */
+async function grant(
+  { clock, foreignPrefixes, store }: RoleParts,
+  node: string,
+  host: HostRecord,
+  services: readonly string[],
+): Promise<void> {
+  if (!(await store.grant(dueAccess(node, host, services, foreignPrefixes)))) return;
+  await changeRecords(store, [hostRecordKey(node), removalKey(node)], (records) =>
+    afterGrant(records, node, host, clock.wallMs()),
+  );
+}
+
+/** At the limit, takes back the rights to the services that the host does not run any more. */
+async function makeRoom(
+  store: JoinStore,
+  node: string,
+  { granted, wanted }: Record<'granted' | 'wanted', readonly string[]>,
+): Promise<void> {
+  const servicesMax = isSyncNode(node) ? syncServicesMax : hostServicesMax;
+  const all = new Set([...granted, ...wanted]);
+  if (all.size <= servicesMax) return;
+  const isUsed = async (service: string): Promise<boolean> =>
+    wanted.includes(service) || store.has(prefixRange(instancePrefix(service, node)));
+  const used = await Promise.all(granted.map(isUsed));
+  const unused = granted.filter((_, index) => !used[index]);
+  const rangesOf = (service: string): KeyRange[] =>
+    [instancePrefix(service, node), drainedKey(service, `${node}~`)].map((prefix) => prefixRange(prefix));
+  await store.revoke(agentUser(node), granted.flatMap(rangesOf).length, unused.flatMap(rangesOf));
+  // It may have written one in the meantime, and only its role says where its instances are.
+  await store.deleteAll(unused.map((service) => prefixRange(instancePrefix(service, node))));
+  if (all.size - unused.length > servicesMax)
+    throw new JoinRefused(`a host that has joined can run at most ${servicesMax} services`);
+}

@@ -1,0 +1,85 @@
+// Reads the bodies of the join routes. Anybody may send them, so each field is checked. Pure; a bad one
+// throws JoinRefused.
+
+import { createPublicKey } from 'node:crypto';
+import * as join from '../../common/join/join-routes.ts';
+import { segmentProblem } from '../../registry/model/key-layout.ts';
+import { nodeNameProblem } from '../../registry/model/node-name.ts';
+import { isPeerUrl } from '../peer/peer-target.ts';
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+const listMax = 200;
+
+type Check = (text: string) => string | undefined;
+
+const anyText: Check = () => undefined;
+const hex =
+  (digits: number): Check =>
+  (text) =>
+    text.length <= digits && /^[0-9a-f]+$/.test(text) ? undefined : 'expected hex digits';
+const nodeName: Check = (text) => nodeNameProblem('the name', text);
+
+function text(value: unknown, field: string, check = anyText): string {
+  const problem = typeof value === 'string' ? check(value) : 'expected text';
+  if (problem !== undefined) throw new join.JoinRefused(`${field}: ${problem}`);
+  return value as string;
+}
+
+function optional(value: unknown, field: string, check = anyText): string | undefined {
+  return value === undefined ? undefined : text(value, field, check);
+}
+
+function list(value: unknown, field: string, check: Check): string[] {
+  if (Array.isArray(value) && value.length > 0 && value.length <= listMax)
+    return value.map((each) => text(each, field, check));
+  throw new join.JoinRefused(`${field}: expected a list of 1 to ${listMax} entries`);
+}
+
+export function hostRequest(fields: Fields): join.HostRequest {
+  return {
+    node: text(fields.node, 'node', nodeName),
+    formerNode: optional(fields.formerNode, 'formerNode', nodeName),
+    canChangeKey: fields.canChangeKey === true,
+    isFormerOver: fields.isFormerOver === true,
+    secret: optional(fields.secret, 'secret'),
+    usedSecret: optional(fields.usedSecret, 'usedSecret'),
+    uses: optional(fields.uses, 'uses', hex(64)),
+    clusterId: optional(fields.clusterId, 'clusterId', hex(16)),
+    user: optional(fields.user, 'user'),
+    password: optional(fields.password, 'password'),
+  };
+}
+
+export function rightsRequest(fields: Fields): join.RightsRequest {
+  return {
+    node: text(fields.node, 'node', nodeName),
+    services: list(fields.services, 'services', (name) => segmentProblem('service', name)),
+  };
+}
+
+export function coreRequest({ memberId, name, peerUrls, secret }: Fields): join.CoreRequest {
+  return {
+    name: text(name, 'name', (given) => segmentProblem('member', given)),
+    secret: optional(secret, 'secret'),
+    memberId: optional(memberId, 'memberId', hex(16)),
+    peerUrls:
+      peerUrls === undefined
+        ? undefined
+        : list(peerUrls, 'peerUrls', (url) => (isPeerUrl(url) ? undefined : 'expected a URL')),
+  };
+}
+
+export function readerRequest(fields: Fields): join.ReaderRequest {
+  const { node, secret, uses } = hostRequest(fields);
+  return { node, secret, uses, delegate: text(fields.delegate, 'delegate', publicKey) };
+}
+
+function publicKey(pem: string): string | undefined {
+  try {
+    createPublicKey(pem);
+    return undefined;
+  } catch {
+    return 'expected a public key';
+  }
+}
