@@ -1,0 +1,106 @@
+// A host is its key: another token, a copy, a theft, and the end of an ephemeral host, with real processes.
+
+import { cpSync } from 'node:fs';
+import test from 'ava';
+import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
+import { eventually } from '../../harness/eventually.ts';
+import { call, foundCluster, hostNode } from '../../harness/joined-cluster.ts';
+
+test.serial('a host has the rights of its last valid token, and what an operator has granted', async (t) => {
+  t.timeout(180_000);
+  const [core] = await foundCluster(t, 1);
+  const host = await (await hostNode(t, 'host-4')).start(await core.token('--kv'));
+  await core.run('auth', 'setup', '--agent=host-4', '--services=db');
+  for (const name of ['web', 'db', 'mail']) await host.register(name);
+  await core.hasInstances('db/host-4', 'mail/host-4', 'web/host-4');
+
+  await host.process.end('SIGTERM');
+  await host.start(await core.token('--services=web'));
+  await core.hasInstances('db/host-4', 'web/host-4');
+  t.notRegex(await core.run('role', 'get', 'rollcall-agent-host-4'), /services\/mail|rollcall-kv/);
+
+  await host.process.end('SIGTERM');
+  await host.start(await core.token('--ttl=1ms'));
+  await host.logs(/the join token has no effect, and this host keeps its rights: the token \w+ has expired/);
+  await core.hasInstances('db/host-4', 'web/host-4');
+});
+
+test.serial('an image works for every copy with a token, and its original keeps its name', async (t) => {
+  t.timeout(180_000);
+  const [core] = await foundCluster(t, 1);
+  const token = await core.token();
+  const original = await (await hostNode(t, 'gold')).start(token);
+  await original.register('web');
+  await core.hasInstances('web/gold');
+  await original.process.end('SIGINT');
+  const copyAs = async (name: string, ...flags: string[]) => {
+    const copy = await hostNode(t, name);
+    cpSync(original.directory, copy.directory, { recursive: true });
+    return copy.start(...flags);
+  };
+  const copies = await Promise.all([copyAs('a', token), copyAs('b', token)]);
+  const tokenless = await copyAs('c');
+  await core.hasInstances('web/a', 'web/b', 'web/c');
+  await original.start();
+  await core.hasInstances('web/a', 'web/b', 'web/gold');
+  await tokenless.logs(/if it is a copy of that machine, it needs a valid token/);
+  t.is(new Set([original, ...copies].map((host) => host.file('tls/key.pem'))).size, 3);
+  t.regex(await (await hostNode(t, 'GOLD')).refusal(token), /is taken by a host that is registered as "gold"/);
+});
+
+test.serial('a stolen host is removed under any name, with all that it has written, and stops asking', async (t) => {
+  t.timeout(180_000);
+  const [core] = await foundCluster(t, 1);
+  const host = await (await hostNode(t, 'host-4')).start(await core.token('--uses=1'));
+  await host.register('web');
+  await host.process.end('SIGINT');
+  await host.start('--node=spare');
+  await core.hasInstances('web/spare');
+  await host
+    .client([core.endpoint])
+    .put(PutRequest.create({ key: Buffer.from('/rollcall/services/web/spare~false~1') }), call());
+  await eventually('the history', async () => /it was renamed to spare/.test(await core.run('service', 'history')));
+
+  t.is(await core.run('node', 'forget', 'host-4'), 'forgot spare, which was host-4\n');
+  t.is(await core.run('get', '--prefix', '/rollcall/services/'), '');
+  await host.logs(/does not ask again until it is restarted/);
+  await eventually('the reason', async () => /was removed from the cluster/.test(await host.readiness()));
+  t.notRegex((await core.run('user', 'list')) + (await core.run('role', 'list')), /spare|host-4/);
+
+  const stolenKey = host.file('tls/key.pem');
+  await host.process.end('SIGKILL');
+  await host.start(await core.token());
+  await core.hasInstances('web/host-4');
+  t.not(host.file('tls/key.pem'), stolenKey);
+});
+
+test.serial('ephemeral hosts leave nothing behind, and one that was only cut off comes back', async (t) => {
+  t.timeout(180_000);
+  const [core] = await foundCluster(t, 1);
+  const token = await core.token('--ephemeral', '--forget-after=10s');
+  const [leaving, failing, frozen] = await Promise.all(
+    ['auto-1', 'auto-2', 'auto-3'].map(async (name) => (await hostNode(t, name)).start(token, '--lease-ttl=3s')),
+  );
+  const traces = async () =>
+    [
+      await core.run('get', '--prefix', '--keys-only', '/'),
+      await core.run('user', 'list'),
+      await core.run('role', 'list'),
+      await core.run('node', 'list'),
+    ].join();
+  for (const host of [leaving!, failing!, frozen!]) await host.register('web');
+  await core.hasInstances('web/auto-1', 'web/auto-2', 'web/auto-3');
+
+  await leaving!.process.end('SIGINT');
+  t.notRegex(await core.run('user', 'list'), /auto-1/);
+  await failing!.process.end('SIGKILL');
+  frozen!.process.kill('SIGSTOP');
+  await eventually('no trace', async () => !/auto-/.test(await traces())).finally(() =>
+    frozen!.process.kill('SIGCONT'),
+  );
+  await core.hasInstances('web/auto-3');
+
+  await core.run('node', 'forget', 'auto-3');
+  await frozen!.logs(/does not ask again/);
+  t.regex(await core.run('join-token', 'list'), /FORGET-AFTER\n.* 10s\n/);
+});
