@@ -1,16 +1,18 @@
-// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--edge] [--sites]:
+// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--edge] [--sites] [--join]:
 // runs seeds N, N+1, …, with a proxy in front of the cluster, with users, with agents and readers,
-// or with two sites of those.
+// with two sites of those, or with machines that join.
 // Prints what happened in them and, for the first failure, the reason, the last events and the
 // command that replays it.
 
 import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
 import { type EdgeOutcome, simulateEdge } from './edge/simulation.ts';
+import type { JoinOutcome } from './join/simulation.ts';
+import { simulateJoin } from './join/simulation.ts';
 import { greedyWorld, proxiedWorld, securedWorld } from './options.ts';
 import { defaultSteps, type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
 const values = developerOptions(
-  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--edge] [--sites] [--keep-going]',
+  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--edge] [--sites] [--join] [--keep-going]',
   {
     seed: { type: 'string', default: '1' },
     steps: { type: 'string', default: String(defaultSteps) },
@@ -20,6 +22,7 @@ const values = developerOptions(
     greedy: { type: 'boolean', default: false },
     edge: { type: 'boolean', default: false },
     sites: { type: 'boolean', default: false },
+    join: { type: 'boolean', default: false },
     'keep-going': { type: 'boolean', default: false },
   },
 );
@@ -27,9 +30,9 @@ const seed = wholeNumber('seed', values.seed);
 const steps = wholeNumber('steps', values.steps);
 const count = wholeNumber('count', values.count);
 const world = { ...(values.proxied ? proxiedWorld : {}), ...(values.secured ? securedWorld : {}) };
-const isEdge = values.edge || values.sites;
+const isEdge = values.edge || values.sites || values.join;
 const flags = isEdge
-  ? ` --${values.sites ? 'sites' : 'edge'}`
+  ? ` --${values.join ? 'join' : values.sites ? 'sites' : 'edge'}`
   : ` --steps ${steps}${values.proxied ? ' --proxied' : ''}${values.secured ? ' --secured' : ''}${values.greedy ? ' --greedy' : ''}`;
 const coreTotals = {
   /** Number of runs with an election, and with a crash. */
@@ -56,6 +59,8 @@ const totals = {
   acknowledged: 0,
   ...(isEdge ? { faults: 0, failovers: 0 } : coreTotals),
 };
+/** With --join: why hosts were without access at the end. */
+const excuses: Record<string, number> = {};
 
 function report(failure: SimulationFailure, failed: number): void {
   console.error(failure.last.join('\n'));
@@ -64,7 +69,10 @@ function report(failure: SimulationFailure, failed: number): void {
   console.error(`replay: npm run simulate -- --seed ${failed}${flags}\n`);
 }
 
-function add(outcome: RunOutcome | EdgeOutcome): void {
+function add(outcome: RunOutcome | EdgeOutcome | JoinOutcome): void {
+  for (const [excuse, hosts] of Object.entries('excuses' in outcome ? outcome.excuses : {})) {
+    excuses[excuse] = (excuses[excuse] ?? 0) + hosts;
+  }
   if ('elections' in outcome && 'withElection' in totals) {
     if (outcome.elections > 0) totals.withElection++;
     if (outcome.crashes > 0) totals.withCrash++;
@@ -80,9 +88,11 @@ const beganMs = performance.now();
 for (let next = seed; next < seed + count; next++) {
   totals.runs++;
   try {
-    const outcome = await (isEdge
-      ? simulateEdge(next, undefined, values.sites ? 2 : 1)
-      : simulate({ seed: next, steps, world: { ...world, ...(values.greedy && greedyWorld(next)) } }));
+    const outcome = await (values.join
+      ? simulateJoin(next, count === 1 ? 5_000 : undefined)
+      : isEdge
+        ? simulateEdge(next, undefined, values.sites ? 2 : 1)
+        : simulate({ seed: next, steps, world: { ...world, ...(values.greedy && greedyWorld(next)) } }));
     add(outcome);
     if (count === 1) console.log(JSON.stringify(outcome, null, 2));
   } catch (error) {
@@ -97,4 +107,5 @@ for (let next = seed; next < seed + count; next++) {
 }
 const minutes = (performance.now() - beganMs) / 60_000;
 console.log(JSON.stringify(totals), `${(totals.runs / minutes).toFixed(0)} seeds/minute`);
+if (values.join) console.log(JSON.stringify(excuses));
 process.exitCode = totals.failures > 0 ? 1 : 0;

@@ -1,0 +1,231 @@
+// The rules that must hold once the faults have ended. Each function returns what is still wrong. The only
+// excuses are those in `whyOut` and `linkProblems`.
+
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { endpointsOf } from '../../../common/join/machine-files.ts';
+import { messageOf } from '../../../common/runtime/error-text.ts';
+import { objectIn } from '../../../common/runtime/json-in.ts';
+import * as m from '../../../common/wire/api/generated/messages.ts';
+import { agentUser } from '../../../registry/etcd-roles/wanted-access.ts';
+import type { HostState } from '../../../registry/identity/host-machine.ts';
+import type { KnownRecords } from '../../../registry/identity/known-records.ts';
+import { claimKey } from '../../../registry/identity/known-records.ts';
+import { rotationReport } from '../../../registry/identity/rotation-report.ts';
+import type { DatacenterRecord } from '../../../registry/model/datacenter-record.ts';
+import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
+import { instancePrefix } from '../../../registry/model/instance-slot.ts';
+import type { TokenRecord } from '../../../registry/model/join-records.ts';
+import { parseJoinRecord, removalKey, tokenRecordKey } from '../../../registry/model/join-records.ts';
+import { datacentersPrefix, dataPrefix, keeperKey, rotationKey } from '../../../registry/model/key-kinds.ts';
+import { nodeKey } from '../../../registry/model/key-layout.ts';
+import type { Credentials } from './connection.ts';
+import { SimConnection } from './connection.ts';
+import { members } from './faults.ts';
+import { leafOf } from './handshake.ts';
+import type { SimHost } from './host.ts';
+import { services } from './host.ts';
+import type { Machine } from './machine.ts';
+import { dataDir } from './machine.ts';
+import type { Site, Token } from './site.ts';
+
+/** What each pattern of the simulated tokens allows, written out. */
+const allowedBy: Readonly<Record<string, readonly string[]>> = {
+  '*': services,
+  web: ['web'],
+  db: ['db'],
+  'billing-*': ['billing-eu'],
+};
+
+/** Whether the cluster has the token of this host, it admits any number of strangers, and it leads to a core node. */
+function hasGoodToken({ truth }: Site, { token }: SimHost): boolean {
+  const record = parseJoinRecord<TokenRecord>(truth.rows.get(tokenRecordKey(token?.id ?? ''))?.value);
+  return (
+    record !== undefined && [record.revokedMs, record.expiresMs, record.usesMax].every((limit) => limit === undefined)
+  );
+}
+
+export function stateOf(host: SimHost): HostState | undefined {
+  return objectIn(host.files.get(`${dataDir}/tls/machine.json`)) as HostState | undefined;
+}
+
+/** Why a host may be without access; undefined if it must have it. */
+export function whyOut(site: Site, host: SimHost): string | undefined {
+  const { truth } = site;
+  const { key, node } = host;
+  const state = stateOf(host);
+  if (state === undefined && host.token === undefined) return 'it has neither a certificate nor a token';
+  const known = [
+    ...(state?.endpoints ?? []),
+    ...(state?.tokenId === host.token?.id ? [] : (host.token?.text.endpoints ?? [])),
+  ];
+  if (!host.isBeyondBalancer && !members(site).some(({ endpoint }) => known.includes(endpoint)))
+    return state === undefined ? 'the core nodes of its token are gone' : 'all core nodes that it knows are gone';
+  if (host.isBeyondBalancer && !host.isToldOfBalancer && state === undefined) return 'nobody has told it the way';
+  const [, holder] = [...truth.hosts].find(([name]) => name.toLowerCase() === node.toLowerCase()) ?? [];
+  if (
+    holder !== undefined &&
+    holder.key !== key &&
+    site.hosts.some((other) => other !== host && other.key === holder.key)
+  )
+    return 'another machine has its name';
+  const isNewToken = state?.tokenId !== host.token?.id;
+  if (truth.nameOf(key) === undefined) {
+    const mayAsk =
+      isNewToken ||
+      state?.node !== node ||
+      (truth.mayRejoin.has(key!) && state.isRemoved !== true && !truth.forgotten.has(key!));
+    return hasGoodToken(site, host) && mayAsk ? undefined : 'it has lost its name, and no token admits it';
+  }
+  if (hasGoodToken(site, host)) return undefined;
+  if (state === undefined) return truth.nameOf(key) === node ? undefined : 'it has only a key';
+  const twins = site.hosts.filter((other) => other.key === key);
+  if (host.copiedKey === key) return 'it is a copy, and no token admits it';
+  if (holder !== undefined && holder.key !== key) return 'another machine has had its name';
+  return twins.length > 1 && host.wasRenamed ? 'it was renamed without a token, as its copy was' : undefined;
+}
+
+export function isIn({ truth, world }: Site, host: SimHost): boolean {
+  const isFresh = world.timeline.nowMs - host.registeredMs < 20_000;
+  return truth.hosts.get(host.node)?.key === host.key && host.connection?.isOpen === true && isFresh;
+}
+
+export function lockOuts(site: Site, hosts: readonly SimHost[]): string[] {
+  if (site.leader === undefined) return ['rule 1: there is no leader'];
+  const out = hosts.filter((host) => !isIn(site, host) && whyOut(site, host) === undefined);
+  return out.map(
+    ({ failure, joined, label, node }) =>
+      `rule 1 or 3: ${label} has no access as ${node}: ${joined?.refusal ?? failure}`,
+  );
+}
+
+export function coreProblems(site: Site): string[] {
+  const { leader, truth } = site;
+  const problems = members(site).flatMap(({ label, node, failure }) =>
+    node !== undefined && leader?.node?.membership.voters.includes(node.identity.memberId) && node.raft.leader !== 0n
+      ? []
+      : `rule 1: ${label} does not vote: ${failure}`,
+  );
+  for (const [core, known] of truth.retired) {
+    const { keys = {} } = objectIn(core.files.get(`${dataDir}/tls/machine.json`)) ?? {};
+    const isLater = (digest: string) => known !== undefined && truth.issuers.has(digest) && !known.has(digest);
+    if (Object.keys(keys).some(isLater)) problems.push(`rule 2: ${core.label} has got a CA after its removal`);
+  }
+  const { trusted } = truth.authority!;
+  const isKeyLost = members(site).every(({ identity }) => identity?.signer.index !== 0);
+  if ((trusted > 1 && !isKeyLost) || truth.rows.has(rotationKey)) problems.push('rule 1: the rotation does not end');
+  return problems;
+}
+
+export async function hostProblems(site: Site, host: SimHost, records: KnownRecords): Promise<string[]> {
+  const { truth } = site;
+  const { key = '', label, node } = host;
+  if (truth.forgotten.has(key))
+    return host.connection?.isOpen ? [`rule 2: ${label} was removed, but is connected`] : [];
+  if (!isIn(site, host)) return [];
+  const problems: string[] = [];
+  const record = truth.hosts.get(node)!;
+  const isAlone = site.hosts.every((other) => other === host || other.key !== key);
+  if (isAlone && hasGoodToken(site, host) && record.tokenId !== host.token!.id)
+    problems.push(`rule 4: the token of ${label} has no effect`);
+  const { terms } = site.tokens.find(({ id }) => id === record.tokenId)!;
+  for (const service of services) {
+    const has = truth.rows.has(`${instancePrefix(service, node)}${label}`);
+    const must =
+      terms.services.some((pattern) => allowedBy[pattern]!.includes(service)) ||
+      (service === 'db' && truth.granted.has(key));
+    if (has !== must && !(has && service === 'db' && truth.perhapsGranted.has(key)))
+      problems.push(`rule 4: ${label} ${has ? 'has' : 'lacks'} ${service}`);
+  }
+  if ((await host.mayWrite(`${dataPrefix}a`).catch(() => undefined)) !== terms.kv)
+    problems.push(`rule 4: ${label} has the wrong right to keys`);
+  const signer = site.leader!.identity!.signer;
+  if (leafOf(host.file('tls/cert.pem')!).issuer !== signer.certificate.subject)
+    problems.push(`rule 1: ${label} has a certificate of an old CA`);
+  if (signer.index === 0 && isAlone && rotationReport(records, []).behind.includes(node))
+    problems.push(`rule 5: ${label} is said to lack the new CA`);
+  return [...problems, ...(await commandProblems(host, 'client.env', 'cert.pem'))];
+}
+
+/** Whether a command works with the files on the disk of a machine. */
+export async function commandProblems(machine: Machine, environment: string, certificate: string): Promise<string[]> {
+  const file = (name: string) => machine.files.get(`${dataDir}/${name}`) ?? '';
+  const endpoints = endpointsOf(/ENDPOINTS=(.*)/.exec(file(environment))?.[1]?.split(',') ?? []);
+  const credentials = { cert: file(`tls/${certificate}`), ca: file('tls/ca.pem') };
+  const problem = await readProblem(machine, endpoints, credentials);
+  return problem === undefined ? [] : [`rule 1: commands fail on ${machine.label}: ${problem}`];
+}
+
+async function readProblem(
+  { process }: Machine,
+  endpoints: readonly string[],
+  credentials: Credentials,
+): Promise<string | undefined> {
+  let problem = 'no endpoints';
+  for (const endpoint of process === undefined ? [] : endpoints) {
+    try {
+      const connection = await SimConnection.open(process!, endpoint, credentials);
+      const request = m.RangeRequest.create({ key: Buffer.from(keeperKey()) });
+      await Promise.resolve(connection.service.range(request, outgoingCall({}))).finally(() => connection.destroy());
+      return undefined;
+    } catch (error) {
+      problem = messageOf(error);
+    }
+  }
+  return problem;
+}
+
+export async function leftovers(site: Site, records: KnownRecords): Promise<string[]> {
+  const { users, roles } = await site.command('user list, role list', async ({ call, service }) => ({
+    ...(await service.userList(m.AuthUserListRequest.create(), call())),
+    ...(await service.roleList(m.AuthRoleListRequest.create(), call())),
+  }));
+  const { rows } = site.truth;
+  const isOrphan = (name: string) =>
+    name.startsWith(agentUser('')) && !records.hosts.has(name.slice(agentUser('').length));
+  // `auth setup` creates a user for any name, also if that host has just gone.
+  const named = [...users, ...roles].filter(
+    (name) => isOrphan(name) && !site.truth.grantedNames.has(name.slice(agentUser('').length)),
+  );
+  const keys = [...rows.keys()].filter((key) => {
+    const [, owner] = /^\/rollcall\/(?:services\/[^/]+|nodes|registry\/leases)\/([^~]+)/.exec(key) ?? [];
+    return owner !== undefined && !records.hosts.has(owner);
+  });
+  const away = [...records.hosts].flatMap(([node, { forgetAfterMs }]) =>
+    forgetAfterMs !== undefined && !rows.has(nodeKey(node)) ? node : [],
+  );
+  const removals = [...records.removals].flatMap(([node, { cause, isFinal }]) =>
+    cause === 'forgotten' && isFinal ? [] : removalKey(node),
+  );
+  const claims = [...records.claims.values()].flatMap(({ node }) => (records.hosts.has(node) ? [] : claimKey(node)));
+  const cores = [...records.cores.keys()].filter(
+    (name) => !members(site).some(({ settings }) => settings.name === name),
+  );
+  return [...named, ...keys, ...away, ...removals, ...claims, ...cores].map((name) => `rule 6: ${name} is left`);
+}
+
+/** `from` reads `to` with this token of `to`. `old`: what the hosts of `from` had before a host was forgotten there. */
+export async function linkProblems(
+  from: Site,
+  to: Site,
+  token: Token,
+  old: readonly DatacenterRecord[],
+): Promise<string[]> {
+  const read = ({ link, urls }: DatacenterRecord) =>
+    readProblem(from.station, endpointsOf(urls), { cert: link!.certificate, ca: link!.trusted });
+  const record = datacenterIn(from, to);
+  const stored = parseJoinRecord<TokenRecord>(to.truth.rows.get(tokenRecordKey(token.id))?.value);
+  // A backup may be older than the link.
+  if (record === undefined || stored === undefined) return [];
+  const problem = await read(record);
+  if (stored.revokedMs !== undefined)
+    return problem === undefined ? [`rule 2: the link to ${to.name} outlives its token`] : [];
+  if (to.truth.wasRestored && ![...to.truth.hosts.values()].some(({ tokenId }) => tokenId === token.id)) return [];
+  if (problem !== undefined) return [`rule 1: ${from.name} cannot read ${to.name}: ${problem}`];
+  const results = await Promise.all(old.map(read));
+  return results.includes(undefined) ? [`rule 2: a removed host of ${from.name} can still read ${to.name}`] : [];
+}
+
+export function datacenterIn(from: Site, to: Site): DatacenterRecord | undefined {
+  const parsed = parseDatacenter(from.truth.rows.get(datacentersPrefix() + to.name)?.value ?? '', to.name);
+  return 'value' in parsed ? parsed.value : undefined;
+}

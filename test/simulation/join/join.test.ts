@@ -1,0 +1,35 @@
+// The join simulator finds nothing in the product, and each fault that joining has had once that is put back.
+
+import { fileURLToPath } from 'node:url';
+import test from 'ava';
+import { execute } from '../../harness/rollcall.ts';
+import { oldFaults } from './old-faults.ts';
+
+const compiled = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+
+function simulate(seed: number, count: number, fault?: string) {
+  const args = [
+    '--import',
+    compiled('./old-faults.js'),
+    compiled('../simulate.js'),
+    '--join',
+    `--seed=${seed}`,
+    `--count=${count}`,
+  ];
+  return execute(process.execPath, args, { env: fault === undefined ? {} : { OLD_FAULT: fault }, timeoutMs: 300_000 });
+}
+
+test.serial('the rules of joining hold under faults', async (t) => {
+  t.timeout(300_000);
+  const { code, stderr, stdout } = await simulate(1, 15);
+  t.is(code, 0, stderr);
+  t.regex(stdout, /"runs":15,"failures":0/);
+});
+
+for (const [fault, { rule, seed }] of Object.entries(oldFaults)) {
+  test.serial(`it finds the fault ${fault}`, async (t) => {
+    t.timeout(300_000);
+    const { stderr } = await simulate(seed, 150, fault);
+    t.regex(/^seed \d+: .*/m.exec(stderr)?.[0] ?? stderr, rule);
+  });
+}

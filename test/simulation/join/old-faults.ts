@@ -1,0 +1,144 @@
+// Faults that joining has had, as changes of the compiled product. As a hook of the module loader, this file puts
+// back the one that OLD_FAULT names:
+//
+//     OLD_FAULT=removal-by-name node --import ./dist/test/simulation/join/old-faults.js dist/test/simulation/simulate.js --join
+
+import { type LoadHook, register } from 'node:module';
+import { isMainThread } from 'node:worker_threads';
+
+interface OldFault {
+  /** The rule that the simulator must report, and a seed from which it soon does. */
+  readonly rule: RegExp;
+  readonly seed: number;
+  readonly edits: readonly (readonly [file: string, right: string, wrong: string])[];
+}
+
+const admitHost = 'registry/identity/admit-host';
+const keepsKey = [admitHost, 'uses !== undefined || wasRemoved', 'false'] as const;
+
+export const oldFaults: Readonly<Record<string, OldFault>> = {
+  'keys-need-a-leader': {
+    rule: /rule 1: there is no leader/,
+    seed: 1,
+    edits: [['server/join/entrance', 'alone !== undefined', 'false']],
+  },
+  'ca-keeps-its-dates': {
+    rule: /rule 1/,
+    seed: 1,
+    edits: [['common/join/authority', 'startMs > always.fromMs || endMs < always.toMs || ', '']],
+  },
+  'ca-keeps-its-path-length': {
+    rule: /rule 1/,
+    seed: 1,
+    edits: [
+      ['common/join/authority', ' || limitsPaths(parsed)', ''],
+      ['common/join/join-client', 'isUnverified(error) ?', 'false ?'],
+      ['common/join/authority', 'lineage.slice(0, start + 1)', 'lineage.slice(start, start + 1)'],
+      ['test/simulation/join/faults', 'signerKey === undefined', 'true'],
+    ],
+  },
+  'host-trusts-only-its-copy': {
+    rule: /rule 1/,
+    seed: 1,
+    edits: [['common/join/join-client', 'isUnverified(error) ?', 'false ?']],
+  },
+  'unsaved-certificate-is-dropped': {
+    rule: /rule [15]/,
+    seed: 1,
+    edits: [
+      [
+        'common/join/machine-files',
+        'this.#disk.use(files);',
+        "if (this.#kind === 'core' || this.#saved.size === 0) this.#disk.use(files);",
+      ],
+      [
+        'common/join/machine-files',
+        'this.#saved.set(path, text);',
+        'this.#saved.set(path, text), this.#disk.use(this.#wanted);',
+      ],
+    ],
+  },
+  'issued-counts-as-used': {
+    rule: /rule 5/,
+    seed: 1,
+    edits: [
+      [admitHost, 'const used = ', 'const used = signer ?? '],
+      [admitHost, 'request.uses ?? (', '('],
+    ],
+  },
+  'evicted-learner-gives-up': {
+    rule: /rule 1: .* does not vote/,
+    seed: 1,
+    edits: [['server/join/core-entry', 'state.place !== undefined', 'false']],
+  },
+  'commands-miss-the-balancer': {
+    rule: /commands fail/,
+    seed: 1,
+    edits: [['registry/join/host-identity', 'state.detour ?? state.endpoints', 'state.endpoints']],
+  },
+  'removal-leaves-instances': {
+    rule: /rule 2: .* stays/,
+    seed: 1,
+    edits: [['registry/join/end-access', 'leftBehind(node, services, cause)', '[]']],
+  },
+  'used-token-readmits': {
+    rule: /rule 2: a token that was used up/,
+    seed: 1,
+    edits: [
+      ['registry/identity/judge-token', 'use !== shared)', 'use !== shared && use[kind] !== key.slice(0, keyChars))'],
+      [admitHost, ' || wasRemoved', ''],
+    ],
+  },
+  'removal-by-name': {
+    rule: /rule 2: .* stays as/,
+    seed: 1,
+    edits: [['registry/identity/removal', 'holders.length > 0 ? holders : former', 'holders']],
+  },
+  'removed-key-returns': { rule: /rule 2: the key of/, seed: 1, edits: [keepsKey] },
+  'removed-host-knocks': {
+    rule: /keeps knocking/,
+    seed: 1,
+    edits: [['registry/join/host-upkeep', 'this.#giveUp();', ';']],
+  },
+  'case-makes-another-name': {
+    rule: /rule 3: .* beside/,
+    seed: 1,
+    edits: [['registry/identity/known-records', ': dnsLabel(node)', ': node']],
+  },
+  'clone-takes-the-identity': {
+    rule: /rule 1 or 3/,
+    seed: 1,
+    edits: [
+      [admitHost, '!isReturn && isValid(token)', 'false'],
+      [admitHost, "earlier === 'copy'", 'formerNode === undefined'],
+    ],
+  },
+  'raw-service-names': {
+    rule: /rule 4: .* has billing-/,
+    seed: 1,
+    edits: [['registry/model/join-records', 'label = labelOfService(service)', 'label = service']],
+  },
+  'known-key-skips-the-token': {
+    rule: /rule 4: the token/,
+    seed: 1,
+    edits: [[admitHost, 'tokenIdOf(secret) === host.tokenId', 'true']],
+  },
+  'records-stay-for-ever': {
+    rule: /rule 6/,
+    seed: 1,
+    edits: [['registry/identity/upkeep', 'forgetAfterMs !== undefined &&', 'false &&']],
+  },
+};
+
+export const load: LoadHook = async (url, context, next) => {
+  const loaded = await next(url, context);
+  const edits = oldFaults[process.env.OLD_FAULT!]!.edits.filter(([file]) => url.endsWith(`/${file}.js`));
+  let source = edits.length === 0 ? loaded.source : String(loaded.source);
+  for (const [file, right, wrong] of edits) {
+    if (String(source).split(right).length !== 2) throw new Error(`${file} does not have "${right}" exactly once`);
+    source = String(source).replace(right, wrong);
+  }
+  return { ...loaded, source };
+};
+
+if (isMainThread && process.env.OLD_FAULT !== undefined) register(import.meta.url);
