@@ -159,11 +159,10 @@ guideTest(
     await follow(first, online[0]);
     t.is(await first.run('rollcall get --prefix /config/ --print-value-only'), 'saved\n'.repeat(keys.length));
 
-    const [stop, restore, restart, rejoin] = lost;
+    const [stop, restore, rejoin] = lost;
     await first.run('rollcall put /config/changed later');
     await onEach([first, ...others], (core) => follow(core, stop));
-    await follow(first, restore);
-    const newToken = (await follow(first, restart)).at(-1)!;
+    const newToken = (await follow(first, restore)).at(-1)!;
     await onEach(others, (core) => follow(core, rejoin, { fill: { 'rollcall1.core.…': newToken } }));
     await hasVoters(first, 3);
     t.is(await others[1].run('rollcall get /config/changed --print-value-only'), 'saved\n');
@@ -176,6 +175,7 @@ guideTest(
   'machines join with tokens, get rights and users, and are replaced or removed',
   {
     tokens: 'security: Join tokens',
+    ephemeral: 'security: Autoscaling and machine images',
     rights: 'security: What a host may do',
     remove: 'security: Remove a host',
     client: 'security: Commands, programs and monitoring',
@@ -183,7 +183,7 @@ guideTest(
     users: 'security: Users and roles',
     replace: 'recovery: Replace a member',
   },
-  async (t, { tokens, rights, remove, client, rotate, users, replace }) => {
+  async (t, { tokens, ephemeral, rights, remove, client, rotate, users, replace }) => {
     const machine = await guideNetwork(t);
     const [first, second, third] = [machine('core-1', 1), machine('core-2', 2), machine('core-3', 3)];
     const [host, successor] = [machine('host-4', 4), machine('new', 7)];
@@ -210,13 +210,15 @@ guideTest(
     await follow(first, [revoke!], { fill: { ID } });
     t.regex(await first.run('rollcall join-token list'), new RegExp(`^${ID} .* revoked `, 'm'));
 
+    await follow(first, ephemeral[0]);
+
     await eventually('the host may not register db', async () => (await register('db')) === 403);
     await follow(first, rights[0]);
     await eventually('the host may register db', async () => (await register('db')) === 200);
     await resolves(host, 'db', host);
 
     await follow(first, users[0], { fill: { 'add alice': "add alice <<< $'secret\\nsecret'" } });
-    await follow(first, client[0]);
+    for (const block of client) await follow(first, block);
     const tls = '/var/lib/rollcall/server/tls';
     const asAlice = `rollcall --cert ${tls}/alice/cert.pem --key ${tls}/alice/key.pem`;
     await t.notThrowsAsync(first.run(`${asAlice} get /services/a`));
