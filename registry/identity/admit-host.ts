@@ -15,7 +15,7 @@ import { combined, grantedIn, noRights, rightsOf } from './host-rights.ts';
 import type { Applicant, ValidToken } from './judge-token.ts';
 import { judgeToken } from './judge-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';
-import { claimKey, foldedName } from './known-records.ts';
+import { claimKey, claimOfKey, foldedName } from './known-records.ts';
 import { removal } from './removal.ts';
 
 /** A host that has just joined may not have registered yet. */
@@ -169,7 +169,7 @@ function displacement(
 
 function claim(node: string, host: HostRecord): Change['writes'] {
   const label = node === foldedName(node) ? {} : { [claimKey(node)]: { node } };
-  return { [hostRecordKey(node)]: host, [removalKey(node)]: undefined, ...label };
+  return { [hostRecordKey(node)]: host, [removalKey(node)]: undefined, [claimOfKey(host.key)]: { node }, ...label };
 }
 
 function refuseLive({ live, request: { node } }: HostCase, ownName?: string): void {

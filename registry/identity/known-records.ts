@@ -39,6 +39,11 @@ export function claimKey(node: string): string {
   return claimsPrefix + foldedName(node);
 }
 
+/** The same for two copies of a machine that claim different names with one key. */
+export function claimOfKey(key: string): string {
+  return `${claimsPrefix}~${key.slice(0, 16)}`;
+}
+
 /** Sets of names by a text that they share. */
 export class NameIndex {
   readonly #names = new Map<string, readonly string[]>();

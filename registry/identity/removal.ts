@@ -20,7 +20,7 @@ import {
 } from '../model/key-kinds.ts';
 import { closingUse } from './judge-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';
-import { claimKey, foldedName } from './known-records.ts';
+import { claimKey, claimOfKey, foldedName } from './known-records.ts';
 
 /** The host's access ends with this change. `records` must have its record and its token. */
 export function removal(
@@ -35,6 +35,7 @@ export function removal(
     [hostRecordKey(node)]: undefined,
     [removalKey(node)]: { key: host?.key ?? '', cause, atMs: nowMs } satisfies RemovalRecord,
     ...(isClaimed && { [claimKey(node)]: undefined }),
+    ...(host !== undefined && { [claimOfKey(host.key)]: undefined }),
     ...(cause === 'forgotten' && { [expulsionKey]: {} }),
     ...(host !== undefined && cause !== 'renamed' && closingUse(records, host)),
   };

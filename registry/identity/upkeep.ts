@@ -6,13 +6,12 @@ import { digestOf, hasLimits, signerIndex } from '../../common/join/authority.ts
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { CoreRecord, HostRecord } from '../model/join-records.ts';
 import { coreRecordKey, hostRecordKey, joinedEndpoints, removalKey } from '../model/join-records.ts';
-import { authorityKey, passwordsKey, rotationKey } from '../model/key-kinds.ts';
+import { authorityKey, claimsPrefix, passwordsKey, rotationKey } from '../model/key-kinds.ts';
 import type { KnownMember } from './admit-core.ts';
 import { expiry } from './admit-host.ts';
 import type { CoreNews, CoreState } from './core-machine.ts';
 import { isSameAuthority, reconciled } from './core-machine.ts';
 import type { Change, KnownRecords } from './known-records.ts';
-import { claimKey } from './known-records.ts';
 import { removal } from './removal.ts';
 
 /** Running machines get this long for a new CA, and each process has its new files within the shorter time. */
@@ -185,8 +184,8 @@ function* removalSteps({ ageMs, nowMs, records }: UpkeepFacts): Generator<Upkeep
       yield isFinal ? { writes: { [key]: undefined } } : { clear: node };
     }
   }
-  for (const { node } of records.claims.values()) {
-    if (!records.hosts.has(node)) yield { writes: { [claimKey(node)]: undefined } };
+  for (const [claimed, { node }] of records.claims) {
+    if (!records.hosts.has(node)) yield { writes: { [claimsPrefix + claimed]: undefined } };
   }
 }
 

@@ -58,7 +58,13 @@ export async function forgetHosts(store: JoinStore, node: string, nowMs: number)
     cause === 'forgotten' && (name === node || isClear !== true) ? name : [],
   );
   const names = meant.length > 0 ? meant : unfinished;
-  for (const name of names) await unless(['noSpace'], () => clearHost(store, name, { cause: 'forgotten' }));
+  // It may have left something under a former name.
+  const keys = names.map((name) => (records.hosts.get(name) ?? records.removals.get(name))!.key);
+  const former = [...records.removals].flatMap(([name, { isClear, key }]) =>
+    isClear !== true && keys.includes(key) ? name : [],
+  );
+  for (const name of new Set([...names, ...former]))
+    await unless(['noSpace'], () => clearHost(store, name, { cause: 'forgotten' }));
   return { records, meant: names, others };
 }
 

@@ -225,8 +225,9 @@ export const hostsPrefix = declare('/rollcall-join/hosts/NODE', 'JSON', ['core']
   restore: 'named',
   content: 'the key and the rights of a joined host',
 })();
-export const claimsPrefix = declare('/rollcall-join/claims/LABEL', 'JSON', ['core'], 'state', {
-  content: 'the joined host whose name has this DNS label, if name and label differ',
+export const claimsPrefix = declare('/rollcall-join/claims/NAME', 'JSON', ['core'], 'state', {
+  content:
+    'the joined host that has this DNS label, if its name differs from that; with `~`, the one that has this key',
 })();
 export const removalsPrefix = declare('/rollcall-join/removals/NODE', 'JSON', ['core', 'operator'], 'state', {
   content: 'a host that has lost this name, until its keys are deleted; after `node forget`, for a day',

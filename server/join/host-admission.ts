@@ -16,7 +16,7 @@ import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import type { HostCase, HostStep, Received } from '../../registry/identity/admit-host.ts';
 import { admitHost, admitReader, holderOf, leave } from '../../registry/identity/admit-host.ts';
 import type { KnownRecords } from '../../registry/identity/known-records.ts';
-import { claimKey, foldedName } from '../../registry/identity/known-records.ts';
+import { claimKey, claimOfKey, foldedName } from '../../registry/identity/known-records.ts';
 import { clearHost } from '../../registry/join/end-access.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
 import type { HostRecord } from '../../registry/model/join-records.ts';
@@ -120,6 +120,7 @@ async function readAbout(
   );
   const readersOf = (name: string): string => readerRecordsOf(`host on ${name}`);
   const records = await store.read([
+    claimOfKey(key),
     ...tokens.map(tokenRecordKey),
     ...names.flatMap((name) => [
       hostRecordKey(name),
@@ -131,10 +132,9 @@ async function readAbout(
     // A host without an agent has only the record of a reader.
     ...names.map((name) => prefixRange(readersOf(name))),
   ]);
-  const claimant = records.claims.get(foldedName(node))?.node ?? node;
   const isViewBehind =
     known.namesOfKey(key).some((name) => records.hosts.get(name)?.key !== key) ||
-    !names.includes(claimant) ||
+    [...records.claims.values()].some((claim) => !names.includes(claim.node)) ||
     [...records.hosts.values()].some(({ tokenId }) => !tokens.includes(tokenId));
   if (isViewBehind) throw changing();
   return { records, live: names.filter((name) => records.has(nodeKey(name)) || records.hasBelow(readersOf(name))) };

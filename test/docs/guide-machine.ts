@@ -17,7 +17,7 @@ import { read } from './project-files.ts';
 type Variables = Record<string, string>;
 
 /** Programs that run as they are. Any other needs a translation here. */
-const programs = ['rollcall', 'dig', 'echo', 'printf', 'cat', 'sed', 'chmod', 'chown', 'mkdir', 'cp', 'mv'];
+const programs = ['rollcall', 'dig', 'echo', 'sed', 'chmod', 'chown', 'mkdir', 'cp', 'mv'];
 const packageDirectories = ['/etc/rollcall/services', '/var/lib/rollcall', '/var/backups', '/run/rollcall/server'];
 
 /** Returns a function that creates the machine 10.0.0.N of a network that no other test has. */

@@ -9,7 +9,6 @@ import * as m from '../../../common/wire/api/generated/messages.ts';
 import { agentUser } from '../../../registry/etcd-roles/wanted-access.ts';
 import type { HostState } from '../../../registry/identity/host-machine.ts';
 import type { KnownRecords } from '../../../registry/identity/known-records.ts';
-import { claimKey } from '../../../registry/identity/known-records.ts';
 import { rotationReport } from '../../../registry/identity/rotation-report.ts';
 import type { DatacenterRecord } from '../../../registry/model/datacenter-record.ts';
 import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
@@ -196,7 +195,9 @@ export async function leftovers(site: Site, records: KnownRecords): Promise<stri
   const removals = [...records.removals].flatMap(([node, { cause, isFinal }]) =>
     cause === 'forgotten' && isFinal ? [] : removalKey(node),
   );
-  const claims = [...records.claims.values()].flatMap(({ node }) => (records.hosts.has(node) ? [] : claimKey(node)));
+  const claims = [...records.claims.values()].flatMap(({ node }) =>
+    records.hosts.has(node) ? [] : `the claim of ${node}`,
+  );
   const cores = [...records.cores.keys()].filter(
     (name) => !members(site).some(({ settings }) => settings.name === name),
   );
