@@ -133,10 +133,10 @@ async function readAbout(
     ...names.map((name) => prefixRange(readersOf(name))),
   ]);
   const isViewBehind =
-    known.namesOfKey(key).some((name) => records.hosts.get(name)?.key !== key) ||
+    names.some((name) => known.hosts.get(name)?.key === key && records.hosts.get(name)?.key !== key) ||
     [...records.claims.values()].some((claim) => !names.includes(claim.node)) ||
     [...records.hosts.values()].some(({ tokenId }) => !tokens.includes(tokenId));
-  if (isViewBehind) throw changing();
+  if (isViewBehind && records.hosts.get(node)?.key !== key) throw changing();
   return { records, live: names.filter((name) => records.has(nodeKey(name)) || records.hasBelow(readersOf(name))) };
 }
 
