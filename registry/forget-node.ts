@@ -13,6 +13,7 @@ import {
 } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { isAbsent, remove } from '../common/wire/api/txn.ts';
+import { unless } from './etcd-roles/change-access.ts';
 import { goneForMs } from './journal/explanation.ts';
 import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys } from './model/key-kinds.ts';
 import { nodeKey } from './model/key-layout.ts';
@@ -27,10 +28,12 @@ export async function forgetNode(service: Service, node: string, call: () => Cal
     if (!isApiError(error, 'leaseNotFound')) throw error;
   }
   // Commands also show what only the journal remembers.
-  const lease = (await service.leaseGrant(LeaseGrantRequest.create({ ttl: goneForMs / 1000 }), call())).id;
-  await service.put(PutRequest.create({ key: Buffer.from(forgottenNodesPrefix() + node), lease }), call());
+  await unless(['noSpace'], async () => {
+    const lease = (await service.leaseGrant(LeaseGrantRequest.create({ ttl: goneForMs / 1000 }), call())).id;
+    await service.put(PutRequest.create({ key: Buffer.from(forgottenNodesPrefix() + node), lease }), call());
+  });
   const kept: string[] = [];
-  // The record of a joined host goes together with its user (etcd-roles/change-access.ts).
+  // The record of a joined host goes together with its user (join/end-access.ts).
   for (const kind of keyKinds.filter(({ lifetime, writers }) => lifetime === 'node' && writers.includes('agent'))) {
     const request = TxnRequest.create({ compare: [isAbsent(nodeKey(node))], success: [remove(ownKeys(kind, node))] });
     try {

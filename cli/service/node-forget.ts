@@ -4,11 +4,13 @@
 import { isDenied } from '../../common/client/is-denied.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { nearestNames } from '../../common/config/nearest.ts';
+import { isAbsent } from '../../common/wire/api/txn.ts';
 import { endLeases } from '../../registry/etcd-roles/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
+import { leftBehind } from '../../registry/identity/removal.ts';
 import { forgetHosts } from '../../registry/join/end-access.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import { tokenState } from '../../registry/model/join-records.ts';
+import { hostRecordKey, tokenState } from '../../registry/model/join-records.ts';
 import { joinPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
@@ -91,6 +93,15 @@ async function endAccess(session: Session, node: string): Promise<readonly strin
   );
   if (!isJoined) return [];
   const { meant, others, records } = await orExit(forgetHosts(store, node, nowMs));
+  // Its role does not name what it has written while authentication was off, or with a right that it has lost.
+  const { instances } = meant.length === 0 ? { instances: [] } : await readRegistry(session);
+  for (const name of meant) {
+    const services = new Set(
+      instances.flatMap(({ instance: { service, slot } }) => (slot.startsWith(`${name}~`) ? service : [])),
+    );
+    if (services.size > 0)
+      await orExit(store.deleteAll(leftBehind(name, [...services], 'forgotten'), [isAbsent(hostRecordKey(name))]));
+  }
   for (const id of new Set(meant.flatMap((name) => records.hosts.get(name)?.tokenId ?? []))) {
     const token = records.tokens.get(id);
     if (token === undefined || tokenState(token, nowMs) !== 'valid') continue;

@@ -7,7 +7,7 @@ import { JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
 import { tokenIdOf } from '../../common/join/join-token.ts';
 import type { CoreRecord } from '../model/join-records.ts';
 import { coreRecordKey, withoutPlace } from '../model/join-records.ts';
-import type { Received } from './admit-host.ts';
+import type { Received } from './host-case.ts';
 import { hasUsed, judgeToken } from './judge-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 

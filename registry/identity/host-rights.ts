@@ -9,10 +9,11 @@ import type { WantedAccess } from '../etcd-roles/wanted-access.ts';
 import { agentUser, joinedHostAccess, linkAccess } from '../etcd-roles/wanted-access.ts';
 import { instancePrefix } from '../model/instance-slot.ts';
 import type { HostRecord, HostRights, SharedRights } from '../model/join-records.ts';
-import { allowsService } from '../model/join-records.ts';
+import { allowsService, hostRecordKey, removalKey } from '../model/join-records.ts';
 import { parseKey } from '../model/key-layout.ts';
 import { isSyncNode } from '../model/node-name.ts';
 import { copiedQueriesPrefix } from '../model/routing-keys.ts';
+import type { Change, KnownRecords } from './known-records.ts';
 
 export const noRights: HostRights = { services: [], kv: false };
 const flags = ['kv', 'acl', 'queries'] as const;
@@ -103,4 +104,17 @@ function permissionsOf(node: string, rights: HostRights): readonly KeyRange[] {
 
 function idOf({ key, rangeEnd }: KeyRange): string {
   return `${key.toString('hex')} ${rangeEnd.toString('hex')}`;
+}
+
+/** A grant for `served` may have arrived after that host was removed or got another token. */
+export function afterGrant(records: KnownRecords, node: string, served: HostRecord, nowMs: number): Change | undefined {
+  const host = records.hosts.get(node);
+  if (host?.key === served.key && host.tokenId === served.tokenId) return undefined;
+  if (host !== undefined) {
+    const formerRights = combined(host.formerRights, served, served.granted);
+    return { writes: { [hostRecordKey(node)]: { ...host, formerRights } } };
+  }
+  if (isSyncNode(node)) return undefined;
+  const { key, cause, services } = records.removals.get(node) ?? { key: served.key, cause: 'replaced' };
+  return { writes: { [removalKey(node)]: { key, cause, services, atMs: nowMs } } };
 }

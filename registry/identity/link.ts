@@ -1,4 +1,4 @@
-// Decides what the link to another datacenter asks there, and what this cluster then tells its hosts.
+// Decides what the link to another datacenter asks there, what it gets, and what this cluster tells its hosts.
 // Only core nodes have the key that renews the link. Hosts get a key that follows from it, and another one
 // after each removal of a machine, so that machine cannot read the other datacenter either. Pure.
 
@@ -6,7 +6,7 @@ import { createHash, createPublicKey, X509Certificate } from 'node:crypto';
 import { digestsIn, keyDigest } from '../../common/join/authority.ts';
 import type { Question } from '../../common/join/join-client.ts';
 import type { HostAnswer, ReaderRequest } from '../../common/join/join-routes.ts';
-import { joinPaths } from '../../common/join/join-routes.ts';
+import { JoinRefused, joinPaths } from '../../common/join/join-routes.ts';
 import type { JoinToken } from '../../common/join/join-token.ts';
 import { endpointsOf, endpointUrl } from '../../common/join/machine-files.ts';
 import { keyOfLink } from '../../common/join/shared-key.ts';
@@ -14,8 +14,11 @@ import { validityOf } from '../../common/tls/validity.ts';
 import type { DatacenterRecord, LinkAccess } from '../model/datacenter-record.ts';
 import { datacenterLimits } from '../model/datacenter-record.ts';
 import { dnsLabel } from '../model/dns-label.ts';
-import type { LinkRecord } from '../model/join-records.ts';
-import { linkSuffix } from './admit-host.ts';
+import type { HostRecord, LinkRecord } from '../model/join-records.ts';
+import { hostRecordKey } from '../model/join-records.ts';
+import type { HostCase, HostStep, Received } from './host-case.ts';
+import { belongsToOther, claimOf, isUnclear, isValid, termsOf } from './host-case.ts';
+import { judgeToken } from './judge-token.ts';
 
 function derived(secret: string, purpose: string): string {
   return createHash('sha256').update(`${purpose} ${secret}`).digest('hex').slice(0, 32);
@@ -88,4 +91,35 @@ export function linkedRecord(
   if (terms(before) !== terms(after)) return after;
   const { startMs, endMs } = validityOf(new X509Certificate(before.link!.certificate));
   return nowMs >= startMs && nowMs < (startMs + endMs) / 2 ? before : after;
+}
+
+/** The link of another datacenter is a host that only reads. `delegate` is the digest of the key in its request. */
+export function admitReader(
+  { nowMs, records, signer }: Pick<HostCase, 'records' | 'signer' | 'nowMs'>,
+  request: Received<ReaderRequest>,
+  delegate: string,
+): HostStep {
+  const { key, node, secret, uses = signer } = request;
+  const link = records.hosts.get(node);
+  if (link?.key === key && link.delegate !== undefined) {
+    if (link.delegate === delegate && link.signer === uses) return { sign: link };
+    return { writes: { [hostRecordKey(node)]: { ...link, delegate, signer: uses } } };
+  }
+  if (secret === undefined) throw new JoinRefused('the token of this link was revoked; it needs a new one', 'removed');
+  const token = judgeToken(records, secret, { ...request, kind: 'host' }, nowMs);
+  if (!isValid(token)) throw token;
+  if (token.record.isReader !== true)
+    throw new JoinRefused('a link needs a token of "rollcall join-token create --reader"');
+  // Its name follows from its key, so it can take that of no host.
+  if (link !== undefined || !node.endsWith(linkSuffix(key))) throw belongsToOther(node, node);
+  if (isUnclear(records, node)) return { clear: node };
+  const host: HostRecord = { key, signer, ...termsOf(token), joinedMs: nowMs, delegate };
+  return {
+    writes: { ...claimOf(node, host), ...token.spending },
+    line: ['a datacenter has been linked', { node, tokenId: token.id }],
+  };
+}
+
+function linkSuffix(key: string): string {
+  return `-link-${key.slice(0, 12)}`;
 }

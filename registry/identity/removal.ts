@@ -18,6 +18,7 @@ import {
   ownKeys,
   servicesPrefix,
 } from '../model/key-kinds.ts';
+import { nodeKey } from '../model/key-layout.ts';
 import { closingUse } from './judge-token.ts';
 import type { Change, KnownRecords } from './known-records.ts';
 import { claimKey, claimOfKey, foldedName } from './known-records.ts';
@@ -103,4 +104,13 @@ export function leftBehind(node: string, services: readonly string[], cause: Rem
   );
   const marks = cause === 'ephemeral' ? [one(drainedNodesPrefix() + node)] : [];
   return [...written, ...kept.map((prefix) => prefixRange(prefix)), one(failedNodesPrefix() + node), ...marks];
+}
+
+export function expiry(records: KnownRecords, node: string, why: string, nowMs: number): Change {
+  return {
+    writes: removal(records, node, 'ephemeral', nowMs),
+    absent: [nodeKey(node)],
+    line: [`a host has been removed: ${why}`, { node }],
+    note: { node, why },
+  };
 }

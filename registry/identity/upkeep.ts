@@ -8,11 +8,10 @@ import type { CoreRecord, HostRecord } from '../model/join-records.ts';
 import { coreRecordKey, hostRecordKey, joinedEndpoints, removalKey } from '../model/join-records.ts';
 import { authorityKey, claimsPrefix, passwordsKey, rotationKey } from '../model/key-kinds.ts';
 import type { KnownMember } from './admit-core.ts';
-import { expiry } from './admit-host.ts';
 import type { CoreNews, CoreState } from './core-machine.ts';
 import { isSameAuthority, reconciled } from './core-machine.ts';
 import type { Change, KnownRecords } from './known-records.ts';
-import { removal } from './removal.ts';
+import { expiry, removal } from './removal.ts';
 
 /** Running machines get this long for a new CA, and each process has its new files within the shorter time. */
 const patienceMs = 60_000;
@@ -45,6 +44,7 @@ export type UpkeepStep =
   | Change
   | { readonly setUp: Change }
   | { readonly learn: CoreNews }
+  | { readonly report: CoreRecord }
   | { readonly rotate: true }
   | { readonly promote: KnownMember }
   | { readonly secure: KnownMember }
@@ -78,9 +78,7 @@ export function ownStep(facts: UpkeepFacts): UpkeepStep | 'wait' | undefined {
     return publication(facts, { ...own.authority, certificateLifeMs: wantedLifeMs! });
   }
   const record = ownRecord(facts, stored);
-  return JSON.stringify(record) === JSON.stringify(records.cores.get(own.name))
-    ? undefined
-    : { writes: { [coreRecordKey(own.name)]: record } };
+  return JSON.stringify(record) === JSON.stringify(records.cores.get(own.name)) ? undefined : { report: record };
 }
 
 function ownRecord({ own, self }: UpkeepFacts, stored: Authority): CoreRecord {

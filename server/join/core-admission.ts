@@ -11,7 +11,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { CoreCase, KnownMember } from '../../registry/identity/admit-core.ts';
 import { admitCore, namesakeOf } from '../../registry/identity/admit-core.ts';
-import type { Received } from '../../registry/identity/admit-host.ts';
+import type { Received } from '../../registry/identity/host-case.ts';
 import type { KnownRecords } from '../../registry/identity/known-records.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
 import { coreRecordKey, tokenRecordKey } from '../../registry/model/join-records.ts';

@@ -8,7 +8,7 @@ import type { AuthoritiesAnswer, RefusalBody } from '../../common/join/join-rout
 import { JoinDelayed, JoinRefused, joinPaths, UnknownSecret } from '../../common/join/join-routes.ts';
 import { ThrottledLog } from '../../common/throttled-log.ts';
 import { ApiError } from '../../common/wire/api/status.ts';
-import type { Received } from '../../registry/identity/admit-host.ts';
+import type { Received } from '../../registry/identity/host-case.ts';
 import type { Fields } from '../../registry/model/stored-json.ts';
 import type { CoreParts } from './core-admission.ts';
 import { CoreAdmission } from './core-admission.ts';

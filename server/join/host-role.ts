@@ -7,9 +7,9 @@ import type { RightsAnswer, RightsRequest } from '../../common/join/join-routes.
 import { JoinRefused } from '../../common/join/join-routes.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
-import type { Received } from '../../registry/identity/admit-host.ts';
-import { afterGrant, notRecorded } from '../../registry/identity/admit-host.ts';
-import { dueAccess, excessIn, servicesIn } from '../../registry/identity/host-rights.ts';
+import { notRecorded } from '../../registry/identity/admit-host.ts';
+import type { Received } from '../../registry/identity/host-case.ts';
+import { afterGrant, dueAccess, excessIn, servicesIn } from '../../registry/identity/host-rights.ts';
 import { changeRecords } from '../../registry/join/end-access.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
 import { drainedKey } from '../../registry/model/drained-instances.ts';

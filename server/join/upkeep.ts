@@ -21,7 +21,7 @@ import type { UpkeepFacts, UpkeepStep } from '../../registry/identity/upkeep.ts'
 import { leaderSteps, ownStep, publication } from '../../registry/identity/upkeep.ts';
 import { clearHost } from '../../registry/join/end-access.ts';
 import type { HostRecord } from '../../registry/model/join-records.ts';
-import { hostRecordKey, joinedEndpoints, tokenRecordKey } from '../../registry/model/join-records.ts';
+import { coreRecordKey, hostRecordKey, joinedEndpoints, tokenRecordKey } from '../../registry/model/join-records.ts';
 import { authorityKey, readersPrefix, rotationKey } from '../../registry/model/key-kinds.ts';
 import { readerOfKey } from '../../registry/model/reader-record.ts';
 import type { CoreNode } from '../node/core-node.ts';
@@ -113,6 +113,9 @@ export class Upkeep {
     this.#since = new Map();
     if (!view.isLive) return false;
     const own = ownStep(this.#facts(before));
+    // A full cluster takes no newer record of this node, and must still renew certificates.
+    if (typeof own === 'object' && 'report' in own && view.records.coreOf(node.identity.memberId) !== undefined)
+      this.isSettled = true;
     if (own !== undefined) return own !== 'wait' && this.#take(own).then(() => true);
     [this.isSettled, this.#wantedLifeMs] = [true, undefined];
     if (node.raft.role !== 'leader') return false;
@@ -154,6 +157,8 @@ export class Upkeep {
   async #take(step: UpkeepStep): Promise<unknown> {
     const { identity, log, store, view } = this.#parts;
     if ('writes' in step) return store.commit(view.records, step);
+    if ('report' in step)
+      return store.commit(view.records, { writes: { [coreRecordKey(identity.state.name)]: step.report } });
     if ('learn' in step) return identity.keep(learned(identity.state, step.learn));
     if ('setUp' in step) return this.#setUp(step.setUp);
     if ('rotate' in step) return this.#rotate();

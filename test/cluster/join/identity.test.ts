@@ -1,6 +1,6 @@
 // A host is its key: another token, a copy, a theft, and the end of an ephemeral host, with real processes.
 
-import { cpSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import test from 'ava';
 import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -72,6 +72,35 @@ test.serial('a stolen host is removed under any name, with all that it has writt
   await host.start(await core.token());
   await core.hasInstances('web/host-4');
   t.not(host.file('tls/key.pem'), stolenKey);
+});
+
+test.serial('a full cluster still removes a host, and renews the others', async (t) => {
+  t.timeout(180_000);
+  const [core] = await foundCluster(t, 1, '--quota-backend-bytes=300000');
+  const token = await core.token();
+  const [stolen, kept] = await Promise.all(
+    ['host-4', 'host-5'].map(async (name) => (await hostNode(t, name)).start(token)),
+  );
+  for (const host of [stolen!, kept!]) await host.register('web');
+  await core.run('put', '/rollcall/services/db/host-4~false~1', '127.0.0.1:80');
+  await core.hasInstances('db/host-4', 'web/host-4', 'web/host-5');
+  let count = 0;
+  await eventually('the alarm', () =>
+    core.run('put', `filler/${count++}`, 'x'.repeat(100_000)).then(
+      () => false,
+      () => true,
+    ),
+  );
+  t.regex(await core.run('alarm', 'list'), /NOSPACE/);
+
+  t.is(await core.run('node', 'forget', 'host-4'), 'forgot host-4\n');
+  await core.hasInstances('web/host-5');
+  await stolen!.logs(/was removed from the cluster/);
+  const [certificate, state] = [kept!.file('tls/cert.pem'), JSON.parse(kept!.file('tls/machine.json'))];
+  await kept!.process.end('SIGTERM');
+  writeFileSync(`${kept!.directory}/tls/machine.json`, JSON.stringify({ ...state, dueMs: 0 }));
+  await kept!.start();
+  await eventually('a new certificate', () => kept!.file('tls/cert.pem') !== certificate);
 });
 
 test.serial('ephemeral hosts leave nothing behind, and one that was only cut off comes back', async (t) => {

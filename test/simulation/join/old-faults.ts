@@ -14,22 +14,22 @@ interface OldFault {
 }
 
 const admitHost = 'registry/identity/admit-host';
-const keepsKey = [admitHost, 'uses !== undefined || wasRemoved', 'false'] as const;
+const moveHost = 'registry/identity/move-host';
 
 export const oldFaults: Readonly<Record<string, OldFault>> = {
   'keys-need-a-leader': {
     rule: /rule 1: there is no leader/,
-    seed: 1,
+    seed: 17,
     edits: [['server/join/entrance', 'alone !== undefined', 'false']],
   },
   'ca-keeps-its-dates': {
     rule: /rule 1/,
-    seed: 1,
+    seed: 10,
     edits: [['common/join/authority', 'startMs > always.fromMs || endMs < always.toMs || ', '']],
   },
   'ca-keeps-its-path-length': {
     rule: /rule 1/,
-    seed: 1,
+    seed: 8,
     edits: [
       ['common/join/authority', ' || limitsPaths(parsed)', ''],
       ['common/join/join-client', 'isUnverified(error) ?', 'false ?'],
@@ -39,12 +39,12 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   },
   'host-trusts-only-its-copy': {
     rule: /rule 1/,
-    seed: 1,
+    seed: 18,
     edits: [['common/join/join-client', 'isUnverified(error) ?', 'false ?']],
   },
   'unsaved-certificate-is-dropped': {
     rule: /rule [15]/,
-    seed: 1,
+    seed: 13,
     edits: [
       [
         'common/join/machine-files',
@@ -60,7 +60,7 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   },
   'issued-counts-as-used': {
     rule: /rule 5/,
-    seed: 1,
+    seed: 2,
     edits: [
       [admitHost, 'const used = ', 'const used = signer ?? '],
       [admitHost, 'request.uses ?? (', '('],
@@ -68,17 +68,17 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   },
   'evicted-learner-gives-up': {
     rule: /rule 1: .* does not vote/,
-    seed: 1,
+    seed: 9,
     edits: [['server/join/core-entry', 'state.place !== undefined', 'false']],
   },
   'commands-miss-the-balancer': {
     rule: /commands fail/,
-    seed: 1,
+    seed: 2,
     edits: [['registry/join/host-identity', 'state.detour ?? state.endpoints', 'state.endpoints']],
   },
   'removal-leaves-instances': {
     rule: /rule 2: .* stays/,
-    seed: 1,
+    seed: 3,
     edits: [['registry/join/end-access', 'leftBehind(node, services, cause)', '[]']],
   },
   'used-token-readmits': {
@@ -91,41 +91,45 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   },
   'removal-by-name': {
     rule: /rule 2: .* stays as/,
-    seed: 1,
+    seed: 4,
     edits: [['registry/identity/removal', 'holders.length > 0 ? holders : former', 'holders']],
   },
-  'removed-key-returns': { rule: /rule 2: the key of/, seed: 1, edits: [keepsKey] },
+  'removed-key-returns': {
+    rule: /rule 2: (the key of|.* stays as)/,
+    seed: 7,
+    edits: [[admitHost, 'uses !== undefined || wasRemoved', 'false']],
+  },
   'removed-host-knocks': {
     rule: /keeps knocking/,
-    seed: 1,
+    seed: 5,
     edits: [['registry/join/host-upkeep', 'this.#giveUp();', ';']],
   },
   'case-makes-another-name': {
     rule: /rule 3: .* beside/,
-    seed: 1,
+    seed: 5,
     edits: [['registry/identity/known-records', ': dnsLabel(node)', ': node']],
   },
   'clone-takes-the-identity': {
     rule: /rule 1 or 3/,
-    seed: 1,
+    seed: 3,
     edits: [
-      [admitHost, '!isReturn && isValid(token)', 'false'],
-      [admitHost, "earlier === 'copy'", 'formerNode === undefined'],
+      [moveHost, '!isReturn && isValid(token)', 'false'],
+      [moveHost, "earlier === 'copy'", 'formerNode === undefined'],
     ],
   },
   'raw-service-names': {
     rule: /rule 4: .* has billing-/,
-    seed: 1,
+    seed: 3,
     edits: [['registry/model/join-records', 'label = labelOfService(service)', 'label = service']],
   },
   'known-key-skips-the-token': {
     rule: /rule 4: the token/,
-    seed: 1,
+    seed: 2,
     edits: [[admitHost, 'tokenIdOf(secret) === host.tokenId', 'true']],
   },
   'records-stay-for-ever': {
     rule: /rule 6/,
-    seed: 1,
+    seed: 3,
     edits: [['registry/identity/upkeep', 'forgetAfterMs !== undefined &&', 'false &&']],
   },
 };
