@@ -29,16 +29,14 @@ export const nodeForget = defineVerb({
   usage: 'NODE',
   summary: 'removes a failed host, with its instances, from the lists of members, nodes and health',
   details:
-    'A host that has joined also loses its access, even if it still runs or has been renamed, and needs a new token to return.\n' +
-    'Any other host registers again if its agent returns. A drain of the node stays until it is taken back.\n' +
+    'A host that has joined also loses its access, even if it still runs or has been renamed, and needs a new token to\n' +
+    'return. Any other host registers again if its agent returns. A drain of the node stays until it is taken back.\n' +
     'The node of a sync that does not run, NAME.sync, loses its instances, but not its access.',
   options: noOptions,
   async run({ args, session }) {
     const [node, ...more] = args;
     if (!node || more.length > 0) throw usageError('node forget needs one argument, the name of the node');
-    const ended = await (isSyncNode(node)
-      ? endSync(session, node).then((had) => (had ? [node] : []))
-      : endAccess(session, node));
+    const ended = await (isSyncNode(node) ? endSync : endAccess)(session, node);
     if (ended.length === 0) await refuseUnlessFailed(session, node);
     for (const name of ended.length === 0 ? [node] : ended) {
       const kept = await orExit(forgetNode(session.client, name, () => session.call()));
@@ -61,16 +59,16 @@ export async function warnOfHolds(session: Session, node: string): Promise<void>
   }
 }
 
-/** False if it has no instances. Its token decides about its access: a copy may be waiting for this very command. */
-async function endSync(session: Session, node: string): Promise<boolean> {
+/** None if it has no instances. Its token decides about its access: a copy may be waiting for this very command. */
+async function endSync(session: Session, node: string): Promise<readonly string[]> {
   const sync = (await readSyncs(session, await recordedLeases(session))).find((each) => each.node === node);
-  if (sync === undefined) return false;
+  if (sync === undefined) return [];
   if (sync.leader !== undefined) {
     const advice = 'stop all its copies first, or revoke its token';
     throw new ExitError(exitCodes.error, `${node} is running, and would register everything again; ${advice}`);
   }
   await orExit(endLeases(session.client, node, () => session.call()));
-  return true;
+  return [node];
 }
 
 async function refuseUnlessFailed(session: Session, node: string): Promise<void> {
@@ -84,7 +82,7 @@ async function refuseUnlessFailed(session: Session, node: string): Promise<void>
   }
 }
 
-/** The hosts that have lost their access. None if no host has joined under this name, or if this user may not know that. */
+/** The hosts that have lost their access. None if this user may not know which have joined. */
 async function endAccess(session: Session, node: string): Promise<readonly string[]> {
   const nowMs = session.clock.wallMs();
   const store = joinStore(session);
@@ -93,15 +91,7 @@ async function endAccess(session: Session, node: string): Promise<readonly strin
   );
   if (!isJoined) return [];
   const { meant, others, records } = await orExit(forgetHosts(store, node, nowMs));
-  // Its role does not name what it has written while authentication was off, or with a right that it has lost.
-  const { instances } = meant.length === 0 ? { instances: [] } : await readRegistry(session);
-  for (const name of meant) {
-    const services = new Set(
-      instances.flatMap(({ instance: { service, slot } }) => (slot.startsWith(`${name}~`) ? service : [])),
-    );
-    if (services.size > 0)
-      await orExit(store.deleteAll(leftBehind(name, [...services], 'forgotten'), [isAbsent(hostRecordKey(name))]));
-  }
+  for (const name of meant) await deleteStrays(session, name);
   for (const id of new Set(meant.flatMap((name) => records.hosts.get(name)?.tokenId ?? []))) {
     const token = records.tokens.get(id);
     if (token === undefined || tokenState(token, nowMs) !== 'valid') continue;
@@ -115,4 +105,16 @@ async function endAccess(session: Session, node: string): Promise<readonly strin
     );
   }
   return meant;
+}
+
+/** The role of a host does not name what it has written while authentication was off. */
+async function deleteStrays(session: Session, node: string): Promise<void> {
+  const { instances } = await readRegistry(session);
+  const services = new Set(
+    instances.flatMap(({ instance: { service, slot } }) => (slot.startsWith(`${node}~`) ? service : [])),
+  );
+  if (services.size === 0) return;
+  await orExit(
+    joinStore(session).deleteAll(leftBehind(node, [...services], 'forgotten'), [isAbsent(hostRecordKey(node))]),
+  );
 }

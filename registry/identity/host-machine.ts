@@ -79,16 +79,23 @@ export function firstAsk(state: HostState | undefined, { node, token }: HostSelf
   return state?.next?.node === node ? { key: 'next', token: false } : { key: 'own', token: token !== undefined };
 }
 
-/** Undefined if the attempt has failed. */
-export function askAfterRefusal(
-  refused: HostAsk,
-  kind: RefusalKind | undefined,
-  { token }: HostSelf,
-): HostAsk | undefined {
-  if (kind === 'new-key') return refused.key === 'own' ? { key: 'next', token: true } : undefined;
-  if (refused.key === 'next') return refused.token ? undefined : { key: 'own', token: token !== undefined };
+/** `next` is what it asks now; undefined if the attempt has failed. */
+export function afterRefusal(
+  state: HostState | undefined,
+  { node, token }: HostSelf,
+  { ask, kind }: { readonly ask: HostAsk; readonly kind: RefusalKind | undefined },
+): { readonly state: HostState | undefined; readonly next?: HostAsk } {
+  if (ask.key === 'next') {
+    // It had joined with that key without learning of it, and was removed.
+    if (kind === 'new-key') return { state: state && { ...state, next: undefined } };
+    return ask.token ? { state } : { state, next: { key: 'own', token: token !== undefined } };
+  }
+  if (kind === 'new-key') return { state, next: { key: 'next', token: true } };
+  if (kind === 'removed' && state?.node === node) return { state: { ...state, isRemoved: true } };
   // A token that admits nobody takes nothing from a host that is known.
-  return refused.token && kind === undefined ? { key: 'own', token: false } : undefined;
+  return state !== undefined && ask.token && kind === undefined
+    ? { state, next: { key: 'own', token: false } }
+    : { state };
 }
 
 /** After any other refusal it asks again, because a restore or a free name may let it in. */

@@ -10,13 +10,10 @@ import { grantedIn, noRights } from './host-rights.ts';
 import { removal } from './removal.ts';
 
 const renameEveryMs = 10_000;
-
 /** A thief must not get rid of the stolen name by renaming the host again and again. */
 const formerNamesMax = 32;
-
 const formerNameKeptMs = 30 * 86_400_000;
-
-const withoutKey = 'before release 0.4.0, remove "tls" from its data directory';
+const withoutKey = 'if it runs release 0.3.0, remove "tls" from its data directory';
 
 /** `holder` is the name that the key has. */
 export function moveHost(facts: HostCase, token: ShownToken, holder: string): HostStep {

@@ -65,7 +65,9 @@ export function ownStep(facts: UpkeepFacts): UpkeepStep | 'wait' | undefined {
     const next = own.authority.serial === 0 ? reconciled(stored, own, facts.mayReplace) : undefined;
     if (next === undefined) return 'wait';
     const line =
-      'the CA of --init replaces that of the restored data; hosts that trust neither it nor its predecessors need a new token';
+      reconciled(stored, own, false) === undefined
+        ? '--replace-ca: the CA of the restored data is replaced; hosts that lack the new one need a new token'
+        : 'the restored data gets the newer CA of --init-dir';
     return { ...publication(facts, next), line: [line] };
   }
   if (

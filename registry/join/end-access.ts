@@ -55,7 +55,7 @@ export async function forgetHosts(store: JoinStore, node: string, nowMs: number)
   const { meant, others } = hostsCalled(records, node);
   // The command may have been interrupted before, and the host may have had another name.
   const unfinished = [...records.removals].flatMap(([name, { cause, isClear }]) =>
-    cause === 'forgotten' && (name === node || isClear !== true) ? name : [],
+    cause === 'forgotten' && isClear !== true ? name : [],
   );
   const names = meant.length > 0 ? meant : unfinished;
   // It may have left something under a former name.

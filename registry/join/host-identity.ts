@@ -16,7 +16,7 @@ import { endpointsOf, endpointUrl, MachineFiles, newKey, pemOf } from '../../com
 import { sharedKey } from '../../common/join/shared-key.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
 import type { HostAsk, HostSelf, HostState } from '../identity/host-machine.ts';
-import { afterAnswer, askAfterRefusal, detourOf, firstAsk, hasNewToken, requestOf } from '../identity/host-machine.ts';
+import { afterAnswer, afterRefusal, detourOf, firstAsk, hasNewToken, requestOf } from '../identity/host-machine.ts';
 import { syncNode } from '../model/node-name.ts';
 
 export interface JoinedHostOptions extends MachineEnvironment {
@@ -128,7 +128,7 @@ export class HostIdentity {
   async #attempt(send: typeof askCluster): Promise<void> {
     /** Why the token did not help. */
     let problem: JoinRefused | undefined;
-    for (let ask: HostAsk | undefined = firstAsk(this.#state, this.self); ; ) {
+    for (let ask = firstAsk(this.#state, this.self); ; ) {
       try {
         await this.#ask(ask, send);
         return this.#reportToken(problem?.message);
@@ -136,18 +136,11 @@ export class HostIdentity {
         const refusal = error instanceof StartError ? error.cause : error;
         if (!(refusal instanceof JoinRefused)) throw error;
         if (ask.key === 'own' && refusal.kind !== undefined) this.exclusion = refusal;
-        if (refusal.kind === 'removed' && ask.key === 'own' && this.#state?.node === this.self.node) {
-          await this.#keep({ ...this.#state, isRemoved: true });
-        }
-        if (refusal.kind === 'new-key' && ask.key === 'next' && this.#state !== undefined) {
-          await this.#keep({ ...this.#state, next: undefined });
-        }
         if (ask.token && refusal.kind === undefined) problem = refusal;
-        ask =
-          this.#state === undefined && refusal.kind !== 'new-key'
-            ? undefined
-            : askAfterRefusal(ask, refusal.kind, this.self);
-        if (ask === undefined) throw this.#state !== undefined && problem !== undefined ? problem : error;
+        const { next, state } = afterRefusal(this.#state, this.self, { ask, kind: refusal.kind });
+        if (state !== this.#state) await this.#keep(state!);
+        if (next === undefined) throw (state && problem) ?? error;
+        ask = next;
       }
     }
   }
