@@ -89,11 +89,8 @@ export async function start(
   onStarted: (name: PartName, role: RunningRole) => void = () => {},
 ): Promise<RunningRole> {
   check(given);
-  const joined = await JoinedHost.open({
-    ...environment,
-    values: given,
-    node: valuesOf('agent', given).node || ownNodeName(),
-  });
+  const node = valuesOf('agent', given).node || ownNodeName();
+  const joined = await JoinedHost.open({ ...environment, values: given, node });
   const values = { ...given, ...joined?.settings };
   // The agent, which has the dashboard, starts before the responder.
   let neighbor: DnsNeighbor | undefined;
@@ -110,7 +107,8 @@ export async function start(
       const routes = Object.entries(role.routes ?? {}).map(([flag, declared]) => [withHostFlags(name, flag), declared]);
       return { ...role, routes: Object.fromEntries(routes) };
     };
-    return { ...prepared, name: prepared.name.replace(name, 'host'), start };
+    // The rights of a joined host are for its node, also without an agent.
+    return { ...prepared, name: joined === undefined ? prepared.name.replace(name, 'host') : `host on ${node}`, start };
   });
   // `--drop-expired` is the agent's: it is about the services of this host.
   const running = await startRoles({ ...environment, values: { ...values, dropExpired: false }, roles, joined });

@@ -108,7 +108,9 @@ export function keeperFinding(keeper: Buffer | undefined, journalEndMs: number |
   const aheadMs = (journalEndMs ?? 0) - nowMs;
   if (aheadMs > futureToleranceMs) {
     const text = `the times in the journal are up to ${Math.round(aheadMs / 1000)}s ahead of this host: ${name} writes it`;
-    return [problem('clocks', text, 'synchronize both with NTP')];
+    return [
+      problem('clocks', text, 'synchronize both with NTP; if you have, this ends with the next entry of the journal'),
+    ];
   }
   return [ok('keeper', `${name} keeps the registry and writes the journal`)];
 }

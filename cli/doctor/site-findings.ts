@@ -40,6 +40,12 @@ function linkFindings(session: Session, { datacenters }: RoutingTable): Promise<
       const { name, clusterId } = record;
       const why = await linkProblem(session, record);
       const again = `"rollcall datacenter add ${name} --urls …"`;
+      if (why !== undefined && record.link !== undefined) {
+        const advice =
+          'check that cluster and the way to it; if the token of the link was revoked there, ' +
+          `run "rollcall datacenter add ${name} --join" with a new one`;
+        return problem('datacenters', `${name} cannot be read from this host: ${why}`, advice);
+      }
       if (why !== undefined) {
         const file = accessPath(session.global.datacenterDir, name);
         const advice = `check that cluster, the way to it and ${file}; after a move or a restore there, run ${again}`;

@@ -4,6 +4,7 @@
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { RangeRequest, RangeRequestSortOrder } from '../../common/wire/api/generated/messages.ts';
 import { batchesSince, batchTime, parseBatch } from '../../registry/journal/journal-batch.ts';
 import { clusterActor } from '../../registry/model/change-note.ts';
@@ -41,17 +42,19 @@ export async function readJournalIfPossible(session: Session, sinceMs: number): 
 }
 
 /** When the oldest batch was written, in wall-clock ms; undefined if the journal is empty. */
-export function journalStart(session: Session): Promise<number | undefined> {
-  return batchAt(session, RangeRequestSortOrder.ASCEND);
+export async function journalStart(session: Session): Promise<number | undefined> {
+  const batch = await batchAt(session, RangeRequestSortOrder.ASCEND);
+  return batch && batchTime(batch.key.toString());
 }
 
-/** The same for the latest one. */
-export function journalEnd(session: Session): Promise<number | undefined> {
-  return batchAt(session, RangeRequestSortOrder.DESCEND);
+/** The time of the latest entry. The keys of batches never go back, even after a clock was corrected. */
+export async function journalEnd(session: Session): Promise<number | undefined> {
+  const batch = await batchAt(session, RangeRequestSortOrder.DESCEND);
+  return batch && (parseBatch(batch.value).entries.at(-1)?.atMs ?? batchTime(batch.key.toString()));
 }
 
-async function batchAt(session: Session, sortOrder: RangeRequestSortOrder): Promise<number | undefined> {
+async function batchAt(session: Session, sortOrder: RangeRequestSortOrder): Promise<KeyValue | undefined> {
   const request = RangeRequest.create({ ...prefixRange(journalPrefix()), sortOrder, limit: 1, keysOnly: true });
-  const { kvs } = await orExit(session.client.range(request, session.call()));
-  return kvs[0] === undefined ? undefined : batchTime(kvs[0].key.toString());
+  const [first] = (await orExit(session.client.range(request, session.call()))).kvs;
+  return first && (await orExit(session.client.range(RangeRequest.create({ key: first.key }), session.call()))).kvs[0];
 }

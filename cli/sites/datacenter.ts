@@ -143,6 +143,7 @@ export const datacenterRemove = defineVerb({
     const { deleted } = await orExit(session.client.deleteRange(request, session.call()));
     if (deleted === 0) throw refusal(`there is no datacenter "${name}"; see "rollcall datacenter list"`);
     session.out.write(`removed ${name}\n`);
+    if (table.datacenters.get(name)?.link !== undefined) session.out.complain(`Warning: ${linkStays(name)}`);
     const users = [...policies].flatMap(([service, policy]) => (policy?.failover.includes(name) ? [service] : []));
     if (users.length > 0) session.out.complain(`Warning: these policies now skip ${name}: ${users.join(', ')}`);
     return 0;
@@ -152,6 +153,10 @@ export const datacenterRemove = defineVerb({
 function nameOf([name, ...more]: readonly string[], verb: string): string {
   if (!name || more.length > 0) throw usageError(`datacenter ${verb} needs one argument, the name of the datacenter`);
   return name.toLowerCase();
+}
+
+function linkStays(name: string): string {
+  return `${name} keeps the link until you revoke its token there, with "rollcall join-token revoke"`;
 }
 
 function keyOf(name: string): Buffer {

@@ -19,9 +19,10 @@ const understood = [
 /** Why no certificate of this CA could be signed or verified, in a sentence about it. */
 export function whyUnusable(certificate: X509Certificate): string | undefined {
   const { asymmetricKeyType: type, asymmetricKeyDetails: details = {} } = certificate.publicKey;
-  if (!certificate.ca || !certificate.verify(certificate.publicKey) || (type !== 'ec' && type !== 'rsa')) {
-    return 'must be a self-signed CA with an EC or RSA key';
-  }
+  if (!certificate.ca) return 'must be a self-signed CA, but lacks CA:TRUE or the key usage keyCertSign';
+  if (!certificate.verify(certificate.publicKey)) return 'must be a self-signed CA, but another CA has signed it';
+  if (!certificate.checkIssued(certificate)) return 'names another key as its issuer (authorityKeyIdentifier)';
+  if (type !== 'ec' && type !== 'rsa') return `has a key of the type ${type}, but needs an EC or RSA key`;
   if (type === 'ec' && !curves.includes(details.namedCurve ?? '')) {
     return `has a key on the curve ${details.namedCurve}, but TLS needs P-256, P-384 or P-521`;
   }

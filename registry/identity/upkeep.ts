@@ -39,7 +39,10 @@ export interface UpkeepFacts {
   readonly nowMs: number;
 }
 
-/** `setUp`: create the first users, and then make this change. `rotate`: make a new CA. `clear`: finish a removal for good. `settle`: make the role of this host right. */
+/**
+ * `setUp`: create the first users, and then make this change. `report`: write the record of this node.
+ * `rotate`: make a new CA. `clear`: finish a removal for good. `settle`: make the role of this host right.
+ */
 export type UpkeepStep =
   | Change
   | { readonly setUp: Change }
@@ -51,7 +54,7 @@ export type UpkeepStep =
   | { readonly clear: string }
   | { readonly settle: string };
 
-/** The next step that makes this node and its cluster agree. Until there is none, it admits nobody and leads no upkeep. */
+/** The next step that makes this node and its cluster agree. It comes before those of a leader. */
 export function ownStep(facts: UpkeepFacts): UpkeepStep | 'wait' | undefined {
   const { members, own, records, self, wantedLifeMs } = facts;
   const stored = records.authority;

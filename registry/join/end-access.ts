@@ -70,8 +70,10 @@ export async function forgetHosts(store: JoinStore, node: string, nowMs: number)
 
 /** False if the cluster has no such token. */
 export async function revokeToken(store: JoinStore, id: string, nowMs: number): Promise<boolean> {
-  const records = await changeRecords(store, [tokenRecordKey(id), prefixRange(hostsPrefix)], (known) =>
-    known.tokens.has(id) ? { writes: revocation(known, id, nowMs) } : undefined,
+  const records = await changeRecords(
+    store,
+    [tokenRecordKey(id), prefixRange(hostsPrefix), prefixRange(removalsPrefix)],
+    (known) => (known.tokens.has(id) ? { writes: revocation(known, id, nowMs) } : undefined),
   );
   return records.tokens.has(id);
 }

@@ -55,7 +55,11 @@ export class JoinStore {
 
   /** False, without any effect, if a key that it writes or depends on has changed since `records` had it. */
   async commit(records: KnownRecords, { absent = [], line, note, writes }: Change): Promise<boolean> {
-    const keys = [...new Set([...Object.keys(writes), ...records.asked])].filter((key) => key !== expulsionKey);
+    // A key that was not read counts as absent, and deleting it is right in either case.
+    const replaced = Object.keys(writes).filter(
+      (key) => key !== expulsionKey && (writes[key] !== undefined || records.has(key)),
+    );
+    const keys = [...new Set([...replaced, ...records.asked])];
     const compare = [...keys.map((key) => isUnchanged(key, records.revisionOf(key))), ...absent.map(isAbsent)];
     const success = Object.entries(writes).map(([key, record]) =>
       record ? put(key, JSON.stringify(record)) : remove(key),

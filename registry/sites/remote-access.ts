@@ -1,6 +1,7 @@
-// How this host gets into another datacenter: by the link in its record, or by the file `NAME.env` in --datacenter-dir, with the
-// variables of a host there. The credentials for the own cluster are never used. The registry says
-// where a datacenter is, so the file must say whom its password may be sent to: by a CA, or by URLs.
+// How this host gets into another datacenter: by the link in its record, or by the file `NAME.env` in
+// --datacenter-dir, with the variables of a host there. The credentials for the own cluster are never
+// used. The registry says where a datacenter is, so the file must say whom its password may be sent to:
+// by a CA, or by URLs.
 
 import { join } from 'node:path';
 import { type ClientOptions, type ClusterClient, createClient } from '../../common/client/cluster-client.ts';

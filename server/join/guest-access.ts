@@ -6,6 +6,8 @@ import { callToken } from '../../common/client/call-token.ts';
 import type { Guests } from '../../common/port/serve/guest-sides.ts';
 import { needsLogin } from '../../common/port/serve/guest-sides.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { ThrottledLog } from '../../common/throttled-log.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { addressOf } from '../../common/wire/api/caller-path.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
@@ -29,6 +31,7 @@ export class GuestAccess implements Guests {
   readonly service: Service;
   readonly #node: Pick<CoreNode, 'hasUsers' | 'requireUser'>;
   readonly #clock: Clock;
+  readonly #refusals: ThrottledLog;
   readonly #acceptsPasswords: () => boolean;
   /** Only those in use, so the limit of connections bounds them. */
   readonly #lanes = new Map<string, Lane>();
@@ -36,11 +39,12 @@ export class GuestAccess implements Guests {
 
   constructor(
     node: Pick<CoreNode, 'hasUsers' | 'onUsersChange' | 'requireUser' | 'service'>,
-    clock: Clock,
+    { clock, log }: Pick<RoleEnvironment, 'clock' | 'log'>,
     acceptsPasswords: () => boolean,
   ) {
     this.#node = node;
     this.#clock = clock;
+    this.#refusals = new ThrottledLog(log, clock, { burst: 20, perSecond: 0.2 });
     this.#acceptsPasswords = acceptsPasswords;
     node.onUsersChange(() => this.changed());
     this.service = decorated(node.service, {
@@ -91,8 +95,10 @@ export class GuestAccess implements Guests {
     const answer = lane.last
       .then(() => (call.cancelled ? Promise.reject(apiError('tooManyRequests')) : attempt()))
       .catch(async (error: unknown) => {
-        if (isApiError(error, 'authFailed'))
-          await new Promise<void>((resolve) => this.#clock.after(wrongPasswordMs, resolve));
+        if (!isApiError(error, 'authFailed')) throw error;
+        // Without the user: people type their password there.
+        this.#refusals.warn('refused a login without a certificate: wrong user or password', { peer: call.peer });
+        await new Promise<void>((resolve) => this.#clock.after(wrongPasswordMs, resolve));
         throw error;
       });
     lane.last = answer.catch(() => {}).then(() => --lane.waiting === 0 && this.#lanes.delete(name));

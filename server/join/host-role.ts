@@ -1,5 +1,6 @@
 // Gives a joined host its user and role, the right to each service that it asks for, and takes away what an
-// earlier token gave. They are the same that `rollcall auth setup` would make. registry/identity/host-rights.ts decides.
+// earlier token gave. They are the same that `rollcall auth setup` would make.
+// registry/identity/host-rights.ts decides.
 
 import type { KeyRange } from '../../common/client/prefix-range.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';

@@ -71,7 +71,7 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   void node.joined.then(
     () => place === undefined && node.membership.learners.includes(node.identity.memberId) && onReady(),
   );
-  const guests = new GuestAccess(node, clock, () => !given.clientCertAuth && duties.view.records.has(passwordsKey));
+  const guests = new GuestAccess(node, options, () => !given.clientCertAuth && duties.view.records.has(passwordsKey));
   const bodies = new BodyReader(clock, smallBodyBytesMax);
   return {
     routes: joinRoutes(duties.entrance, bodies),

@@ -4,6 +4,7 @@
 import { askCluster } from '../../common/join/join-client.ts';
 import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
 import type { HostAnswer } from '../../common/join/join-routes.ts';
+import { JoinRefused } from '../../common/join/join-routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { linkedRecord, linkQuestion } from '../../registry/identity/link.ts';
@@ -24,15 +25,15 @@ export interface LinkParts extends JoinEnvironment {
 /** One datacenter that is away delays no other. Rejects with what is wrong with them. */
 export async function renewLinks(parts: LinkParts): Promise<void> {
   const names = [...parts.view.records.links.keys()];
-  const problems = await Promise.all(
-    names.map((name) =>
-      renewLink(parts, name).then(
-        () => [],
-        (error: unknown) => `${name}: ${messageOf(error)}`,
-      ),
-    ),
+  const outcomes = await Promise.allSettled(names.map((name) => renewLink(parts, name)));
+  const failures = outcomes.flatMap((outcome, at) =>
+    outcome.status === 'rejected' ? [{ name: names[at], error: outcome.reason as unknown }] : [],
   );
-  if (problems.flat().length > 0) throw new Error(problems.flat().join('; '));
+  if (failures.length === 0) return;
+  const code = failures.some(({ error }) => error instanceof JoinRefused) ? 'TOKEN_REVOKED' : 'UNAVAILABLE';
+  throw Object.assign(new Error(failures.map(({ error, name }) => `${name}: ${messageOf(error)}`).join('; ')), {
+    code,
+  });
 }
 
 async function renewLink(parts: LinkParts, name: string): Promise<void> {

@@ -120,6 +120,8 @@ test.serial('ephemeral hosts leave nothing behind, and one that was only cut off
   for (const host of [leaving!, failing!, frozen!]) await host.register('web');
   await core.hasInstances('web/auto-1', 'web/auto-2', 'web/auto-3');
 
+  const reader = await (await hostNode(t, 'reader')).start(token, '--agent=false');
+
   await leaving!.process.end('SIGINT');
   t.notRegex(await core.run('user', 'list'), /auto-1/);
   await failing!.process.end('SIGKILL');
@@ -128,6 +130,7 @@ test.serial('ephemeral hosts leave nothing behind, and one that was only cut off
     frozen!.process.kill('SIGCONT'),
   );
   await core.hasInstances('web/auto-3');
+  t.notRegex(reader.process.output() + core.process.output(), /permission denied|removed.* node=reader/);
 
   await core.run('node', 'forget', 'auto-3');
   await frozen!.logs(/does not ask again/);

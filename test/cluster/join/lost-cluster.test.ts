@@ -72,6 +72,9 @@ withOpenssl('a CA that cannot work is refused with the reason, before anything i
     [/has name constraints/, usual, 'nameConstraints=critical,permitted;DNS:example.com'],
     [/must sign for servers and for clients/, usual, 'extendedKeyUsage=serverAuth'],
     [/critical extension/, usual, '1.2.3.4=critical,ASN1:NULL'],
+    [/authorityKeyIdentifier/, usual, 'subjectKeyIdentifier=0102030405'],
+    [/keyCertSign/, usual, 'keyUsage=digitalSignature'],
+    [/of the type ed25519/, 'ed25519'],
     [/RSA key of 1024 bits/, 'rsa:1024'],
     [/on the curve secp256k1/, 'ec -pkeyopt ec_paramgen_curve:secp256k1'],
   ]) {

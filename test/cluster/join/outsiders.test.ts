@@ -83,7 +83,7 @@ test('a guesser gets one answer a second, and holds up nobody at another address
   const authenticate = async ({ password }) => (password === 'right' ? {} : Promise.reject(apiError('authFailed')));
   const { service } = new GuestAccess(
     { hasUsers: true, onUsersChange() {}, service: { authenticate } },
-    clock,
+    { clock, log: silentLogger },
     () => true,
   );
   const answers: string[] = [];
