@@ -22,7 +22,7 @@ import { clearHost } from '../../registry/join/end-access.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
 import type { HostRecord } from '../../registry/model/join-records.ts';
 import { hostRecordKey, removalKey, tokenRecordKey } from '../../registry/model/join-records.ts';
-import { failedNodesPrefix } from '../../registry/model/key-kinds.ts';
+import { claimsPrefix, failedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { nodeKey } from '../../registry/model/key-layout.ts';
 import { readerRecordsOf } from '../../registry/model/reader-record.ts';
 import type { CoreNode } from '../node/core-node.ts';
@@ -133,9 +133,12 @@ async function readAbout(
     // A host without an agent has only the record of a reader.
     ...names.map((name) => prefixRange(readersOf(name))),
   ]);
+  const claimants = [claimKey(node), claimOfKey(key)].map((each) =>
+    records.claims.get(each.slice(claimsPrefix.length)),
+  );
   const isViewBehind =
     names.some((name) => known.hosts.get(name)?.key === key && records.hosts.get(name)?.key !== key) ||
-    [...records.claims.values()].some((claim) => !names.includes(claim.node)) ||
+    claimants.some((claim) => claim !== undefined && !names.includes(claim.node)) ||
     [...records.hosts.values()].some(({ tokenId }) => !tokens.includes(tokenId));
   if (isViewBehind && records.hosts.get(node)?.key !== key) throw changing();
   return { records, live: names.filter((name) => records.has(nodeKey(name)) || records.hasBelow(readersOf(name))) };

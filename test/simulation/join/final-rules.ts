@@ -47,6 +47,11 @@ export function stateOf(host: SimHost): HostState | undefined {
   return objectIn(host.files.get(`${dataDir}/tls/machine.json`)) as HostState | undefined;
 }
 
+/** Such a host asks again only at its next start, even if a restore has undone the removal. */
+function hasGivenUp(host: SimHost): boolean {
+  return stateOf(host)?.isRemoved === true && host.joined?.refusal?.includes('was removed') === true;
+}
+
 /** Why a host may be without access; undefined if it must have it. */
 export function whyOut(site: Site, host: SimHost): string | undefined {
   const { truth } = site;
@@ -67,6 +72,7 @@ export function whyOut(site: Site, host: SimHost): string | undefined {
     site.hosts.some((other) => other !== host && other.key === holder.key)
   )
     return 'another machine has its name';
+  if (hasGivenUp(host)) return 'it was told of its removal';
   const isNewToken = state?.tokenId !== host.token?.id;
   if (truth.nameOf(key) === undefined) {
     const mayAsk =

@@ -236,10 +236,7 @@ class JoinRun implements World {
     await this.#sleep(30_000);
     // A host that the cluster no longer remembers asks a few times a minute, in case a restore brings it back.
     for (const [at, host] of removed.entries()) {
-      const knocksMax =
-        stateOf(host)?.isRemoved && host.token?.id === stateOf(host)?.tokenId && host.node === stateOf(host)?.node
-          ? 1
-          : 30;
+      const knocksMax = knowsOfRemoval(host) ? 1 : 30;
       demand(host.knocks - before[at]! <= knocksMax, () => `rule 2: ${host.label} was removed, but keeps knocking`);
     }
   }
@@ -249,9 +246,7 @@ class JoinRun implements World {
     const { site } = this.#scene;
     this.journal.note('HEALING restarts all');
     const were = site.hosts.filter((host) => isIn(site, host));
-    const out = site.hosts.filter(
-      (host) => site.truth.forgotten.has(host.key!) && stateOf(host)?.isRemoved && whyOut(site, host),
-    );
+    const out = site.hosts.filter((host) => site.truth.forgotten.has(host.key!) && knowsOfRemoval(host));
     for (const host of were) host.isToldOfBalancer = false;
     for (const machine of [...members(site), ...site.hosts]) machine.crash(true);
     for (const host of site.hosts) host.registeredMs = Number.NEGATIVE_INFINITY;
@@ -290,4 +285,10 @@ class JoinRun implements World {
       demand(this.timeline.nowMs < endMs, () => found.join('; '));
     }
   }
+}
+
+/** It has been told, and has got neither another token nor another name since. */
+function knowsOfRemoval(host: SimHost): boolean {
+  const state = stateOf(host);
+  return state?.isRemoved === true && state.node === host.node && (host.token?.id ?? state.tokenId) === state.tokenId;
 }
