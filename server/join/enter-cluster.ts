@@ -177,9 +177,15 @@ function newEntry(start: Start): Entry {
 }
 
 async function restoredEntry(start: Start): Promise<Entry> {
-  const own = ownAuthority(start, false);
+  const { given, saved } = start;
+  // A node that has lost only its data may have the last copy of the CA's key.
+  const kept =
+    given.initDir === '' && saved !== undefined
+      ? { authority: { ...saved.authority, serial: 0 }, keys: saved.keys }
+      : undefined;
+  const own = kept ?? ownAuthority(start, false);
   await restoreFounder({ ...start, own });
-  return foundingEntry(own, { hasData: true, lifeMs: start.given.certLifetime });
+  return foundingEntry(own, { hasData: true, lifeMs: given.certLifetime });
 }
 
 /** `isNew` does not hold for data that is there already: its cluster may depend on that CA. */

@@ -18,6 +18,7 @@ import { authorityKey } from '../../registry/model/key-kinds.ts';
 import type { ServerConfig } from '../options/server-config.ts';
 import type { ServerValues } from '../options/server-options.ts';
 import { restoreSnapshot } from '../snapshot-file/restore-snapshot.ts';
+import { segmentsOf } from '../storage/wal/segment-file.ts';
 import type { GivenAuthority } from './first-secrets.ts';
 import { otherAuthorityText } from './upkeep.ts';
 
@@ -65,10 +66,10 @@ export async function restoreFounder({ clock, config, given, log, own, random }:
   log.info('restored a backup', { file, revision: report.revision - bumpRevision });
 }
 
-/** Deletes the log and the state of a member. The log goes first and in one step: without it, there is no member. */
+/** Deletes the log and the state of a member. The log goes first: without it, there is no member. */
 export async function discardMember(dataDir: string, walDir: string): Promise<void> {
   const [member, old] = [resolve(dataDir, 'member'), resolve(dataDir, 'discarded')];
-  if (walDir !== '') for (const name of await readdir(walDir)) await rm(join(walDir, name), { recursive: true });
+  for (const { file } of segmentsOf(walDir === '' ? [] : await readdir(walDir)).reverse()) await rm(join(walDir, file));
   await rm(old, { recursive: true, force: true });
   await rename(member, old).catch((error: unknown) => (codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)));
   await rm(old, { recursive: true, force: true });

@@ -39,11 +39,19 @@ test.serial('--from-backup restores and founds, also with a CA that is newer tha
   for (const host of [early!, late, off!]) await host.register('web');
   await core.hasInstances('web/early', 'web/late', 'web/off');
   await core.run('put', 'later', 'too');
+  await core.run('snapshot', 'save', `${other}/backup.db`);
   rmSync(`${saved}/backup.db`);
   await core.process.end('SIGTERM');
   await core.start(...line);
   t.is(await core.run('get', 'kept', 'm', '--print-value-only'), 'yes\ntoo\n');
   t.regex(await core.run('auth', 'passwords'), /^on/);
+
+  // It has lost only its data, and still has the CA.
+  await core.process.end('SIGKILL');
+  rmSync(`${core.directory}/member`, { recursive: true });
+  await core.start('--init', `--from-backup=${other}/backup.db`);
+  await early!.register('db');
+  await core.hasInstances('db/early', 'web/early', 'web/late', 'web/off');
 });
 
 withOpenssl('a CA that cannot work is refused with the reason, before anything is written', async (t) => {
