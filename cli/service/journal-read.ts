@@ -30,9 +30,13 @@ export async function readJournalIfPossible(session: Session, sinceMs: number): 
   try {
     const prefix = forgottenNodesPrefix();
     const [entries, rows] = await Promise.all([readJournal(session, sinceMs), readRowsIfAllowed(session, prefix)]);
-    const forgotten = new Map(rows.map(({ key, modRevision }) => [key.toString().slice(prefix.length), modRevision]));
-    for (const { actor, kind, node, revision } of entries) {
-      if (kind === 'node' && actor === clusterActor) forgotten.set(node, Math.max(revision, forgotten.get(node) ?? 0));
+    const marks = new Map(rows.map(({ key, modRevision }) => [key.toString().slice(prefix.length), modRevision]));
+    const forgotten = new Map(marks);
+    for (const { actor, event, kind, node, revision } of entries.toSorted((a, b) => a.revision - b.revision)) {
+      // The keys of such a host are deleted after that entry, so its past lasts until the name is registered again.
+      if (kind === 'node' && actor === clusterActor) forgotten.set(node, Number.POSITIVE_INFINITY);
+      else if (event === 'registered' && forgotten.get(node) === Number.POSITIVE_INFINITY)
+        forgotten.set(node, Math.max(revision - 1, marks.get(node) ?? 0));
     }
     return entries.filter(({ node, revision }) => revision > (forgotten.get(node) ?? -1));
   } catch (error) {

@@ -20,21 +20,20 @@ function refuseWrites(path: string): () => void {
   };
 }
 
-test('machines that cannot save a certificate until theirs has expired get one once they can', async (t) => {
+test('machines that cannot save a certificate use it from memory, and save it once they can', async (t) => {
   t.timeout(240_000);
   const [core] = await foundCluster(t, 1, '--cert-lifetime=25s');
   const host = await (await hostNode(t, 'a')).start(await core.token());
-  const expire = async (machine: Machine, task: string) => {
-    const allow = refuseWrites(`${machine.directory}/tls/cert.pem`);
-    const latestEndMs = Date.now() + 26_000;
-    await machine.logs(new RegExp(`cannot ${task}`));
-    await eventually('the certificate has expired', () => Date.now() > latestEndMs);
-    allow();
-  };
-  await Promise.all([expire(host, 'renew the identity of this host'), expire(core, 'renew the certificates')]);
+  const allowAll = [core, host].map((machine) => refuseWrites(`${machine.directory}/tls/cert.pem`));
+  const latestEndMs = Date.now() + 26_000;
+  for (const machine of [core, host]) await machine.logs(/cannot save the certificate of this machine/);
+  await eventually('the saved certificates have expired', () => Date.now() > latestEndMs);
+  // The right to a new service takes a new connection.
+  await host.register('web');
+  await host.logs(/registered .*services\/web\/a~/);
+  for (const allow of allowAll) allow();
   await eventually('both have new certificates', () => [core, host].every((machine) => endOf(machine) > Date.now()));
   await eventually('the host is connected', async () => (await fetch(`http://${host.endpoint}/readyz`)).ok);
-  await host.register('web');
   await core.hasInstances('web/a');
   t.pass();
 });

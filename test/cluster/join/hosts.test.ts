@@ -156,6 +156,9 @@ test.serial('a renamed host follows by itself, but a copy of it does not take it
   await host.start('--node=web-b');
   await core.hasInstances('web/web-b');
   t.notRegex(await core.run('user', 'list'), /web-a/);
+  await eventually('the history has the end of the old name', async () =>
+    /deregistered +node web-a .*was deleted/.test(await core.run('service', 'history')),
+  );
   t.notRegex(await core.run('node', 'list'), /web-a/);
 });
 
