@@ -39,7 +39,8 @@ const writingCalls =
   /^(put|deleteRange|txn|leaseRevoke|member(Add|Remove|Promote)|(user|role)(Add|Delete|Grant|Revoke).*)$/;
 
 export const dataDir = '/data';
-export const never = new Promise<never>(() => {});
+/** A shared promise would keep every run that has waited for it in memory. */
+const never = (): Promise<never> => new Promise(() => {});
 
 /** Calls `wrote` after each call that may have written something. The caller goes on only if that resolves. */
 export function afterWrites(service: Service, wrote: () => Promise<void>): Service {
@@ -174,7 +175,7 @@ export abstract class Machine {
   /** Never resolves if the process dies here. */
   async wrote(process: MachineProcess): Promise<void> {
     if (process.isAlive && --this.writesLeft === 0) this.crash(this.world.random.below(2) === 0);
-    if (!process.isAlive) await never;
+    if (!process.isAlive) await never();
   }
 
   /** One request to the join routes, with the verdict of a handshake. */
@@ -183,7 +184,7 @@ export abstract class Machine {
     const core = this.world.reach(this, endpoint);
     if (core === undefined) throw Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
     const late = () => new HttpTimeout('no answer');
-    if (core.process!.isPaused) return process.receive(never, connectMs, late);
+    if (core.process!.isPaused) return process.receive(never(), connectMs, late);
     this.knocks++;
     const { entrance } = core.duties!;
     if (post === undefined) return { status: 200, body: entrance.authorities() };
@@ -199,8 +200,8 @@ export abstract class Machine {
       this.asStranger.add(keyDigest(caller.publicKey));
     const answering = core.process!;
     const reply = entrance.reply(path as MachinePath, JSON.parse(JSON.stringify(post.body)), caller).then(
-      (sent) => (answering.isAlive && !this.world.isCut(this, core) ? JSON.parse(JSON.stringify(sent)) : never),
-      (error: Error) => (answering.isAlive ? Promise.resolve(this.world.fail(error)).then(() => never) : never),
+      (sent) => (answering.isAlive && !this.world.isCut(this, core) ? JSON.parse(JSON.stringify(sent)) : never()),
+      (error: Error) => (answering.isAlive ? Promise.resolve(this.world.fail(error)).then(never) : never()),
     );
     return process.receive(reply, 20_000, late);
   }
