@@ -102,7 +102,7 @@ export const readersPrefix = declare('answering/ROLE-on-NODE~LEASE', 'JSON', ['a
 });
 export const syncsPrefix = declare('registry/syncs/NODE/NAME', 'JSON', ['sync', 'operator'], 'state', {
   content:
-    '`leader` is the elected copy of a sync, and `status` has its source and problems; a bridge also has the `nodes/` that it has copied, and the steps of a move',
+    '`leader` is the elected copy of a sync, and `status` has its source and problems; a bridge also has its `identity`, the `nodes/` that it has copied, the `drains/` that it has seen, and the steps of a move',
 })();
 export const dataPrefix = declare('/rollcall-kv/data/KEY', 'bytes', ['kv'], 'data', {
   content: "an entry of [Consul's KV](kv.md)",
@@ -140,11 +140,11 @@ export const servicesPrefix = declare('services/SERVICE/NODE~ID~MARK', 'JSON', [
 export const allDrainedPrefix = declare(
   'registry/drained/SERVICE/NODE~ID~MARK',
   'JSON',
-  ['agent', 'operator'],
+  ['agent', 'sync', 'operator'],
   'state',
   {
     content:
-      'the mark of a drained instance; with more than 100 readers, `spreadMs` is the time over which they spread their confirmations',
+      'the mark of a drained instance, with its `process`; with more than 100 readers, `spreadMs` is the time over which they spread their confirmations',
   },
 );
 export const drainedNodesPrefix = declare('registry/drained-nodes/NODE', 'JSON', ['operator'], 'state', {
@@ -170,6 +170,9 @@ export const membersKey = declare('registry/members', 'text', ['keeper'], 'lease
 });
 export const progressKey = declare('registry/progress', 'text', ['keeper'], 'state', {
   content: 'the revision up to which the keeper has decided about [holds](holds.md)',
+});
+export const leaseCountKey = declare('registry/progress-leases', 'text', ['keeper'], 'state', {
+  content: 'how many records of leases there were at the revision of the progress',
 });
 export const backlogKey = declare('registry/backlog', 'text', ['keeper'], 'state', {
   content: 'the revision up to which its other duties are done, while they lag',
