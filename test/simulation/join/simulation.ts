@@ -233,10 +233,11 @@ class JoinRun implements World {
     );
     if (removed.length === 0) return;
     const before = removed.map(({ knocks }) => knocks);
+    const informed = removed.filter(knowsOfRemoval);
     await this.#sleep(30_000);
     // A host that the cluster no longer remembers asks a few times a minute, in case a restore brings it back.
     for (const [at, host] of removed.entries()) {
-      const knocksMax = knowsOfRemoval(host) ? 1 : 30;
+      const knocksMax = informed.includes(host) ? 1 : 30;
       demand(host.knocks - before[at]! <= knocksMax, () => `rule 2: ${host.label} was removed, but keeps knocking`);
     }
   }
