@@ -43,6 +43,8 @@ export interface HostRequest {
   readonly formerNode?: string | undefined;
   /** The process that ran as `formerNode` has ended, although its lease may still be there. */
   readonly isFormerOver?: boolean | undefined;
+  /** It was told of its removal, which a restored cluster may have forgotten. */
+  readonly wasRemoved?: boolean | undefined;
   /** A host that was set up by hand proves with its user that the name is its own. */
   readonly user?: string | undefined;
   readonly password?: string | undefined;

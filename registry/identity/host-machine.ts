@@ -112,7 +112,7 @@ export function requestOf(state: HostState | undefined, self: HostSelf, ask: Hos
   const shown = hasNewToken(state, self) || token?.sync !== undefined ? { secret } : { usedSecret: secret };
   return {
     node,
-    ...(state.isRemoved && !isRenamed && 'usedSecret' in shown ? {} : shown),
+    ...(state.isRemoved && !isRenamed && 'usedSecret' in shown ? { wasRemoved: true } : shown),
     uses: state.signer,
     clusterId: state.clusterId,
     ...(isRenamed && { formerNode: state.node, isFormerOver: state.home === home }),

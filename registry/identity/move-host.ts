@@ -33,6 +33,10 @@ export function moveHost(facts: HostCase, token: ShownToken, holder: string): Ho
   if (earlier === undefined || earlier === 'copy')
     throw new JoinRefused(`this host has the key of "${holder}"; ${remedy}`);
   if (!isSameMachine && !isReturn && live.includes(holder)) {
+    if (request.wasRemoved === true) {
+      const text = `the host "${node}" was removed, and "${holder}" has its key; to join again, it needs a new token`;
+      throw new JoinRefused(text, 'removed');
+    }
     throw new JoinDelayed(`this host has the key of "${holder}", which is still registered; ${remedy}`);
   }
   refuseLive(facts, holder);

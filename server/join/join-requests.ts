@@ -42,6 +42,7 @@ export function hostRequest(fields: Fields): join.HostRequest {
     formerNode: optional(fields.formerNode, 'formerNode', nodeName),
     canChangeKey: fields.canChangeKey === true,
     isFormerOver: fields.isFormerOver === true,
+    wasRemoved: fields.wasRemoved === true,
     secret: optional(fields.secret, 'secret'),
     usedSecret: optional(fields.usedSecret, 'usedSecret'),
     uses: optional(fields.uses, 'uses', hex(64)),
