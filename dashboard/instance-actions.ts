@@ -2,6 +2,7 @@
 // of its own. A record is removed only if nobody keeps it registered: a running process would
 // write it again.
 
+import { prefixRange } from '../common/client/prefix-range.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
 import {
@@ -16,9 +17,18 @@ import type { Service } from '../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { createdAt, isUnchanged, put, remove } from '../common/wire/api/txn.ts';
 import { noteOperation } from '../registry/model/change-note.ts';
-import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../registry/model/drained-instances.ts';
+import {
+  covers,
+  drainedKey,
+  drainedPrefix,
+  drainedTtlSeconds,
+  formatDrainedMark,
+  parseMark,
+} from '../registry/model/drained-instances.ts';
+import type { Instance } from '../registry/model/instance.ts';
 import { formatInstance } from '../registry/model/instance.ts';
 import { instanceKey, parseInstance } from '../registry/model/key-layout.ts';
+import { bridgeProgress, concernedBridges } from '../registry/presence/bridge-progress.ts';
 import { confirmationSpreadMs, drainProgress } from '../registry/presence/drain-progress.ts';
 import type { DrainState } from './messages.ts';
 
@@ -47,12 +57,13 @@ export interface ActionAccess {
 /** Rejects with an ApiError if the instance does not exist or belongs to a process. */
 export async function changeInstance(access: ActionAccess, action: InstanceAction): Promise<void> {
   if (action.verb === 'resume') {
-    const mark = await read(access, drainedKey(action.service, action.slot));
-    if (mark !== undefined) return replace(access, action, mark, deletionOf(mark));
+    const marks = await marksOf(access, action);
+    for (const mark of marks) await replace(access, action, mark, deletionOf(mark));
+    if (marks.length > 0) return;
   }
   const stored = await read(access, instanceKey(action.service, action.slot));
   if (stored === undefined) throw new ApiError(Status.NOT_FOUND, 'this instance does not exist any more');
-  if (action.verb === 'drain') return replace(access, action, stored, await markOf(access, action));
+  if (action.verb === 'drain') return replace(access, action, stored, await markOf(access, action, stored));
   if (stored.lease !== 0n) {
     const message = 'a process keeps this instance registered, and would register it again: change it on its host';
     throw new ApiError(Status.FAILED_PRECONDITION, message);
@@ -73,7 +84,24 @@ export async function drainProgressOf(
   const drain = { instances: [{ service, slot }], revision: mark.modRevision };
   const { confirmed, missing, ttlSeconds, open } = await drainProgress(access.service, drain, access.call());
   const busy = open.filter(({ requests }) => requests > 0).map(({ reader }) => `requests of ${reader}`);
-  return { confirmed, missing: [...missing, ...busy], ttlSeconds };
+  const bridges = await bridgeProgress(access, await concernedBridges(access, drain.instances), drain.instances);
+  const inConsul = bridges.listings.map(({ id, node }) => `somebody to take ${id} on ${node} out of Consul`);
+  return { confirmed, missing: [...missing, ...busy, ...bridges.missing, ...inConsul], ttlSeconds };
+}
+
+/** Its own mark, and those that cover it across a bridge. */
+async function marksOf(access: ActionAccess, { service, slot }: InstanceAction): Promise<readonly KeyValue[]> {
+  const instance = instanceOf(await read(access, instanceKey(service, slot)));
+  const { kvs } = await access.service.range(RangeRequest.create(prefixRange(drainedPrefix(service))), access.call());
+  return kvs.filter((kv) => {
+    const mark = parseMark(kv);
+    return mark !== undefined && (instance === undefined ? mark.slot === slot : covers(mark, instance));
+  });
+}
+
+function instanceOf(stored: KeyValue | undefined): Instance | undefined {
+  const parsed = stored && parseInstance(stored.key, stored.value);
+  return parsed !== undefined && 'instance' in parsed ? parsed.instance : undefined;
 }
 
 async function read({ service, call }: ActionAccess, key: string): Promise<KeyValue | undefined> {
@@ -108,11 +136,11 @@ function deletionOf({ key }: KeyValue): RequestOp {
 }
 
 /** As `rollcall service drain` sets it. */
-async function markOf({ service, call }: ActionAccess, action: InstanceAction): Promise<RequestOp> {
+async function markOf({ service, call }: ActionAccess, action: InstanceAction, stored: KeyValue): Promise<RequestOp> {
   const key = Buffer.from(drainedKey(action.service, action.slot));
   const lease = (await service.leaseGrant(LeaseGrantRequest.create({ ttl: drainedTtlSeconds }), call())).id;
-  const value = Buffer.from(formatDrainedMark(action.nowMs, await confirmationSpreadMs(service, [action], call())));
-  return put(key, value, lease);
+  const spreadMs = await confirmationSpreadMs(service, [action], call());
+  return put(key, formatDrainedMark(action.nowMs, spreadMs, instanceOf(stored)), lease);
 }
 
 /** `resume` is for records that were written as draining. */

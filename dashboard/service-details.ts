@@ -15,7 +15,7 @@ import type { Instance } from '../registry/model/instance.ts';
 import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { servicePrefix } from '../registry/model/key-layout.ts';
 import { portTexts } from '../registry/model/named-ports.ts';
-import { isMaintenance, nodeMaintenanceId, problemOf } from '../registry/model/verdict.ts';
+import { isMaintenance, nodeMaintenanceId, problemOf, whyStaysOut } from '../registry/model/verdict.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import type { Trouble } from '../registry/usage/troubles.ts';
 import type { InstanceAction } from './instance-actions.ts';
@@ -91,8 +91,7 @@ export function whyUnchangeable(
   const [system] = foreignLayoutsOf(catalog, members).values();
   if (system !== undefined) return `this instance belongs to another system (${system}): change it there`;
   const instance = members[0]?.instance;
-  if (verb !== 'resume' || instance?.isNodeDrained !== true) return undefined;
-  return `its whole node is drained: "rollcall node drain ${instance.node} --undo" takes that back`;
+  return verb === 'resume' && instance !== undefined ? whyStaysOut(instance) : undefined;
 }
 
 /** The names of the layouts of those members whose keys belong to other systems. */

@@ -35,10 +35,17 @@ export function additionsFirst(counters: WriteCounters): CallOrder {
     };
     const additions: (() => Promise<void>)[] = [];
     const others = calls.deletes.map((key) => task(key, () => calls.delete(key)));
+    const replaced: (() => Promise<void>)[] = [];
     for (const [key, record] of calls.puts) {
       const { isServing = true } = record as Partial<SyncedRecord>;
-      (isServing ? additions : others).push(task(key, () => calls.put(key, record)));
+      const put = async (): Promise<void> => {
+        await calls.put(key, record);
+        for (const older of calls.replaced.get(key) ?? []) replaced.push(task(older, () => calls.delete(older)));
+      };
+      (isServing ? additions : others).push(task(key, put));
     }
-    await runBounded(additions, callsRunningMax).finally(() => runBounded(others, callsRunningMax));
+    await runBounded(additions, callsRunningMax)
+      .finally(() => runBounded(others, callsRunningMax))
+      .finally(() => runBounded(replaced, callsRunningMax));
   };
 }

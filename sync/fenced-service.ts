@@ -7,13 +7,14 @@ import type { Clock } from '../common/runtime/clock.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import * as m from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { createdAt, putWith } from '../common/wire/api/txn.ts';
+import { createdAt, eitherOr, putWith } from '../common/wire/api/txn.ts';
 import { callsOf } from '../registry/keeper/term-writes.ts';
 
 export interface Fence {
-  /** The election key, and the revision at which this copy created it. */
+  /** The election key. */
   readonly key: string;
-  readonly revision: number;
+  /** The revision at which this copy has created it. Writes wait for this. */
+  readonly term: () => Promise<number>;
   readonly clock: Clock;
 }
 
@@ -25,16 +26,18 @@ interface WaitingPut {
 }
 
 /** The puts of one turn share a transaction for each service, because a service is denied as a whole. */
-export function fenced(service: Service, { clock, key, revision }: Fence): Service {
-  const isElected = createdAt(key, revision);
+export function fenced(service: Service, { clock, key, term }: Fence): Service {
+  const write = async (success: m.RequestOp[], call: Call): Promise<m.TxnResponse> => {
+    const response = await service.txn(m.TxnRequest.create({ compare: [createdAt(key, await term())], success }), call);
+    if (!response.succeeded) throw new Error('the term of this copy has ended');
+    return response;
+  };
   /** By their keys up to the last slash. */
   const waiting = new Map<string, WaitingPut[]>();
   const send = async (puts: readonly WaitingPut[]): Promise<void> => {
     try {
       const success = puts.map(({ request }) => putWith(request));
-      const request = m.TxnRequest.create({ compare: [isElected], success });
-      const { header, responses, succeeded } = await service.txn(request, puts[0]!.call);
-      if (!succeeded) throw new Error('another copy has taken over');
+      const { header, responses } = await write(success, puts[0]!.call);
       for (const [at, put] of puts.entries()) put.resolve({ header, prevKv: responses[at]?.responsePut?.prevKv });
     } catch (error) {
       for (const put of puts) put.reject(error);
@@ -52,8 +55,10 @@ export function fenced(service: Service, { clock, key, revision }: Fence): Servi
         const group = request.key.toString('latin1', 0, request.key.lastIndexOf('/'));
         waiting.set(group, [...(waiting.get(group) ?? []), { request, call, resolve, reject }]);
       }),
-    // The registrar's transactions write only if their comparisons succeed.
-    txn: (request, call) =>
-      service.txn(isRead('txn', request) ? request : { ...request, compare: [isElected, ...request.compare] }, call),
+    async txn(request, call) {
+      if (isRead('txn', request)) return service.txn(request, call);
+      const { header, responses } = await write([eitherOr(request.compare, request.success, request.failure)], call);
+      return { ...responses[0]!.responseTxn!, header };
+    },
   });
 }

@@ -50,14 +50,16 @@ export async function readInheritance(
         const isListed = listPrefixes.some((prefix) => key.startsWith(prefix)) && key !== syncStatusKey(node);
         if (instance === undefined && !isListed) continue;
         const { leaseId, modRevision } = stored;
-        publications.set(key, { kind: 'held', value, essence: value, leaseId, modRevision, putAtMs: 0 });
+        const record = instance && recordOf(instance, value);
+        const subject = record?.subject;
+        publications.set(key, { kind: 'held', subject, value, essence: value, leaseId, modRevision, putAtMs: 0 });
         if (instance === undefined) {
           listed.set(key, value);
           continue;
         }
         services.add(instance.service);
         const { origin = '' } = instance;
-        byOrigin.set(origin, (byOrigin.get(origin) ?? new Map()).set(key, recordOf(instance, value)));
+        byOrigin.set(origin, (byOrigin.get(origin) ?? new Map()).set(key, record));
       }
     }
   }

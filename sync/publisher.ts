@@ -27,13 +27,13 @@ const ofSource = '\0source';
 const ofRights = '\0rights';
 
 export interface PublisherOptions extends RoleEnvironment {
-  /** It refuses writes after the term. */
+  /** It writes only during a term. */
   readonly service: Service;
   readonly source: Source;
   readonly node: string;
   readonly keepForSeconds: number;
-  /** The revision of the election. */
-  readonly term: number;
+  /** The revision of the latest election. */
+  readonly term: () => number;
   readonly inherited: SyncInheritance;
   readonly counters: WriteCounters;
   /** Asks for the right to write these services, where that is possible. Never rejects. */
@@ -91,7 +91,7 @@ export class Publisher {
         if (changes.size > 0) this.#registrar.change(changes);
       },
     };
-    this.#feed = source.follow(listener, { service: options.service, node, counters });
+    this.#feed = source.follow(listener, { service: options.service, node, counters, lastStatus: status });
     this.#registrar.setDesired(new Map([...this.#wanted.records(), ...lists.records(), this.#status()]));
     this.#endReports = options.tasks?.onChange(() => this.#report());
   }
@@ -111,6 +111,11 @@ export class Publisher {
   /** A watch can be silent for a while before it fails. */
   probed(failure: string | undefined): void {
     this.#probeFailure = failure;
+    this.#report();
+  }
+
+  /** This copy has succeeded itself. */
+  elected(): void {
     this.#report();
   }
 
@@ -223,8 +228,18 @@ export class Publisher {
   #status(): readonly [string, DesiredRecord] {
     const { node, source, tasks, term } = this.#options;
     const problems = [...taskProblems(tasks), ...this.#problems.all()];
-    const status = { term, source: this.#identity, trouble: this.trouble, problems, problemCount: problems.length };
-    const value = formatSyncStatus({ ...status, exports: source.exports || undefined });
+    const status = {
+      term: term(),
+      source: this.#identity,
+      trouble: this.trouble,
+      problems,
+      problemCount: problems.length,
+    };
+    const value = formatSyncStatus({
+      ...status,
+      exports: source.exports || undefined,
+      reportsDrains: source.reportsDrains || undefined,
+    });
     return [syncStatusKey(node), { value, essence: value }];
   }
 }

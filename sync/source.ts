@@ -3,6 +3,7 @@
 
 import type { Service } from '../common/wire/api/generated/service.ts';
 import type { Instance } from '../registry/model/instance.ts';
+import type { SyncStatus } from '../registry/model/sync-records.ts';
 import type { WriteCounters } from './additions-first.ts';
 
 /** The publisher adds the rest. */
@@ -47,15 +48,19 @@ export interface Feed {
 
 /** For a source that also reads the registry, or writes to its own system. */
 export interface FeedContext {
-  /** It refuses writes after the term. */
+  /** It writes only during a term. */
   readonly service: Service;
   readonly node: string;
   readonly counters: WriteCounters;
+  /** What the last leader has left. */
+  readonly lastStatus: SyncStatus | undefined;
 }
 
 export interface Source {
   /** It also writes our instances into its system. */
   readonly exports?: boolean;
+  /** It says whether its system still returns a drained instance. */
+  readonly reportsDrains?: boolean;
   /** Rejects with the reason why it cannot be read. Resolves with a text that identifies the system, if it has one. */
   probe(signal: AbortSignal): Promise<string | undefined>;
   follow(listener: FeedListener, context: FeedContext): Feed;

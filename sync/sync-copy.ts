@@ -5,6 +5,7 @@
 
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { messageOf } from '../common/runtime/error-text.ts';
+import { randomMark } from '../common/runtime/random.ts';
 import { Task, untilDone } from '../common/runtime/task.ts';
 import { TaskStatus } from '../common/runtime/task-status.ts';
 import { TxnRequest } from '../common/wire/api/generated/messages.ts';
@@ -13,9 +14,10 @@ import { remove } from '../common/wire/api/txn.ts';
 import { Election, type Term } from '../registry/keeper/election.ts';
 import { syncLeaderKey } from '../registry/model/sync-records.ts';
 import type { WriteCounters } from './additions-first.ts';
-import { fenced } from './fenced-service.ts';
+import { type Fence, fenced } from './fenced-service.ts';
 import { readInheritance } from './inheritance.ts';
 import { Publisher, type PublisherOptions } from './publisher.ts';
+import { Reign } from './reign.ts';
 import { SyncKeys } from './sync-keys.ts';
 
 /** After a crash, changes wait this long for the next copy. The answers stay meanwhile. */
@@ -41,7 +43,10 @@ export class SyncCopy {
   /** Undefined while this copy is no candidate. */
   #election: Election | undefined;
   #term: Term | undefined;
+  #reign: Reign | undefined;
+  /** It lasts as long as the reign. */
   #publisher: Publisher | undefined;
+  readonly #id: string;
   /** What identifies the source that this copy reads. */
   #identity: string | undefined;
   #probe: { readonly failure?: string } | undefined;
@@ -52,7 +57,8 @@ export class SyncCopy {
 
   constructor(options: SyncCopyOptions) {
     this.#options = options;
-    this.#keys = new SyncKeys({ ...options, onChange: () => this.#decide() });
+    this.#id = randomMark(options.random);
+    this.#keys = new SyncKeys({ ...options, copyId: this.#id, onChange: () => this.#decide() });
     const run = (): Promise<number> => this.#probeSource();
     this.#probing = new Task(options, { name: 'reach the source', retry: probeRetry, isReported: () => true, run });
     void this.#probing.runNow();
@@ -60,7 +66,7 @@ export class SyncCopy {
 
   /** Undefined unless this copy is elected, and has read what is registered. */
   get publisher(): Publisher | undefined {
-    return this.#publisher;
+    return this.#reign?.isInOffice ? this.#publisher : undefined;
   }
 
   /** Why this copy cannot use its source. */
@@ -79,7 +85,8 @@ export class SyncCopy {
   async stop(): Promise<void> {
     void this.#probing.stop();
     this.#keys.close();
-    await this.#publisher?.handOver(handOverMs);
+    await this.publisher?.handOver(handOverMs);
+    this.#endReign();
     await this.#election?.close();
   }
 
@@ -100,11 +107,35 @@ export class SyncCopy {
       this.#election.see(term !== undefined);
       const own = this.#term?.revision;
       if (own !== undefined && revision >= own && term !== own) this.#election.stepDown();
+      this.#reviewReign();
     } else {
+      this.#endReign();
       void this.#election?.close();
       this.#election = undefined;
     }
     this.#logTrouble();
+  }
+
+  /** A reign goes on only when the watch shows its new term, because it has then shown every term before. */
+  #reviewReign(): void {
+    const { reads, rivalRevision } = this.#keys;
+    const last = this.#reign;
+    if (last !== undefined && (reads !== last.reads || rivalRevision > last.latest)) this.#endReign();
+    const [reign, own] = [this.#reign, this.#term?.revision];
+    if (own === undefined || this.#probing.isStopped) return;
+    if (reign === undefined) {
+      this.#reign = new Reign(own, reads);
+      void this.#lead(this.#reign);
+    } else if (!reign.isInOffice && this.#keys.term === own) {
+      reign.resume(own);
+      this.#publisher?.elected();
+    }
+  }
+
+  #endReign(): void {
+    this.#reign?.end();
+    this.#publisher?.abandon();
+    [this.#reign, this.#publisher] = [undefined, undefined];
   }
 
   #campaign(): Election {
@@ -115,26 +146,28 @@ export class SyncCopy {
         key: syncLeaderKey(node),
         title: `the leader of ${node}`,
         leaseTtlSeconds: electionTtlSeconds,
+        fields: { always: { copy: this.#id }, atFirst: {} },
         status: new TaskStatus(this.#options, { name: 'lead the sync' }),
         vacancyWarning: `nothing is synced, because this user may not write; "rollcall auth setup --agent ${node}" makes one`,
       },
       onElected: (term) => {
         this.#term = term;
-        void this.#lead(term);
+        this.#reviewReign();
       },
       onLost: () => {
-        this.#publisher?.abandon();
-        [this.#term, this.#publisher] = [undefined, undefined];
+        this.#term = undefined;
+        this.#reign?.suspend();
+        this.#reviewReign();
       },
     });
     election.start();
     return election;
   }
 
-  async #lead(term: Term): Promise<void> {
+  async #lead(reign: Reign): Promise<void> {
     const { keepForSeconds, node, prepareRights } = this.#options;
-    const isOver = (): boolean => term.isOver || this.#probing.isStopped;
-    const service = this.#asLeader(term.revision);
+    const isOver = (): boolean => reign.isOver || this.#probing.isStopped;
+    const service = this.#asLeader(() => reign.term());
     const inherited = await untilDone(this.#options, { name: 'read the registered instances', isOver }, () =>
       readInheritance(service, { node, ttlSeconds: keepForSeconds }),
     );
@@ -146,16 +179,16 @@ export class SyncCopy {
       ...this.#options,
       service,
       inherited,
-      term: term.revision,
+      term: () => reign.latest,
       counters: this.counters,
       onIdentity: (identity) => this.#identify(identity),
       onState: () => this.#logTrouble(),
     });
   }
 
-  #asLeader(revision: number): Service {
+  #asLeader(term: Fence['term']): Service {
     const { clock, node, service } = this.#options;
-    return fenced(service, { key: syncLeaderKey(node), revision, clock });
+    return fenced(service, { key: syncLeaderKey(node), term, clock });
   }
 
   #identify(identity: string | undefined): void {
@@ -194,7 +227,7 @@ export class SyncCopy {
     log.warn('replacing the leader, which cannot read the source', { reason: status?.trouble });
     const request = TxnRequest.create({ success: [remove(syncLeaderKey(node))] });
     try {
-      await this.#asLeader(before).txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+      await this.#asLeader(async () => before).txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
     } catch (error) {
       log.warn('cannot replace the leader', { error: messageOf(error) });
     }

@@ -6,6 +6,7 @@ import { messageOf } from '../common/runtime/error-text.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { KeyValue } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
+import { parseFields } from '../registry/model/stored-json.ts';
 import {
   parseSyncStatus,
   type SyncStatus,
@@ -17,27 +18,37 @@ import {
 export interface SyncKeysOptions extends RoleEnvironment {
   readonly service: Service;
   readonly node: string;
+  /** What this copy writes into the election key as `copy`. */
+  readonly copyId: string;
   readonly onChange: () => void;
 }
 
 export class SyncKeys {
   /** The revision at which the present leader was elected; undefined if there is none. */
   term: number | undefined;
+  /** No other copy has been elected after this revision. */
+  rivalRevision = 0;
+  /** Increases when the watch could not go on, as after a restore. What has happened meanwhile is unknown. */
+  reads = 0;
   status: SyncStatus | undefined;
   /** Why the view may be old. */
   trouble: string | undefined = 'the registry has not answered yet';
   readonly #keys: FollowedKeys<KeyValue>;
 
   constructor(options: SyncKeysOptions) {
-    const { log, node, onChange } = options;
+    const { copyId, log, node, onChange } = options;
     const prefix = syncPrefix(node);
     const [leader, status] = [syncLeaderKey(node), syncStatusKey(node)].map((key) => key.slice(prefix.length));
     this.#keys = followKeys({
       ...options,
       prefix,
-      parse: (kv, name) => (name === leader || name === status ? kv : undefined),
-      onChange: () => {
+      parse: (kv, name) => {
+        if (name === leader && parseFields(kv.value).copy !== copyId) this.rivalRevision = kv.createRevision;
+        return name === leader || name === status ? kv : undefined;
+      },
+      onChange: (names) => {
         this.term = this.#keys.values.get(leader!)?.createRevision;
+        if (names === undefined) this.reads++;
         this.status = parseSyncStatus(this.#keys.values.get(status!)?.value);
         onChange();
       },

@@ -1,6 +1,7 @@
 // Turns the instances of one origin into records, and stored records back. Pure. An instance that has
 // not changed gets the same value as before, whichever process wrote that, so it is not written again.
 
+import { processOf } from '../registry/model/drained-instances.ts';
 import { formatInstance, type Instance, type InstanceStatus, isServing } from '../registry/model/instance.ts';
 import { instanceSlot } from '../registry/model/instance-slot.ts';
 import { parseInstanceValue } from '../registry/model/instance-value.ts';
@@ -60,6 +61,8 @@ export function storedInstance(key: string, value: string): Instance | undefined
 }
 
 export function recordOf(instance: Instance, value: string): SyncedRecord {
-  const { service, since, status } = instance;
-  return { value, essence: value, service, since, status, isServing: isServing(instance) };
+  const { address, service, since, sourceNode, status } = instance;
+  // A pod that returns with its name has another address.
+  const subject = sourceNode === undefined ? `${instance.id} ${address}` : processOf(instance);
+  return { subject, value, essence: value, service, since, status, isServing: isServing(instance) };
 }

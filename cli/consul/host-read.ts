@@ -43,8 +43,10 @@ export async function readHost({ consul, node, session }: Bridge, host: string):
   };
 }
 
-function serviceOf({ address, id, port, service, status }: Instance): HostService {
-  return { id, service, address, port, isPassing: status === 'passing' };
+function serviceOf({ address, id, isTwinInMaintenance, port, service, status }: Instance): HostService {
+  // Consul's maintenance ends with its agent, and the instance would then be returned.
+  const isPassing = status === 'passing' || isTwinInMaintenance === true;
+  return { id, service, address, port, isPassing, isDrained: status === 'draining' && !isPassing };
 }
 
 /** Undefined if there is no such node. */

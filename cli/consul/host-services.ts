@@ -6,6 +6,8 @@ export interface HostService {
   readonly address: string;
   readonly port: number;
   readonly isPassing: boolean;
+  /** It is out of the answers on purpose, and stays so when either agent stops. */
+  readonly isDrained?: boolean;
 }
 
 /** What one registry has of the host. */
@@ -34,7 +36,7 @@ export function disagreements(sides: HostSides): readonly string[] {
       const twin = twins.get(identityOf(each));
       const stop = `when ${here}'s agent stops`;
       if (twin === undefined) return `${nameOf(each)} is only in ${here}, and would vanish ${stop}`;
-      if (each.isPassing && !twin.isPassing)
+      if (each.isPassing && !twin.isPassing && !twin.isDrained)
         return `${nameOf(each)} is not passing in ${there}, and would fail ${stop}`;
       return from === 'consul' ? placeDifference(each, twin) : [];
     });
@@ -54,7 +56,9 @@ export function missingCopies(sides: HostSides): readonly string[] {
     return sides[from].own.flatMap((each) => {
       const copy = copies.get(identityOf(each));
       if (copy === undefined) return `${nameOf(each)} has no copy in ${there}`;
-      return each.isPassing && !copy.isPassing ? `the copy of ${nameOf(each)} in ${there} is not passing` : [];
+      return each.isPassing && !copy.isPassing && !copy.isDrained
+        ? `the copy of ${nameOf(each)} in ${there} is not passing`
+        : [];
     });
   });
 }

@@ -17,6 +17,7 @@ const ignored = 'a flag of the bridge; it has no effect here';
 const bridgeOptions = defineOptions({
   'cluster-name': textFlag(defaultBridgeName, 'NAME', 'name of the bridge'),
   export: flag(ignored),
+  'adopt-exports': textFlag('', 'ID', ignored),
   'keep-for': textFlag('', 'DURATION', ignored),
   'listen-metrics-urls': textFlag('', 'URLS', ignored),
   ...consulOptions,

@@ -1,6 +1,7 @@
 // Reads the syncs that have instances in the registry, and what they report.
 
 import { LeaseTimeToLiveRequest } from '../../common/wire/api/generated/messages.ts';
+import { identityKey, parseIdentity } from '../../registry/model/consul-bridge.ts';
 import { syncsPrefix } from '../../registry/model/key-kinds.ts';
 import type { LeaseRecord } from '../../registry/model/lease-record.ts';
 import * as records from '../../registry/model/sync-records.ts';
@@ -19,7 +20,12 @@ export interface ListedSync {
 
 export async function readSyncs(session: Session, leases: readonly LeaseRecord[]): Promise<readonly ListedSync[]> {
   const nodes = new Set(leases.filter(({ holder }) => holder === records.syncHolder).map(({ node }) => node));
-  const stored = nodes.size === 0 ? [] : await readRowsIfAllowed(session, syncsPrefix);
+  const stored = await readRowsIfAllowed(session, syncsPrefix);
+  // The exports of a bridge outlast its lease.
+  for (const { key, value } of stored) {
+    const [node = ''] = key.toString().slice(syncsPrefix.length).split('/');
+    if (key.toString() === identityKey(node) && !parseIdentity(value)?.isRetired) nodes.add(node);
+  }
   const rows = new Map(stored.map((row) => [row.key.toString(), row]));
   const secondsOf = async (id: bigint): Promise<number> =>
     (await orExit(session.client.leaseTimeToLive(LeaseTimeToLiveRequest.create({ id }), session.call()))).ttl;

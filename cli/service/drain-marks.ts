@@ -2,20 +2,27 @@
 
 import { LeaseGrantRequest, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
-import { drainedKey, drainedTtlSeconds, formatDrainedMark } from '../../registry/model/drained-instances.ts';
+import type { DrainMark } from '../../registry/model/drained-instances.ts';
+import {
+  drainedKey,
+  drainedPrefix,
+  drainedTtlSeconds,
+  formatDrainedMark,
+  parseMark,
+} from '../../registry/model/drained-instances.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import { drainedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { confirmationSpreadMs } from '../../registry/presence/drain-progress.ts';
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
+import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 
 /** etcd's default --max-txn-ops is 128. */
 const marksPerCall = 100;
 
-export interface Marked {
-  readonly service: string;
-  readonly slot: string;
-}
+/** Instead of the instance, an undo may know only its key. */
+export type Marked = Pick<Instance, 'service' | 'slot'> | Instance;
 
 export interface MarkChange {
   readonly isDrained: boolean;
@@ -31,11 +38,12 @@ export async function markDrained(
 ): Promise<number> {
   const { client, clock } = session;
   const spreadMs = isDrained ? await orExit(confirmationSpreadMs(client, instances, session.call())) : 0;
-  const value = Buffer.from(formatDrainedMark(clock.wallMs(), spreadMs));
+  const sinceMs = clock.wallMs();
   const grant = LeaseGrantRequest.create({ ttl: drainedTtlSeconds });
   const lease = isDrained ? (await orExit(client.leaseGrant(grant, session.call()))).id : 0n;
-  const operations = instances.map(({ service, slot }) => {
-    const key = Buffer.from(drainedKey(service, slot));
+  const operations = instances.map((instance) => {
+    const key = Buffer.from(drainedKey(instance.service, instance.slot));
+    const value = formatDrainedMark(sinceMs, spreadMs, 'id' in instance ? instance : undefined);
     return isDrained ? put(key, value, lease) : remove(key);
   });
   for (let start = 0; start < operations.length; start += marksPerCall) {
@@ -45,6 +53,11 @@ export async function markDrained(
   if (last === undefined) return 0;
   const request = RangeRequest.create({ key: Buffer.from(drainedKey(last.service, last.slot)), keysOnly: true });
   return (await orExit(client.range(request, session.call()))).kvs[0]?.modRevision ?? 0;
+}
+
+/** The marks in one service, or in all. */
+export async function readMarks(session: Session, service?: string): Promise<readonly DrainMark[]> {
+  return (await readRows(session, drainedPrefix(service))).rows.flatMap((row) => parseMark(row) ?? []);
 }
 
 /** The mark has no lease: it lasts until it is taken back. */

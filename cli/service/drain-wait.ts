@@ -1,8 +1,11 @@
 // Waits until drained instances can be stopped: every DNS responder and proxy has confirmed the
 // drain, the answers that clients may still use have expired, and the requests that proxies had at
-// the instances are over, here and in the other datacenters. Meanwhile it says on stderr what it waits for.
+// the instances are over, here and in the other datacenters, and the bridges have told what Consul does.
+// Meanwhile it says on stderr what it waits for.
 
 import { printableLine } from '../../common/printable-text.ts';
+import type { BridgeProgress } from '../../registry/presence/bridge-progress.ts';
+import { bridgeProgress, concernedBridges } from '../../registry/presence/bridge-progress.ts';
 import {
   combinedProgress,
   type Drain,
@@ -21,14 +24,27 @@ const pausesPerLook = 4;
 /** The first line of progress comes after this time, and others only for a change. */
 const reportMs = 1_000;
 const namesMax = 5;
+/** A script may have begun the maintenance in Consul just before. */
+const listingPatienceMs = 1_000;
+
+export type Progress = DrainProgress & Pick<BridgeProgress, 'listings'>;
 
 /** `timeoutMs` limits the wait for confirmations and requests, not that for the TTL. */
-export async function awaitDrain(session: Session, drain: Drain, timeoutMs: number): Promise<DrainProgress> {
+export async function awaitDrain(session: Session, drain: Drain, timeoutMs: number): Promise<Progress> {
   const { datacenters } = (await readRoutingIfAllowed(session)).table;
   const remotes = Array.from(datacenters.values(), (record) => new RemoteDrain(session, record));
-  const read = async (): Promise<DrainProgress> => {
+  const access = { service: session.client, call: () => session.call() };
+  const bridges = await orExit(concernedBridges(access, drain.instances));
+  for (const { node } of bridges.filter(({ reportsDrains }) => !reportsDrains)) {
+    session.out.complain(
+      `Warning: Consul may still return the instance: ${node} runs a release before 0.4, and does not tell`,
+    );
+  }
+  const read = async (): Promise<Progress> => {
     const own = orExit(drainProgress(session.client, drain, session.call()));
-    return combinedProgress(await Promise.all([own, ...remotes.map((remote) => remote.progress(drain))]));
+    const readers = combinedProgress(await Promise.all([own, ...remotes.map((remote) => remote.progress(drain))]));
+    const { listings, missing } = await orExit(bridgeProgress(access, bridges, drain.instances));
+    return { ...readers, missing: [...readers.missing, ...missing], listings };
   };
   try {
     return await poll(session, read, timeoutMs);
@@ -37,11 +53,7 @@ export async function awaitDrain(session: Session, drain: Drain, timeoutMs: numb
   }
 }
 
-async function poll(
-  { clock, out }: Session,
-  read: () => Promise<DrainProgress>,
-  timeoutMs: number,
-): Promise<DrainProgress> {
+async function poll({ clock, out }: Session, read: () => Promise<Progress>, timeoutMs: number): Promise<Progress> {
   const beganMs = clock.monotonicMs();
   let confirmedAtMs: number | undefined;
   let reported = { text: '', atMs: beganMs };
@@ -53,14 +65,16 @@ async function poll(
     if (missing.length === 0) confirmedAtMs ??= nowMs;
     const isCached = confirmedAtMs !== undefined && nowMs < confirmedAtMs + 1000 * ttlSeconds;
     const requests = openText(progress, 'requests');
-    if (!isCached && (nowMs >= beganMs + timeoutMs || (missing.length === 0 && requests === ''))) return progress;
+    const mayChange = progress.listings.length > 0 && nowMs < beganMs + listingPatienceMs;
+    const isDone = missing.length === 0 && requests === '' && !mayChange;
+    if (!isCached && (nowMs >= beganMs + timeoutMs || isDone)) return progress;
     const reasons = [
       missing.length > 0 ? `the confirmation of ${listed(missing)}` : '',
       requests,
       isCached ? `DNS answers to expire (${ttlSeconds} s)` : '',
     ];
     const text = `waiting for ${reasons.filter((reason) => reason !== '').join('; ')}`;
-    if (text !== reported.text && nowMs >= reported.atMs + reportMs) {
+    if (reasons.some(Boolean) && text !== reported.text && nowMs >= reported.atMs + reportMs) {
       out.complain(text);
       reported = { text, atMs: nowMs };
     }

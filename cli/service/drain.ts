@@ -2,21 +2,28 @@
 // return when nobody gets them any more, and the requests of proxies there are over.
 
 import { isDenied } from '../../common/client/is-denied.ts';
+import { printableLine } from '../../common/printable-text.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import { drainedPrefix } from '../../registry/model/drained-instances.ts';
+import type { DrainMark } from '../../registry/model/drained-instances.ts';
+import { marksToUndo, processOf, withoutTwins } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { isServing } from '../../registry/model/instance.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { drainedNodesPrefix } from '../../registry/model/key-kinds.ts';
+import { isSyncNode } from '../../registry/model/node-name.ts';
+import { whyStaysOut } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readNodes } from '../reads/node-read.ts';
+import type { ListedInstance } from '../reads/registry-read.ts';
 import { readRegistry, readRows } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
-import { type MarkChange, type Marked, markDrained, markNode } from './drain-marks.ts';
+import { type MarkChange, type Marked, markDrained, markNode, readMarks } from './drain-marks.ts';
 import { awaitDrain, openText } from './drain-wait.ts';
 import { findInstance } from './find-instance.ts';
 import { readJournalIfPossible } from './journal-read.ts';
+import { kubernetesLine, listingLines } from './other-registries.ts';
 
 const options = {
   undo: flag('return the instance again'),
@@ -34,7 +41,8 @@ const details =
   'Returns when every DNS responder and proxy has confirmed that it no longer returns the instance, the TTL of\n' +
   'older answers has passed, and the HTTP requests and gRPC calls that proxies had there are over. After --timeout,\n' +
   'it names what is missing and exits with 1. Connections of routes, tunnels and WebSockets stay, and are named.\n' +
-  'It also waits for the other datacenters, and names those that it cannot read.\n';
+  'It also waits for the other datacenters, and names those that it cannot read. During a move from Consul, it exits\n' +
+  'with 1 while Consul returns the instance, and says how to end that.\n';
 
 export const serviceDrain = defineVerb({
   name: 'service drain',
@@ -48,16 +56,11 @@ export const serviceDrain = defineVerb({
       throw usageError('service drain needs two arguments, the name of the service and the id of the instance');
     }
     const { instances, slot } = await findInstance(session, service, id);
-    const { instance } = instances.find((each) => each.instance.slot === slot) ?? {};
-    if (values.undo && instance?.isNodeDrained) {
-      const advice = `"rollcall node drain ${instance.node} --undo" takes that back`;
-      throw new ExitError(exitCodes.error, `${service}/${id} is drained with its whole node; ${advice}`);
-    }
-    await drain(session, [{ service, slot }], {
-      ...values,
-      what: `${service}/${id}`,
-      command: 'rollcall service drain',
-    });
+    const found = instances.find((each) => each.instance.slot === slot);
+    const request = { ...values, what: `${service}/${id}`, command: 'rollcall service drain' };
+    if (found === undefined) await (values.undo ? undo : drain)(session, [{ service, slot }], request);
+    else if (values.undo) await undoProcess(session, found.instance, request);
+    else await drain(session, [found.instance], { ...request, verify: () => refuseSuccessor(session, found) });
     return 0;
   },
 });
@@ -71,8 +74,9 @@ export const nodeDrain = defineVerb({
   async run({ args, values, session }) {
     const [node, ...more] = args;
     if (!node || more.length > 0) throw usageError('node drain needs one argument, the name of the node');
+    const isThere = (it: Instance): boolean => it.node === node || it.sourceNode?.toLowerCase() === node.toLowerCase();
     const instancesThere = async (): Promise<readonly Instance[]> =>
-      (await readRegistry(session)).instances.map(({ instance }) => instance).filter((each) => each.node === node);
+      withoutTwins((await readInstances(session)).filter(isThere));
     if ((await instancesThere()).length === 0 && !(await isKnownNode(session, node))) {
       throw new ExitError(exitCodes.error, `node "${node}" has no instances`);
     }
@@ -81,8 +85,9 @@ export const nodeDrain = defineVerb({
     // Their own marks are what readers confirm, and all that releases before 0.3 know.
     const own = await instancesThere();
     const what = `${own.length} ${own.length === 1 ? 'instance' : 'instances'} on ${node}`;
-    if (values.undo) await markDrained(session, await leftMarks(session, node, own), { isDrained: false, command });
-    await drain(session, own, { ...values, what, command: 'rollcall node drain' });
+    const request = { ...values, what, command: 'rollcall node drain' };
+    if (values.undo) await undo(session, await marksOfNode(session, node), request);
+    else await drain(session, own, request);
     if (!isMarked && !values.undo) {
       session.out.complain(`Warning: ${mayNotMark}, so only the present instances are drained`);
     }
@@ -112,41 +117,65 @@ async function isKnownNode(session: Session, node: string): Promise<boolean> {
   return (await readNodes(session, { instances: [], entries })).some((listed) => listed.node === node);
 }
 
-/** The marks of instances that this node has lost since. They would apply when those return. */
-async function leftMarks(session: Session, node: string, present: readonly Marked[]): Promise<readonly Marked[]> {
-  const { rows } = await readRows(session, drainedPrefix());
-  return rows.flatMap(({ key }) => {
-    const [service = '', slot = ''] = key.toString().slice(drainedPrefix().length).split('/');
-    const isPresent = present.some((each) => each.service === service && each.slot === slot);
-    return nodeOfSlot(slot) === node && !isPresent ? [{ service, slot }] : [];
-  });
+/** Also those of instances that the node has lost since. They would apply when those return. */
+async function marksOfNode(session: Session, node: string): Promise<readonly Marked[]> {
+  const isOfHost = ({ isOfImport, process }: DrainMark): boolean =>
+    isOfImport && process?.split('/')[0] === node.toLowerCase();
+  return (await readMarks(session)).filter((mark) => nodeOfSlot(mark.slot) === node || isOfHost(mark));
+}
+
+async function readInstances(session: Session, service?: string): Promise<readonly Instance[]> {
+  return (await readRegistry(session, service)).instances.map(({ instance }) => instance);
+}
+
+/** A key that was written just before the mark has not inherited it. */
+async function refuseSuccessor(session: Session, { instance, key, lease }: ListedInstance): Promise<void> {
+  const inService = (await readRegistry(session, instance.service)).instances;
+  const all = inService.some((it) => it.key === key) ? inService : (await readRegistry(session)).instances;
+  const isSame = (it: ListedInstance): boolean => it.lease === lease && processOf(it.instance) === processOf(instance);
+  const successor = all.find((it) => lease !== 0n && isSame(it) && isServing(it.instance))?.instance;
+  if (successor === undefined) return;
+  const text = `it has been registered again meanwhile, and is not drained as ${successor.service}/${successor.slot}`;
+  throw new ExitError(exitCodes.error, printableLine(`${text}; drain that`));
+}
+
+async function undoProcess(session: Session, instance: Instance, request: DrainRequest): Promise<void> {
+  if (instance.isNodeDrained) {
+    const advice = `"rollcall node drain ${instance.drainedNode ?? instance.node} --undo" takes that back`;
+    throw new ExitError(exitCodes.error, `${request.what} is drained with its whole node; ${advice}`);
+  }
+  const slots = new Set((await readInstances(session, instance.service)).map(({ slot }) => slot));
+  await undo(session, marksToUndo(await readMarks(session, instance.service), instance, slots), request);
+  const after = (await readInstances(session, instance.service)).find(({ slot }) => slot === instance.slot);
+  if (after?.isTwinInMaintenance) session.out.complain(`Warning: ${request.what} stays out: ${whyStaysOut(after)}`);
 }
 
 interface DrainRequest {
-  readonly undo: boolean;
   readonly timeout: number;
   /** For messages. */
   readonly what: string;
   readonly command: string;
+  /** Runs when everybody has confirmed the drain. */
+  readonly verify?: () => Promise<void>;
+}
+
+async function undo(session: Session, marks: readonly Marked[], { command, what }: DrainRequest): Promise<void> {
+  await markDrained(session, marks, { isDrained: false, command: `${command} --undo` });
+  session.out.write(`no longer drained: ${what}\n`);
 }
 
 async function drain(session: Session, instances: readonly Marked[], request: DrainRequest): Promise<void> {
-  const { undo, timeout, what, command } = request;
-  const revision = await markDrained(session, instances, {
-    isDrained: !undo,
-    command: undo ? `${command} --undo` : command,
-  });
-  if (undo) {
-    session.out.write(`no longer drained: ${what}\n`);
-    return;
-  }
+  const { timeout, what, command } = request;
+  const revision = await markDrained(session, instances, { isDrained: true, command });
   const progress = await awaitDrain(session, { instances, revision }, timeout);
   const { confirmed: count, missing } = progress;
   if (missing.length > 0) {
     const rest = 'the drain stays in force, and the same command waits again; restart what does not answer';
+    const gone = missing.find(isSyncNode);
+    const advice = gone === undefined ? '' : `; if Consul is gone for good: rollcall node forget ${gone}`;
     throw new ExitError(
       exitCodes.error,
-      `not confirmed by ${missing.join(', ')}: clients may still get ${what}; ${rest}`,
+      `not confirmed by ${missing.join(', ')}: clients may still get ${what}; ${rest}${advice}`,
     );
   }
   const requests = openText(progress, 'requests');
@@ -154,6 +183,14 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
     const rest = 'the drain stays in force, and the same command waits again';
     throw new ExitError(exitCodes.error, `still in progress: ${requests}; ${rest}`);
   }
+  if (progress.listings.length > 0) {
+    for (const line of listingLines(progress.listings)) session.out.complain(line);
+    const rest = 'the drain stays in force here; take it out there, and run the same command again';
+    throw new ExitError(exitCodes.error, `Consul's clients still get ${what}; ${rest}`);
+  }
+  await request.verify?.();
+  const ofKubernetes = kubernetesLine(instances.filter((it) => 'id' in it));
+  if (ofKubernetes !== undefined) session.out.complain(ofKubernetes);
   const readers = count === 1 ? '1 DNS responder or proxy has' : `${count} DNS responders and proxies have`;
   session.out.write(`drained ${what}: ${readers} confirmed it\n`);
   const connections = openText(progress, 'connections');

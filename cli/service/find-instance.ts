@@ -3,6 +3,7 @@
 
 import { nearestNames } from '../../common/config/nearest.ts';
 import { printableLine } from '../../common/printable-text.ts';
+import { withoutTwins } from '../../registry/model/drained-instances.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { type RegistryContent, readRegistry } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
@@ -22,7 +23,8 @@ export interface FoundInstance extends RegistryContent {
 export async function findInstance(session: Session, service: string, id: string): Promise<FoundInstance> {
   const { instances, unreadable } = await readRegistry(session, service);
   const slots = new Map([...instances, ...unreadable].map(({ key }) => [key.slice(key.lastIndexOf('/') + 1), key]));
-  const sharing = instances.filter(({ instance }) => instance.id === id).map(({ instance }) => instance.slot);
+  const named = instances.map(({ instance }) => instance).filter((instance) => instance.id === id);
+  const sharing = withoutTwins(named).map(({ slot }) => slot);
   const [slot = '', ...others] = slots.has(id) ? [id] : sharing;
   const key = slots.get(slot);
   if (key === undefined) {

@@ -13,6 +13,7 @@ import { goneForMs } from '../../registry/journal/explanation.ts';
 import { hostRecordKey, tokenState } from '../../registry/model/join-records.ts';
 import { joinPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { retireIdentity } from '../consul/stored-identity.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import { readNodes, recordedLeases } from '../reads/node-read.ts';
@@ -68,6 +69,7 @@ async function endSync(session: Session, node: string): Promise<readonly string[
     throw new ExitError(exitCodes.error, `${node} is running, and would register everything again; ${advice}`);
   }
   await orExit(endLeases(session.client, node, () => session.call()));
+  await retireIdentity(session, node);
   return [node];
 }
 

@@ -58,6 +58,7 @@ export class Catalog implements Versioned {
       changes: this.changes,
       onUnreadable,
       amend: (key, instance) => this.drains.applyTo(key, this.#ownChecks.applyTo(key, instance)),
+      onRecord: (instance, by) => this.drains.see(instance, by),
       onNode: (name, revision) => this.failed.nodeChanged(name, revision),
     });
     this.failed = new FailedHosts({ prefix, entries: this.#entries, translate: this.#translate });
@@ -102,6 +103,11 @@ export class Catalog implements Versioned {
 
   *instances(): Generator<Instance> {
     for (const entry of this.services()) for (const { instance } of entry.whole().members()) yield instance;
+  }
+
+  /** The records of the instances that Consul's clients see on this node. */
+  instancesOn(node: string): readonly Instance[] {
+    return this.#entries.instancesOn(node);
   }
 
   /** The index of the latest change of this service, deletions included. */
@@ -174,12 +180,11 @@ export class Catalog implements Versioned {
     }
     if (layout === this.#own) {
       // Marks come first, or a drained instance would be returned between two steps.
-      this.drains.replace(marks);
-      for (const { key } of marks) this.#entries.amendAgain(this.drains.targetOf(key), revision);
+      for (const target of this.drains.replace(marks)) this.#entries.amendAgain(target, revision);
       this.routing.retain(present);
       this.failed.retain(present, revision);
     }
-    const rest = silent?.contents(keepers, present) ?? [];
+    const rest = silent?.contents(keepers, present, revision) ?? [];
     for (const { key } of rest) present.add(key.toString('latin1'));
     for (const kv of plain.concat(rest)) {
       this.#put(layout, kv, revision);
@@ -265,8 +270,8 @@ export class Catalog implements Versioned {
     for (const { type, kv } of events) {
       if (kv === undefined) continue;
       if (this.drains.owns(kv.key)) {
-        this.drains.change(kv, type === EventEventType.PUT);
-        this.#entries.amendAgain(this.drains.targetOf(kv.key), kv.modRevision);
+        const targets = this.drains.change(kv, type === EventEventType.PUT);
+        for (const target of targets) this.#entries.amendAgain(target, kv.modRevision);
       } else if (type === EventEventType.PUT) {
         this.#put(layout, kv);
       } else {

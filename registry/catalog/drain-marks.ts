@@ -1,14 +1,28 @@
-// The marks of drained instances and nodes that a catalog has read (model/drained-instances.ts).
-// Pure.
+// What takes instances out of the answers although their records say otherwise: the marks of drained
+// instances and nodes (model/drained-instances.ts), and Consul's maintenance of a twin. Pure.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { drained, drainedPrefix, keyOfDrained, spreadOfMark } from '../model/drained-instances.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import {
+  covers,
+  type DrainMark,
+  drained,
+  drainedPrefix,
+  keyOfDrained,
+  parseMark,
+  processOf,
+  spreadOfMark,
+} from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import { drainedNodesPrefix } from '../model/key-kinds.ts';
-import { hasPrefix, parseKey } from '../model/key-layout.ts';
+import { hasPrefix } from '../model/key-layout.ts';
+import { isStoppedInConsul } from '../model/verdict.ts';
 
-/** An instance by its key in latin1, or a node by its name. */
-type Target = { readonly key: string } | { readonly node: string };
+/** An instance by its key in latin1, a node by its name, or a process as `processOf` names it. */
+export type Target =
+  | { readonly key: string }
+  | { readonly node: string }
+  | { readonly process: string; readonly isOfImport: boolean };
 
 export class DrainMarks {
   /** Increases when the mark of an instance is set or taken back. */
@@ -19,9 +33,12 @@ export class DrainMarks {
   readonly #ofInstances: Buffer;
   readonly #ofNodes: Buffer;
   /** By the key of the instance. */
-  readonly #instances = new Map<string, KeyValue>();
+  readonly #instances = new Map<string, DrainMark>();
+  readonly #byProcess = new Map<string | undefined, readonly DrainMark[]>();
   /** By the name of the node. */
   readonly #nodes = new Map<string, KeyValue>();
+  /** The imported instances that are in maintenance, by `twinName`. */
+  readonly #maintained = new Map<string, readonly Instance[]>();
 
   /** `prefix`: that of the registry. */
   constructor(prefix: string) {
@@ -34,45 +51,84 @@ export class DrainMarks {
     return hasPrefix(key, this.#ofInstances) || hasPrefix(key, this.#ofNodes);
   }
 
-  /** What a mark drains; undefined if its key names nothing. */
-  targetOf(mark: Buffer): Target | undefined {
-    if (hasPrefix(mark, this.#ofNodes)) return { node: mark.toString('utf8', this.#ofNodes.length) };
-    const key = keyOfDrained(mark.toString(), this.#prefix);
-    return key === undefined ? undefined : { key: Buffer.from(key).toString('latin1') };
+  /** The marks of instances. */
+  all(): Iterable<DrainMark> {
+    return this.#instances.values();
   }
 
-  change(mark: KeyValue, isSet: boolean): void {
-    const target = this.targetOf(mark.key);
-    if (target === undefined) return;
-    const [marks, name] = 'key' in target ? [this.#instances, target.key] : [this.#nodes, target.node];
-    if ('key' in target) this.spreadMs = spreadOfMark((isSet ? mark : marks.get(name))?.value);
-    if (isSet) marks.set(name, mark);
-    else marks.delete(name);
-    if ('key' in target) this.version++;
+  /** Returns where instances may have changed. */
+  change(kv: KeyValue, isSet: boolean): readonly Target[] {
+    if (hasPrefix(kv.key, this.#ofNodes)) {
+      const node = kv.key.toString('utf8', this.#ofNodes.length);
+      if (isSet) this.#nodes.set(node, kv);
+      else this.#nodes.delete(node);
+      return [{ node }];
+    }
+    const parsed = parseMark(kv, this.#prefix);
+    if (parsed === undefined) return [];
+    const key = Buffer.from(keyOfDrained(kv.key.toString(), this.#prefix)!).toString('latin1');
+    const [before, after] = [this.#instances.get(key), isSet ? parsed : undefined];
+    if (before !== undefined) count(this.#byProcess, before.process, before, -1);
+    if (after !== undefined) count(this.#byProcess, after.process, after, 1);
+    if (after === undefined) this.#instances.delete(key);
+    else this.#instances.set(key, after);
+    this.spreadMs = spreadOfMark((after ?? before)?.value);
+    this.version++;
+    return parsed.process === undefined
+      ? [{ key }]
+      : [{ key }, { process: (after ?? before ?? parsed).process!, isOfImport: parsed.isOfImport }];
   }
 
-  replace(marks: readonly KeyValue[]): void {
-    this.#instances.clear();
-    this.#nodes.clear();
-    for (const mark of marks) this.change(mark, true);
+  /** Returns where instances may have been drained. */
+  replace(marks: readonly KeyValue[]): readonly Target[] {
+    for (const map of [this.#instances, this.#byProcess, this.#nodes]) map.clear();
+    return marks.flatMap((mark) => this.change(mark, true));
+  }
+
+  /** A record has come or gone. Returns where that may change another instance. */
+  see(instance: Instance, by: 1 | -1): Target | undefined {
+    if (!isStoppedInConsul(instance)) return undefined;
+    count(this.#maintained, twinName(instance), instance, by);
+    return { process: processOf(instance), isOfImport: true };
   }
 
   /** `key`: that of the instance, in latin1. */
   applyTo(key: string, instance: Instance): Instance {
-    if (this.#instances.size + this.#nodes.size === 0) return instance;
+    if (this.#instances.size + this.#nodes.size + this.#maintained.size === 0) return instance;
     const ofNode = this.#nodes.get(instance.node);
     if (ofNode !== undefined) return { ...drained(instance, ofNode.value), isNodeDrained: true };
-    const mark = this.#instances.get(key);
-    return mark === undefined ? instance : drained(instance, mark.value);
+    // Consul may spell the name of a host differently.
+    for (const [drainedNode, { value }] of instance.sourceNode === undefined ? [] : this.#nodes) {
+      if (drainedNode.toLowerCase() !== instance.sourceNode?.toLowerCase()) continue;
+      return { ...drained(instance, value), isNodeDrained: true, drainedNode };
+    }
+    const mark =
+      this.#instances.get(key) ?? this.#byProcess.get(processOf(instance))?.find((it) => covers(it, instance));
+    if (mark !== undefined) return drained(instance, mark.value);
+    const isTwin = instance.sourceNode === undefined && this.#maintained.size > 0;
+    const [twin] = (isTwin && this.#maintained.get(twinName(instance))) || [];
+    if (twin === undefined) return instance;
+    return { ...instance, status: 'draining', isTwinInMaintenance: true, ...(twin.since && { since: twin.since }) };
   }
 
   /** The revision of the newest mark of each service that has one. */
   newestByService(): ReadonlyMap<string, number> {
     const newest = new Map<string, number>();
-    for (const [key, { modRevision }] of this.#instances) {
-      const place = parseKey(Buffer.from(key, 'latin1').toString(), this.#prefix);
-      if (place.kind === 'instance') newest.set(place.service, Math.max(newest.get(place.service) ?? 0, modRevision));
-    }
+    for (const { modRevision, service } of this.all())
+      newest.set(service, Math.max(newest.get(service) ?? 0, modRevision));
     return newest;
   }
+}
+
+function twinName(instance: Instance): string {
+  return `${labelOfService(instance.service)} ${processOf(instance)}`;
+}
+
+/** Adds the item to the list with this name, or takes it out once. */
+function count<Name, Item>(lists: Map<Name, readonly Item[]>, name: Name, item: Item, by: 1 | -1): void {
+  if (name === undefined) return;
+  const before = lists.get(name) ?? [];
+  const after = by === 1 ? [...before, item] : before.toSpliced(before.indexOf(item), Number(before.includes(item)));
+  if (after.length === 0) lists.delete(name);
+  else lists.set(name, after);
 }

@@ -16,13 +16,15 @@ import { isCatchingUp, registryPrefix } from '../model/keeper-keys.ts';
 import {
   failedNodesPrefix,
   keeperKey,
+  leaseCountKey,
   leasesPrefix,
   namesPrefix,
   progressKey,
   servicesPrefix,
 } from '../model/key-kinds.ts';
 import { hasPrefix } from '../model/key-layout.ts';
-import { progressOf } from '../model/progress.ts';
+import type { LeaseCensus } from '../model/progress.ts';
+import { leaseCountOf, mayBeUndecided, progressOf } from '../model/progress.ts';
 import { expiries } from '../model/registry-change.ts';
 import { decisionMaxMs, type KeeperState, spentAfter, type Wait } from './keeper-patience.ts';
 import { UndecidedNames } from './undecided-names.ts';
@@ -57,6 +59,9 @@ export class SilentInstances {
   readonly #undecided = new Map<Key, Expiry>();
   readonly #holds = new Map<Key, Hold>();
   #isKeeperCurrent = false;
+  /** The leases in the last snapshot, for as long as the keeper may not have decided about those that it lacks. */
+  #census: (LeaseCensus & { spent: number }) | undefined;
+  #leaseCount: Buffer | undefined;
 
   /** `prefix`: that of the registry, `/rollcall/`. */
   constructor(prefix: string) {
@@ -65,7 +70,12 @@ export class SilentInstances {
   }
 
   get isWaiting(): boolean {
-    return this.#undecided.size + this.names.size > 0;
+    return this.#undecided.size + this.names.size > 0 || this.hasUnseenExpiries;
+  }
+
+  /** Any service may lack instances whose leases have expired just before the snapshot. */
+  get hasUnseenExpiries(): boolean {
+    return this.#census !== undefined;
   }
 
   get heldCount(): number {
@@ -107,7 +117,13 @@ export class SilentInstances {
    * Begins again with a snapshot. `own`: its keys that are ours; `present`: all its keys. Returns
    * what the catalog shall see instead of `own`.
    */
-  contents(own: readonly KeyValue[], present: ReadonlySet<Key>): readonly KeyValue[] {
+  contents(own: readonly KeyValue[], present: ReadonlySet<Key>, revision: number): readonly KeyValue[] {
+    const valueAt = (key: string): Buffer | undefined => own.find((kv) => kv.key.toString() === key)?.value;
+    const leases = own.filter(({ key }) => key.toString().startsWith(leasesPrefix(this.#prefix)));
+    const newest = leases.reduce((max, { createRevision }) => Math.max(max, createRevision), 0);
+    this.#leaseCount = valueAt(leaseCountKey(this.#prefix));
+    this.#census = this.#leaseCount &&
+      valueAt(progressKey(this.#prefix)) && { revision, count: leases.length, newest, spent: 0 };
     for (const key of this.#undecided.keys()) if (present.has(key)) this.#undecided.delete(key);
     this.#holds.clear();
     this.hasKeeper = false;
@@ -169,6 +185,8 @@ export class SilentInstances {
     const isExpected = this.hasKeeper || isCandidate;
     const keeper: KeeperState = this.#isKeeperCurrent ? 'current' : isExpected ? 'expected' : 'none';
     this.names.waited(isExpected ? ms / namesPatience : ms, decisionMaxMs);
+    if (this.#census !== undefined) this.#census.spent += (isExpected ? ms / namesPatience : ms) / decisionMaxMs;
+    if ((this.#census?.spent ?? 0) >= 1) this.#endCensus();
     for (const expiry of this.#undecided.values()) {
       expiry.spent = spentAfter(expiry, ms, keeper);
       // A busy keeper may yet hold it. If it was the last instance, its name is in doubt from now on.
@@ -191,7 +209,12 @@ export class SilentInstances {
       this.names.keeperIs(this.#isKeeperCurrent);
     } else if (name === progressKey(this.#prefix)) {
       const decided = isPut ? progressOf(kv.value) : 0;
+      if (this.#census && !mayBeUndecided(this.#census, decided, leaseCountOf(this.#leaseCount, decided)))
+        this.#endCensus();
       return this.#deletions(({ revision }) => revision <= decided, kv.modRevision);
+    } else if (name === leaseCountKey(this.#prefix)) {
+      // The keeper writes it before the progress.
+      this.#leaseCount = Buffer.from(kv.value);
     } else if (name.startsWith(namesPrefix(this.#prefix))) {
       const service = name.slice(namesPrefix(this.#prefix).length);
       if (isPut) this.names.listed(service);
@@ -202,6 +225,11 @@ export class SilentInstances {
       return undefined;
     }
     return [];
+  }
+
+  #endCensus(): void {
+    this.#census = undefined;
+    this.names.hasChanged = true;
   }
 
   #unlisted(service: string): void {

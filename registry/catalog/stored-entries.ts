@@ -3,12 +3,15 @@
 // answers each change concerns. Keys are bytes, so they are in latin1 here, which is exact.
 
 import { labelOfService } from '../model/dns-label.ts';
+import { processOf } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import type { KeyLayout, Reading } from '../model/key-layout.ts';
 import { formatNode, type Node, nodeNameOf, shownNodeOf } from '../model/node.ts';
+import { isSyncNode } from '../model/node-name.ts';
 import { AddressIndex, type Occupant } from './address-index.ts';
 import type { CatalogChanges } from './catalog-changes.ts';
 import { hasSameDefinition } from './catalog-parts.ts';
+import type { Target } from './drain-marks.ts';
 import { HostNames } from './host-names.ts';
 import { NodeIndex } from './node-index.ts';
 import type { InstanceEntry, Revisions } from './selection.ts';
@@ -50,6 +53,8 @@ export interface StoredEntriesOptions {
   readonly onUnreadable: (entry: UnreadableEntry) => void;
   /** Applies what overrides the record of an instance, such as a drain. */
   readonly amend: (key: string, registered: Instance) => Instance;
+  /** The record of an instance has come or gone. Returns what `amend` may now treat differently. */
+  readonly onRecord: (registered: Instance, by: 1 | -1) => Target | undefined;
   /** A node with this name has come or gone. */
   readonly onNode: (name: string, revision: number) => void;
 }
@@ -76,6 +81,8 @@ export class StoredEntries {
   #addresses: AddressIndex | undefined;
   /** The keys of instances by their node in lower case. Made when first needed: DNS and proxy rarely do. */
   #byNode: Map<string, Set<string>> | undefined;
+  /** The number of instances that are copies of Consul's. */
+  #imports = 0;
 
   constructor(options: StoredEntriesOptions) {
     this.#options = options;
@@ -140,6 +147,7 @@ export class StoredEntries {
     if (replaced !== undefined) this.#count(replaced, -1);
     this.#place(key, replaced, next);
     this.#entries.set(key, next);
+    this.#recordChanged(replaced, next, revision);
   }
 
   delete(key: string, revision: number): void {
@@ -152,6 +160,7 @@ export class StoredEntries {
       const { service, member } = entry;
       service.delete(member);
       this.#instanceChanged(entry, undefined, revision);
+      this.#recordChanged(entry, undefined, revision);
       if (service.size > 0) return;
       this.services.delete(service.label);
       this.changes.serviceLeft(service.label, service.revision);
@@ -177,10 +186,14 @@ export class StoredEntries {
     }
   }
 
-  /** What overrides the instance with this key has changed, or those on this node. */
-  amendAgain(target: { readonly key: string } | { readonly node: string } | undefined, revision: number): void {
-    if (target === undefined) return;
-    for (const key of 'key' in target ? [target.key] : this.#keysOn(target.node)) {
+  /** The records of the instances on a node, whose name may be in any case. */
+  instancesOn(node: string): readonly Instance[] {
+    return this.#keysOn(node).map((key) => this.registered(key)!);
+  }
+
+  /** What overrides these instances has changed. */
+  amendAgain(target: Target, revision: number): void {
+    for (const key of this.#keysOf(target)) {
       const entry = this.#entries.get(key);
       if (entry?.kind !== 'instance') continue;
       const reading = { kind: 'instance', instance: entry.registered } as const;
@@ -236,6 +249,23 @@ export class StoredEntries {
       this.touchService((this.#entries.get(key) as StoredInstance).service.label, revision);
   }
 
+  #recordChanged(before: StoredEntry | undefined, after: StoredEntry | undefined, revision: number): void {
+    const [from, to] = [before, after].map((entry) => (entry?.kind === 'instance' ? entry.registered : undefined));
+    if (from === to) return;
+    const { onRecord } = this.#options;
+    const [added, removed] = [to && onRecord(to, 1), from && onRecord(from, -1)];
+    for (const target of [added, removed]) if (target !== undefined) this.amendAgain(target, revision);
+  }
+
+  #keysOf(target: Target): readonly string[] {
+    if ('key' in target) return [target.key];
+    if ('node' in target) return this.#keysOn(target.node);
+    const node = target.process.split('/')[0]!;
+    // Only the bridge to Consul makes twins.
+    if (isSyncNode(node) || (this.#imports === 0 && !target.isOfImport)) return [];
+    return this.#keysOn(node).filter((key) => processOf(this.registered(key)!) === target.process);
+  }
+
   #keysOn(node: string): readonly string[] {
     this.showsNodes();
     return [...(this.#byNode!.get(node.toLowerCase()) ?? [])];
@@ -277,6 +307,7 @@ export class StoredEntries {
     if (by === 1) this.#addresses?.add(entry);
     else this.#addresses?.remove(entry);
     this.hostNames.count(entry.kind === 'node' ? entry.node.address : entry.member.instance.address, by);
+    if (entry.kind === 'instance' && entry.registered.sourceNode !== undefined) this.#imports += by;
     if (entry.kind !== 'node') return;
     if (by === 1) this.nodes.add(entry.node);
     else this.nodes.remove(entry.node);
@@ -307,11 +338,13 @@ function isSamePlace(before: StoredEntry, reading: Reading): boolean {
 
 /** The record has the same revision, so only what is applied to it can differ. */
 function isSameInstance(old: InstanceEntry, { instance, modRevision }: InstanceEntry): boolean {
-  const { address, hold, port, since, status } = old.instance;
+  const { address, hold, isNodeDrained, isTwinInMaintenance, port, since, status } = old.instance;
   return (
     old.modRevision === modRevision &&
     status === instance.status &&
     since === instance.since &&
+    isNodeDrained === instance.isNodeDrained &&
+    isTwinInMaintenance === instance.isTwinInMaintenance &&
     address === instance.address &&
     port === instance.port &&
     hold?.sinceMs === instance.hold?.sinceMs

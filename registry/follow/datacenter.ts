@@ -180,7 +180,12 @@ export class Datacenter implements Source {
 
   doubtAbout(need: ServiceNeed, isEmpty: boolean): Obstacle | undefined {
     const { complete, silent } = this.catalog;
-    if (silent?.isWaiting === true && silent.names.has(labelOfService(need.service))) {
+    const label = labelOfService(need.service);
+    const mayLackSome =
+      silent !== undefined &&
+      this.catalog.service(label) !== undefined &&
+      (silent.hasUnseenExpiries || this.#feed?.partial?.hasUnseenExpiries(label) === true);
+    if (mayLackSome || (silent?.isWaiting === true && silent.names.has(label))) {
       return this.#obstacle('undecided', this.#hearsKeeper ? need : undefined);
     }
     return isEmpty && !complete ? this.#obstacle('unread') : undefined;

@@ -16,7 +16,7 @@ import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type KeeperState, spentAfter, type Wait } from '../catalog/keeper-patience.ts';
 import { deletion } from '../catalog/silent-instances.ts';
-import { drainedPrefix } from '../model/drained-instances.ts';
+import { drainedPrefix, processOfSlot } from '../model/drained-instances.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { parseInstance, servicePrefix } from '../model/key-layout.ts';
 import { leaseRecordKey } from '../model/lease-record.ts';
@@ -132,6 +132,10 @@ export class FollowedService {
     return revision;
   }
 
+  has(slot: Slot): boolean {
+    return this.#shown.has(slot);
+  }
+
   contents(): readonly m.KeyValue[] {
     return [...this.#shown.values(), ...this.#marks.values()];
   }
@@ -183,6 +187,11 @@ export class FollowedService {
   }
 
   #put(slot: Slot, kv: m.KeyValue): void {
+    // Its process is drained under another key, so its own mark may be on its way.
+    if (this.isLoaded && !this.#shown.has(slot) && !this.#marks.has(slot) && relatives(slot, this.#marks).length > 0) {
+      this.#doubt(slot, { deletion: undefined });
+      return;
+    }
     const isNewest = kv.modRevision >= (this.#shown.get(slot)?.modRevision ?? 0);
     if (isNewest) this.#set(slot, kv, this.#marks.get(slot));
     if (!isNewest || this.#doubts.has(slot)) this.#doubt(slot, { deletion: undefined });
@@ -197,7 +206,9 @@ export class FollowedService {
 
   /** The instance may have been deleted before its mark, and must then not return in between. */
   #unmarked(slot: Slot, revision: number, isUnseen: boolean): void {
-    if (!this.#shown.has(slot) && !this.#doubts.has(slot)) this.#set(slot, undefined, undefined, revision);
+    const covered = relatives(slot, this.#shown);
+    if (covered.length > 0) for (const each of [...covered, slot]) this.#doubt(each);
+    else if (!this.#shown.has(slot) && !this.#doubts.has(slot)) this.#set(slot, undefined, undefined, revision);
     else if (this.#mayAwait(slot, isUnseen)) this.#await(slot, { unmarkedAt: revision });
     else this.#doubt(slot);
   }
@@ -364,6 +375,12 @@ export class FollowedService {
     this.#due.delete(slot);
     this.#set(slot, kv, mark, store.revision);
   }
+}
+
+/** The other slots that may be of the same process. */
+function relatives(slot: Slot, all: ReadonlyMap<Slot, unknown>): readonly Slot[] {
+  const process = all.size === 0 ? undefined : processOfSlot(slot);
+  return process === undefined ? [] : [...all.keys()].filter((it) => it !== slot && processOfSlot(it) === process);
 }
 
 function keyOf(prefix: Buffer, slot: Slot): Buffer {

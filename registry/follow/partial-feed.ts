@@ -84,6 +84,11 @@ export class PartialFeed {
     return followed.length === 0 ? 0 : Math.min(...followed.map(({ isLoaded, revision }) => (isLoaded ? revision : 0)));
   }
 
+  /** Whether instances of this service may have expired just before it was read. Begins to find that out. */
+  hasUnseenExpiries(label: string): boolean {
+    return this.#partial?.expiries.areUnseen(this.#partial.followed(label)) === true;
+  }
+
   /** Counts as a use of the topic, unless it is a service that does not exist. */
   possession(need: Exclude<Need, 'routing'>): Possession {
     const { catalog, coverage, subscriptions } = this.#options;

@@ -32,6 +32,7 @@ import { FollowedService, type OpenMirror } from './followed-service.ts';
 import { NameFinder, type NameFinderOptions } from './name-finder.ts';
 import { ServiceDirectory } from './service-directory.ts';
 import { keyOfTopic } from './subscriptions.ts';
+import { UnseenExpiries } from './unseen-expiries.ts';
 
 /** The reads that settle doubts about instances, for all services together. */
 const doubtReads = { burst: 100, perSecond: 10 } as const;
@@ -63,6 +64,7 @@ export class PartialMirror implements Mirror {
   readonly directory: ServiceDirectory;
   readonly names: NameFinder;
   readonly addresses: AddressFinder;
+  readonly expiries: UnseenExpiries;
   readonly #options: PartialMirrorOptions;
   readonly #stream: WatchStream;
   readonly #mirrors = new Set<Mirror>();
@@ -92,6 +94,10 @@ export class PartialMirror implements Mirror {
     const onFound: NameFinderOptions['onFound'] = (...found) => this.#isClosed || options.onFound(...found);
     this.names = new NameFinder({ ...options, directory: this.directory, onFound });
     this.addresses = new AddressFinder(options);
+    this.expiries = new UnseenExpiries({
+      ...options,
+      onSettled: ({ name }) => options.onCoverage(labelOfService(name), this.revision),
+    });
     const ofKeeper = { key: Buffer.from(indexedPrefix(prefix)), rangeEnd: oneKey(keeperKey(prefix)).rangeEnd };
     this.#copies = new CopiedKeys({
       // A host has many mirrors, so only this one logs.
@@ -155,6 +161,7 @@ export class PartialMirror implements Mirror {
 
   close(): void {
     this.#isClosed = true;
+    this.expiries.close();
     for (const label of this.#services.keys()) for (const followed of this.followed(label)) followed.close();
     for (const mirror of this.#mirrors) mirror.close();
   }
@@ -189,7 +196,7 @@ export class PartialMirror implements Mirror {
   #followService(label: string, name: string): void {
     const byName = this.#services.get(label) ?? new Map<string, FollowedService>();
     if (byName.has(name)) return;
-    const followed = new FollowedService({
+    const followed: FollowedService = new FollowedService({
       ...this.#options,
       name,
       keeperState: () => this.#keeperState(),
@@ -199,6 +206,7 @@ export class PartialMirror implements Mirror {
       mayRead: () => this.#reads.take(this.#options.clock.monotonicMs()),
       open: (options) => this.#open(options),
       onChange: (events, isFirst) => {
+        if (isFirst) this.expiries.wasRead(followed);
         this.#pass(isFirst ? [...events, ...this.#listings(label).map(putEvent)] : events);
         if (isFirst && this.isLoaded) this.#options.onCoverage(label, this.revision);
         if (isFirst) this.#review();

@@ -4,15 +4,17 @@
 // readers do not wait for get each batch afterwards (follow-up.ts).
 
 import { copyOfEvent } from '../../common/client/event-copy.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
 import { watchUntilEnd } from '../../common/client/watch-task.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { Task } from '../../common/runtime/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, put, remove } from '../../common/wire/api/txn.ts';
-import { backlogKey, progressKey } from '../model/key-kinds.ts';
-import { registryRange } from '../model/key-layout.ts';
-import { formatProgress, progressOf } from '../model/progress.ts';
+import { unless } from '../etcd-roles/change-access.ts';
+import { backlogKey, leaseCountKey, leasesPrefix, progressKey } from '../model/key-kinds.ts';
+import { hasPrefix, registryRange } from '../model/key-layout.ts';
+import { formatLeaseCount, formatProgress, progressOf } from '../model/progress.ts';
 import { changesOf, expiries, type RegistryChange } from '../model/registry-change.ts';
 import type { ChangeBatch, Decisions, Duty } from './duty.ts';
 import { FollowUp } from './follow-up.ts';
@@ -51,6 +53,8 @@ export class ChangeStream {
   /** The latest revision in which the watch has seen a lease expire. */
   #expired = 0;
   #saved = 0;
+  /** The number of records of leases at `#decided`; undefined until it has been read. */
+  #leaseCount: number | undefined;
   #isCatchingUp = true;
   #unsavedEvents = 0;
   #isSaveDue = false;
@@ -180,7 +184,13 @@ export class ChangeStream {
     this.#newest.forgetUpTo(this.#followed());
   }
 
-  #noteDecided({ changes, events, revision }: ChangeBatch): void {
+  #noteDecided({ changes, events, followsGap, revision }: ChangeBatch): void {
+    const leases = Buffer.from(leasesPrefix(this.#options.prefix));
+    const steps = events.flatMap(({ kv, type }) =>
+      !hasPrefix(kv!.key, leases) ? [] : type === m.EventEventType.DELETE ? -1 : kv!.version === 1 ? 1 : [],
+    );
+    const count = followsGap ? undefined : this.#leaseCount;
+    this.#leaseCount = count === undefined ? undefined : steps.reduce((sum: number, step) => sum + step, count);
     this.#decided = revision;
     this.#unsavedEvents += events.length;
     const hasCaughtUp = this.#isCatchingUp && revision >= this.#options.term.revision;
@@ -188,7 +198,7 @@ export class ChangeStream {
     this.#isSaveDue ||= hasCaughtUp || changes.some(({ cause }) => cause === 'expired');
     this.#isSaveDue ||= Math.max(revision - this.#saved, this.#unsavedEvents) >= unsavedMax;
     // A reader that has missed the deletion itself cannot tell it from an expiry.
-    if (changes.some(deletesLeasedInstance)) this.#saveSoon();
+    if (steps.length > 0 || changes.some(deletesLeasedInstance)) this.#saveSoon();
   }
 
   /** The revision up to which all duties are done. */
@@ -215,7 +225,14 @@ export class ChangeStream {
     const decided = this.#decided;
     const followed = this.#followed();
     const hasCaughtUp = this.#isCatchingUp && decided >= term.revision;
-    const writes = [...progressWrites({ decided, followed }, prefix), ...(hasCaughtUp ? [term.caughtUp] : [])];
+    this.#leaseCount ??= await countLeases(this.#options, decided);
+    const count =
+      this.#leaseCount === undefined ? [] : [put(leaseCountKey(prefix), formatLeaseCount(decided, this.#leaseCount))];
+    const writes = [
+      ...count,
+      ...progressWrites({ decided, followed }, prefix),
+      ...(hasCaughtUp ? [term.caughtUp] : []),
+    ];
     if (hasCaughtUp) this.#isCatchingUp = false;
     await duringTerm(this.#options, 'save the progress of the keeper', () => term.write(writes));
     this.#saved = decided;
@@ -261,6 +278,14 @@ async function readProgress({ prefix, service, term }: TermContext): Promise<Pro
   const isCurrent = backlog !== undefined && backlog.modRevision === progress?.modRevision;
   const followed = isCurrent ? progressOf(backlog.value) : decided;
   return { decided, followed: Number.isNaN(followed) ? decided : Math.min(followed, decided) };
+}
+
+/** Undefined if that revision is compacted. */
+function countLeases(context: TermContext, revision: number): Promise<number | undefined> {
+  const request = m.RangeRequest.create({ ...prefixRange(leasesPrefix(context.prefix)), revision, countOnly: true });
+  return duringTerm(context, 'count the leases', () =>
+    unless(['compacted'], async () => (await context.service.range(request, keeperCall())).count),
+  );
 }
 
 /** They belong in one transaction. */

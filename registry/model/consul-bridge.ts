@@ -2,11 +2,14 @@
 //
 //     /rollcall/registry/syncs/consul.sync/nodes/host-b       a node of Consul; under the lease of the instances
 //     /rollcall/registry/syncs/consul.sync/hand-over/host-a   empty; both registries list this host twice
+//     /rollcall/registry/syncs/consul.sync/identity           which exports are this cluster's; without a lease
+//     /rollcall/registry/syncs/consul.sync/drains/web/SLOT    what Consul has of a drained instance
 //
 // In Consul, the instances of our host `host-a` are on the node `host-a-rollcall`. Under its own name,
 // Consul's agent or its leader would remove them.
 
-import { syncPrefix } from './sync-records.ts';
+import { countOf, fieldsOf, listOf, parseFields, textOf } from './stored-json.ts';
+import { syncListPrefix, syncPrefix } from './sync-records.ts';
 
 export const defaultBridgeName = 'consul';
 
@@ -18,16 +21,66 @@ export const handOverPrefix = (syncNode: string): string => `${syncPrefix(syncNo
 
 export const exportedNodeName = (node: string): string => `${node}-rollcall`;
 
-/** On each exported node and service. Consul's page shows the first pair, and other bridges respect it. */
-export function exportMeta(syncNode: string): Readonly<Record<string, string>> {
-  return { 'external-source': 'rollcall', 'rollcall-sync': syncNode };
+/** In the place of an id, for the exports of 0.3.0. */
+export const unmarked = 'unmarked';
+const idMetaKey = 'rollcall-cluster';
+export const idsMax = 16;
+
+export interface BridgeIdentity {
+  /** The exports with these ids are its own. It writes the first. */
+  readonly ids: readonly string[];
+  /** An operator has said that the bridge is gone, so no drain waits for it. */
+  readonly isRetired?: true;
 }
 
-export function isExported(meta: Readonly<Record<string, string>> | null | undefined): boolean {
+export const identityKey = (syncNode: string): string => `${syncPrefix(syncNode)}identity`;
+
+export function parseIdentity(value: Buffer | undefined): BridgeIdentity | undefined {
+  const { ids, isRetired } = parseFields(value);
+  const known = listOf(ids, idsMax).map(textOf);
+  return known.length === 0 ? undefined : { ids: known, ...(isRetired === true && { isRetired }) };
+}
+
+/** An entry in Consul that its clients get. `agent` and `catalog` say how it was registered there. */
+export interface Listing {
+  readonly node: string;
+  readonly id: string;
+  readonly by: 'agent' | 'catalog' | 'bridge';
+}
+
+export interface DrainReport {
+  /** That of the mark. The bridge has done what it can about it. */
+  readonly revision: number;
+  /** Absent if Consul no longer returns the instance. */
+  readonly listing?: Listing | undefined;
+}
+
+/** The rest of such a key is that of the mark. */
+export const drainReportsPrefix = (syncNode: string): string => syncListPrefix(syncNode, 'drains');
+
+export function parseDrainReport(value: Buffer | undefined): DrainReport {
+  const { listing, revision } = parseFields(value);
+  const { by, id, node } = fieldsOf(listing);
+  const isListed = by === 'agent' || by === 'catalog' || by === 'bridge';
+  return { revision: countOf(revision), listing: isListed ? { node: textOf(node), id: textOf(id), by } : undefined };
+}
+
+type Meta = Readonly<Record<string, string>> | null | undefined;
+
+/** On each exported node and service. Consul's page shows the first pair, and other bridges respect it. */
+export function exportMeta(syncNode: string, id?: string): Readonly<Record<string, string>> {
+  return { 'external-source': 'rollcall', 'rollcall-sync': syncNode, ...(id !== undefined && { [idMetaKey]: id }) };
+}
+
+export function isExported(meta: Meta): boolean {
   return meta?.['external-source'] === 'rollcall';
 }
 
-/** Whether the bridge of this node has written it. */
-export function isExportOf(meta: Readonly<Record<string, string>> | null | undefined, syncNode: string): boolean {
-  return isExported(meta) && meta?.['rollcall-sync'] === syncNode;
+/** The id with which a bridge of this name has written it, in any cluster. */
+export function exporterOf(meta: Meta, syncNode: string): string | undefined {
+  return isExported(meta) && meta?.['rollcall-sync'] === syncNode ? (meta[idMetaKey] ?? unmarked) : undefined;
+}
+
+export function isExportOf(meta: Meta, syncNode: string, ids: readonly string[] = [unmarked]): boolean {
+  return ids.some((id) => id === exporterOf(meta, syncNode));
 }

@@ -1,10 +1,18 @@
 // The instances that somebody has drained (`service drain`), by marks of their own. An agent writes
 // the records of its instances again whenever it likes, so a status in the record would not last.
-// A mark stays until it is taken back, or until the instance is deregistered.
+// A mark belongs to a process: ../DESIGN.md has the rules by which it covers more than one key.
+//
+// Worked example: the mark `drained/db/consul.sync~host-a:db~…` has the process `host-a/db`. It covers
+// the copy that a bridge has imported, and also `services/db/host-a~db~…` when that host has moved.
 
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { labelOfService } from './dns-label.ts';
 import type { Instance } from './instance.ts';
+import { idOfSlot, nodeOfSlot } from './instance-slot.ts';
 import { allDrainedPrefix, defaultPrefix } from './key-kinds.ts';
-import { instanceKey } from './key-layout.ts';
+import { instanceKey, parseKey } from './key-layout.ts';
+import { isSyncNode } from './node-name.ts';
+import { parseFields } from './stored-json.ts';
 
 /** `/rollcall/registry/drained/`, or with a service the prefix of its marks. */
 export function drainedPrefix(service?: string, prefix: string = defaultPrefix): string {
@@ -27,12 +35,93 @@ export function keyOfDrained(key: string, prefix: string = defaultPrefix): strin
 /** A mark that everybody has forgotten ends after 30 days. */
 export const drainedTtlSeconds = 30 * 86_400;
 
+type Identity = Pick<Instance, 'id' | 'node' | 'sourceNode'>;
+
+/** The name under which both registries know the process of an instance. Consul ignores case. */
+export function processOf({ id, node, sourceNode = node }: Identity): string {
+  return `${sourceNode}/${id}`.toLowerCase();
+}
+
+/** Equals `processOf`, unless the id is long or has a slash. Undefined for a slot without a node. */
+export function processOfSlot(slot: string): string | undefined {
+  const [node, id] = [nodeOfSlot(slot), idOfSlot(slot)];
+  return node && (isImportedSlot(slot) ? id.replace(':', '/').toLowerCase() : processOf({ node, id }));
+}
+
+function isImportedSlot(slot: string): boolean {
+  return isSyncNode(nodeOfSlot(slot) ?? '') && idOfSlot(slot).includes(':');
+}
+
+/** Leaves out each copy from Consul whose process is also registered here. */
+export function withoutTwins(instances: readonly Instance[]): readonly Instance[] {
+  const nameOf = (instance: Instance): string => `${labelOfService(instance.service)} ${processOf(instance)}`;
+  const own = new Set(instances.filter(({ sourceNode }) => sourceNode === undefined).map(nameOf));
+  return instances.filter((instance) => instance.sourceNode === undefined || !own.has(nameOf(instance)));
+}
+
+export interface DrainMark {
+  readonly service: string;
+  readonly slot: string;
+  readonly process: string | undefined;
+  /** It was set for a copy of an instance of Consul. */
+  readonly isOfImport: boolean;
+  readonly value: Buffer;
+  readonly modRevision: number;
+}
+
+/** Undefined if the key is not that of a mark. */
+export function parseMark(
+  { key, modRevision, value }: Pick<KeyValue, 'key' | 'value' | 'modRevision'>,
+  prefix?: string,
+): DrainMark | undefined {
+  const place = parseKey(keyOfDrained(key.toString(), prefix) ?? '', prefix);
+  if (place.kind !== 'instance') return undefined;
+  const { service, id: slot } = place;
+  const [ofSlot, { process }] = [processOfSlot(slot), parseFields(value)];
+  // A host may write its own marks, and must not drain another host with them.
+  const isBelieved = typeof process === 'string' && process.split('/')[0] === ofSlot?.split('/')[0];
+  return {
+    service,
+    slot,
+    process: isBelieved ? process : ofSlot,
+    isOfImport: isImportedSlot(slot),
+    value,
+    modRevision,
+  };
+}
+
+/** Two instances of one host may share an id, so a mark covers another key only across the bridge. */
+export function covers(mark: DrainMark, instance: Identity & Pick<Instance, 'service' | 'slot'>): boolean {
+  if (mark.slot === instance.slot && mark.service === instance.service) return true;
+  const isAcross = mark.isOfImport || instance.sourceNode !== undefined;
+  return (
+    isAcross &&
+    mark.process === processOf(instance) &&
+    labelOfService(mark.service) === labelOfService(instance.service)
+  );
+}
+
+/** The marks that end with the drain of an instance: also those of keys that its process has had before. */
+export function marksToUndo(
+  marks: readonly DrainMark[],
+  instance: Parameters<typeof covers>[1],
+  slots: ReadonlySet<string>,
+): readonly DrainMark[] {
+  return marks.filter(
+    (mark) => covers(mark, instance) || (mark.process === processOf(instance) && !slots.has(mark.slot)),
+  );
+}
+
 /**
  * The value of a mark: when it was set, in ms since the epoch, and over which time its readers
  * spread their confirmations.
  */
-export function formatDrainedMark(sinceMs: number, spreadMs = 0): string {
-  return JSON.stringify({ since: sinceMs, ...(spreadMs > 0 && { spreadMs }) });
+export function formatDrainedMark(sinceMs: number, spreadMs = 0, instance?: Identity): string {
+  return JSON.stringify({
+    since: sinceMs,
+    ...(spreadMs > 0 && { spreadMs }),
+    process: instance && processOf(instance),
+  });
 }
 
 /** 0 for the marks of releases before 0.3. */

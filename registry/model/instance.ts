@@ -78,6 +78,8 @@ export interface Instance extends ConsulDetails, HoldTerms, Locality, NamedPorts
   readonly hold?: Hold;
   /** It is draining because its whole node is. Never stored with it. */
   readonly isNodeDrained?: true;
+  /** That node, if it is `sourceNode`. Never stored with it. */
+  readonly drainedNode?: string;
   /** It is draining because Consul has the same process in maintenance. Never stored with it. */
   readonly isTwinInMaintenance?: true;
   /** It has a warning, and the policy of its service returns it. Never stored with it. */

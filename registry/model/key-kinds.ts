@@ -172,7 +172,7 @@ export const progressKey = declare('registry/progress', 'text', ['keeper'], 'sta
   content: 'the revision up to which the keeper has decided about [holds](holds.md)',
 });
 export const leaseCountKey = declare('registry/progress-leases', 'text', ['keeper'], 'state', {
-  content: 'how many records of leases there were at the revision of the progress',
+  content: 'that revision, and how many records of leases there were at it',
 });
 export const backlogKey = declare('registry/backlog', 'text', ['keeper'], 'state', {
   content: 'the revision up to which its other duties are done, while they lag',

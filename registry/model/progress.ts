@@ -1,4 +1,5 @@
 // The value of the progress key: the revision up to which the keeper has dealt with all changes.
+// Beside it is the number of leases at that revision, by which a new reader can tell whether one has expired since.
 
 export function formatProgress(revision: number): string {
   return String(revision);
@@ -8,4 +9,27 @@ export function formatProgress(revision: number): string {
 export function progressOf(value: Buffer): number {
   const text = value.toString();
   return /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
+}
+
+export function formatLeaseCount(revision: number, count: number): string {
+  return `${revision} ${count}`;
+}
+
+/** Undefined unless it was written together with this progress. Keepers before 0.4 do not write it. */
+export function leaseCountOf(value: Buffer | undefined, decided: number): number | undefined {
+  const [, revision, count] = /^(\d{1,15}) (\d{1,9})$/.exec(value?.toString() ?? '') ?? [];
+  return Number(revision) === decided ? Number(count) : undefined;
+}
+
+/** The records of leases as a reader has found them. */
+export interface LeaseCensus {
+  readonly revision: number;
+  readonly count: number;
+  /** The revision at which the newest was created. */
+  readonly newest: number;
+}
+
+/** Whether a lease may have expired before the census, and after what the keeper has decided. */
+export function mayBeUndecided(census: LeaseCensus, decided: number, count: number | undefined): boolean {
+  return count !== undefined && decided < census.revision && (count !== census.count || census.newest > decided);
 }

@@ -40,18 +40,20 @@ export interface SyncStatus {
   readonly problemCount: number;
   /** It also writes our instances into that system. */
   readonly exports?: true | undefined;
+  /** It is a bridge that says whether Consul still returns a drained instance. Those of 0.3.0 do not. */
+  readonly reportsDrains?: true | undefined;
 }
 
-export function formatSyncStatus({ term, source, trouble, problems, problemCount, exports }: SyncStatus): string {
+export function formatSyncStatus({ trouble, problems, ...rest }: SyncStatus): string {
   const cut = (text: string): string => text.slice(0, textCharsMax);
   const first = problems.slice(0, problemsMax).map(cut);
-  return JSON.stringify({ term, source, trouble: trouble && cut(trouble), problems: first, problemCount, exports });
+  return JSON.stringify({ ...rest, trouble: trouble && cut(trouble), problems: first });
 }
 
 /** Undefined if the value is not a status. */
 export function parseSyncStatus(value: Buffer | undefined): SyncStatus | undefined {
   const fields = parseFields(value);
-  const { term, source, trouble, problems, problemCount, exports } = fields;
+  const { term, source, trouble, problems, problemCount, exports, reportsDrains } = fields;
   if (typeof term !== 'number') return undefined;
   return {
     term,
@@ -60,5 +62,6 @@ export function parseSyncStatus(value: Buffer | undefined): SyncStatus | undefin
     problems: Array.isArray(problems) ? problems.map(String) : [],
     problemCount: Number(problemCount) || 0,
     ...(exports === true && { exports }),
+    ...(reportsDrains === true && { reportsDrains }),
   };
 }

@@ -149,16 +149,32 @@ function maintenanceFinding(instance: Instance): Finding {
     };
   }
   if (status !== 'draining') return { isBad: false, evidence: 'neither in maintenance nor draining' };
-  if (instance.origin !== undefined && checks.some((check) => check.status !== 'passing')) {
+  if (instance.isTwinInMaintenance) {
+    const advice = `to end it, run "consul maint -disable" on ${instance.node}, with -service if it began that way`;
+    return { isBad: true, sinceMs: since, evidence: "is in maintenance in Consul's agent on its host", advice };
+  }
+  if (
+    instance.origin !== undefined &&
+    instance.sourceNode === undefined &&
+    checks.some((check) => check.status !== 'passing')
+  ) {
     const advice = `nothing, if it is about to stop; only ${instance.origin} can return it`;
     return { isBad: true, sinceMs: since, evidence: 'is draining: it gets no new work', advice };
   }
   const what = instance.isNodeDrained
-    ? `node drain ${instance.node}`
+    ? `node drain ${instance.drainedNode ?? instance.node}`
     : `service drain ${instance.service} ${instance.id}`;
   const command = `rollcall ${what} --undo`;
   const advice = `nothing, if it is about to stop; to return it again: ${command}`;
   return { isBad: true, sinceMs: since, evidence: 'is draining: it gets no new work', advice };
+}
+
+/** What keeps an instance draining when its own drain is taken back, and what ends that. */
+export function whyStaysOut({ drainedNode, isNodeDrained, isTwinInMaintenance, node }: Instance): string | undefined {
+  if (isTwinInMaintenance) return `Consul has it in maintenance; "consul maint -disable" on ${node} ends that`;
+  return (
+    isNodeDrained && `its whole node is drained: "rollcall node drain ${drainedNode ?? node} --undo" takes that back`
+  );
 }
 
 function holdFinding(hold: Hold | undefined): Finding {
@@ -177,6 +193,13 @@ export function isMaintenance({ id }: Pick<InstanceCheck, 'id'>): boolean {
 
 export function isInMaintenance({ checks, status }: Pick<Instance, 'checks' | 'status'>): boolean {
   return status === 'critical' && checks.some((check) => isMaintenance(check) && check.status !== 'passing');
+}
+
+/** Whether it is a copy of an instance that Consul has in maintenance. That of a dead agent could never be ended. */
+export function isStoppedInConsul({ checks, sourceNode }: Pick<Instance, 'checks' | 'sourceNode'>): boolean {
+  if (sourceNode === undefined) return false;
+  const failing = checks.filter(({ status }) => status === 'critical');
+  return failing.some(isMaintenance) && !failing.some(({ id }) => id === 'serfHealth');
 }
 
 /** Whether it is critical only because of checks without a result: most likely, they are new. */

@@ -19,6 +19,7 @@ import type { Publication, Publications } from './reconcile.ts';
 import { deleteOwned, keysOfLease, type PutOutcome, putRecord } from './record-calls.ts';
 import type { RetiredLeases } from './retired-leases.ts';
 import { SharedRecords, type SharedRecordsOptions } from './shared-records.ts';
+import { putSuccessor } from './successor-put.ts';
 import type { WrittenChanges } from './written-changes.ts';
 
 const keysLoggedMax = 5;
@@ -52,6 +53,8 @@ export interface Put {
 export class PublishedKeys {
   readonly #options: PublishedKeysOptions;
   readonly #known: Map<string, Publication>;
+  /** Where each subject was put last. */
+  readonly #keyOfSubject = new Map<string | undefined, string>();
   /** Why keys will be deleted. */
   readonly #reasons = new Map<string, ChangeNote>();
   /** The wanted keys that the user of this process may not write. */
@@ -63,6 +66,9 @@ export class PublishedKeys {
   constructor(options: PublishedKeysOptions) {
     this.#options = options;
     this.#known = options.known ?? new Map();
+    for (const [key, known] of this.#known) {
+      if (known.kind === 'held' && known.subject !== undefined) this.#keyOfSubject.set(known.subject, key);
+    }
     this.#shared = new SharedRecords(options);
   }
 
@@ -82,6 +88,9 @@ export class PublishedKeys {
 
   forget(keys: readonly string[]): void {
     for (const key of keys) {
+      const known = this.#known.get(key);
+      if (known?.kind === 'held' && this.#keyOfSubject.get(known.subject) === key)
+        this.#keyOfSubject.delete(known.subject);
       this.#known.delete(key);
       this.#shared.forget(key);
     }
@@ -136,9 +145,13 @@ export class PublishedKeys {
     // Remember the key before the call: a put that times out may still take effect, and must then
     // be found and removed.
     this.#known.set(key, { kind: 'held', ...record, ...unknownValue, leaseId, putAtMs });
+    const plain = { key, value: record.value, leaseId };
+    const formerKey = this.#keyOfSubject.get(record.subject) ?? key;
+    const moved = formerKey === key ? undefined : await this.#write(putSuccessor(service, plain, formerKey));
     const outcome = record.isShared
       ? await this.#write(this.#shared.put(key, record, leaseId))
-      : { record, ...(await this.#write(putRecord(service, { key, value: record.value, leaseId }))) };
+      : { record, ...(moved ?? (await this.#write(putRecord(service, plain)))) };
+    if (record.subject !== undefined) this.#keyOfSubject.set(record.subject, key);
     counters.puts++;
     const { clusterId, modRevision } = outcome;
     this.#known.set(key, { kind: 'held', ...outcome.record, leaseId, modRevision, putAtMs });

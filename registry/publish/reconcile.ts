@@ -10,7 +10,7 @@ import type { DesiredRecords } from './desired-record.ts';
 export type Publication =
   | {
       readonly kind: 'held';
-      readonly subject?: string;
+      readonly subject?: string | undefined;
       readonly value: string;
       readonly essence: string;
       readonly leaseId: bigint;

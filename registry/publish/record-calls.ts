@@ -4,6 +4,7 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import {
+  type Compare,
   LeaseTimeToLiveRequest,
   PutRequest,
   type PutResponse,
@@ -27,10 +28,13 @@ export interface PutOutcome {
   readonly previousValue: string;
 }
 
-export async function putRecord(
-  service: Service,
-  { key, value, leaseId }: { readonly key: string; readonly value: string; readonly leaseId: bigint },
-): Promise<PutOutcome> {
+export interface RecordPut {
+  readonly key: string;
+  readonly value: string;
+  readonly leaseId: bigint;
+}
+
+export async function putRecord(service: Service, { key, value, leaseId }: RecordPut): Promise<PutOutcome> {
   const request = PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value), lease: leaseId, prevKv: true });
   return outcomeOf(await service.put(request, outgoingCall({ timeoutMs: callTimeoutMs })));
 }
@@ -44,16 +48,16 @@ function outcomeOf({ header, prevKv }: Pick<PutResponse, 'header' | 'prevKv'>): 
   };
 }
 
-/** Puts only if the key has `modRevision`, which is 0 for a missing key. Undefined if it has not. */
-export async function putUnchanged(
+/** Undefined if the condition is not met. */
+export async function putIf(
   service: Service,
-  { key, value, leaseId }: { readonly key: string; readonly value: string; readonly leaseId: bigint },
-  modRevision: number,
+  { key, value, leaseId }: RecordPut,
+  condition: Compare,
 ): Promise<PutOutcome | undefined> {
   const name = Buffer.from(key);
   const requestPut = PutRequest.create({ key: name, value: Buffer.from(value), lease: leaseId, prevKv: true });
   const request = TxnRequest.create({
-    compare: [isUnchanged(name, modRevision)],
+    compare: [condition],
     success: [putWith(requestPut)],
   });
   const { header, responses, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));

@@ -6,8 +6,9 @@
 import { WatchStream, type WatchStreamOptions } from '../../common/client/watch-stream.ts';
 import { createWatcher, type Watcher } from '../../common/client/watcher.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isUnchanged } from '../../common/wire/api/txn.ts';
 import type { DesiredRecord } from './desired-record.ts';
-import { type PutOutcome, putUnchanged, readKeys, type StoredKey } from './record-calls.ts';
+import { type PutOutcome, putIf, readKeys, type StoredKey } from './record-calls.ts';
 
 /** After these, the registrar tries again with its back-off. */
 const attemptsMax = 5;
@@ -56,7 +57,11 @@ export class SharedRecords {
     const { merge, service } = this.#options;
     let record = wanted;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const outcome = await putUnchanged(service, { key, value: record.value, leaseId }, this.#seen.get(key) ?? 0);
+      const outcome = await putIf(
+        service,
+        { key, value: record.value, leaseId },
+        isUnchanged(key, this.#seen.get(key) ?? 0),
+      );
       if (outcome !== undefined) {
         this.#seen.set(key, outcome.modRevision);
         if (!this.#watchers.has(key)) this.watch(key, outcome.modRevision + 1, this.#options.onChanged);

@@ -34,6 +34,10 @@ export class ConsulCatalog {
   readonly #lists: readonly WatchedList[];
   readonly #retry: Timer;
   readonly #services = new Map<string, ServiceView>();
+  /** The service that has each id on each node, by `placeOf`. */
+  readonly #places = new Map<string, string>();
+  /** The services whose view is known to be old. A read that begins later finds the same token at its end. */
+  readonly #outdated = new Map<string, object>();
   /** The paths of the lists that were filtered. */
   readonly #filtered = new Set<string>();
   /** The tags of each listed service, as text. */
@@ -93,8 +97,18 @@ export class ConsulCatalog {
     return view;
   }
 
-  /** We have changed it. */
+  /** Whether it has been read since the last `readAgain`. */
+  isFresh(name: string): boolean {
+    return !this.#outdated.has(name);
+  }
+
+  serviceAt(node: string, id: string): string | undefined {
+    return this.#places.get(placeOf(node, id));
+  }
+
+  /** It is known to have changed. */
   readAgain(name: string): void {
+    this.#outdated.set(name, {});
     this.#queue.hurry([name]);
   }
 
@@ -165,8 +179,13 @@ export class ConsulCatalog {
   }
 
   async #read(name: string): Promise<void> {
+    const token = this.#outdated.get(name);
     const view = await this.#viewOf(name);
     if (this.#closing.signal.aborted) return;
+    if (this.#outdated.get(name) === token) this.#outdated.delete(name);
+    for (const place of placesIn(this.#services.get(name)))
+      if (this.#places.get(place) === name) this.#places.delete(place);
+    for (const place of placesIn(view)) this.#places.set(place, name);
     this.#services.set(name, view);
     // The next list must show the end of a check that no list has had.
     for (const check of 'entries' in view ? view.entries.flatMap(({ Checks }) => Checks) : []) {
@@ -205,6 +224,16 @@ export class ConsulCatalog {
     const path = `health/service/${encodeURIComponent(name)}`;
     return this.#options.api.request({ path, signal: this.#closing.signal });
   }
+}
+
+function placeOf(node: string, id: string): string {
+  return `${node}\0${id}`.toLowerCase();
+}
+
+function placesIn(view: ServiceView | undefined): readonly string[] {
+  return view !== undefined && 'entries' in view
+    ? view.entries.map(({ Node, Service }) => placeOf(Node.Node, Service.ID))
+    : [];
 }
 
 function keyOf({ CheckID, Node }: ConsulCheck): string {

@@ -4,27 +4,52 @@
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { bridgeSource, isExportOf } from '../../registry/model/consul-bridge.ts';
+import { Task } from '../../common/runtime/task.ts';
+import {
+  bridgeSource,
+  drainReportsPrefix,
+  exportedNodeName,
+  isExportOf,
+  unmarked,
+} from '../../registry/model/consul-bridge.ts';
+import { processOf } from '../../registry/model/drained-instances.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import { copiedNodes, syncListPrefix } from '../../registry/model/sync-records.ts';
-import { type Feed, type FeedContext, type FeedListener, type Reading, unknown } from '../source.ts';
+import {
+  type Feed,
+  type FeedContext,
+  type FeedListener,
+  type Reading,
+  type SourceInstance,
+  unknown,
+} from '../source.ts';
 import { ConsulCatalog } from './consul-catalog.ts';
 import type { ConsulEntry } from './consul-rows.ts';
+import { processOfEntry } from './consul-rows.ts';
+import { drainReporter } from './drain-reports.ts';
 import { Exporter } from './exporter.ts';
 import { type ExportPlan, exportPlan } from './exports.ts';
 import { importedInstance, importedNodes } from './imports.ts';
 import { OurSide } from './our-side.ts';
+import type { OwnIdentityOptions } from './own-identity.ts';
+import { OwnIdentity } from './own-identity.ts';
 import { QueryImports } from './query-imports.ts';
 import { type Crossing, crossingOf } from './twins.ts';
+import { VanishedImports } from './vanished-imports.ts';
 
 const originPrefix = 'Consul service ';
 /** The subject of the exporter that is no service. */
 const ofNodes = '\0nodes';
 const tidyEveryMs = 1_000;
+const reportsPauseMs = 50;
 
 export interface ConsulFeedOptions extends RoleEnvironment, FeedContext {
   readonly api: ConsulApi;
   readonly listener: FeedListener;
   readonly exports: boolean;
+  /** The ids of exports that an operator has declared this cluster's. */
+  readonly adopts: readonly string[];
+  readonly memory: OwnIdentityOptions['memory'];
 }
 
 export class ConsulFeed implements Feed {
@@ -33,7 +58,12 @@ export class ConsulFeed implements Feed {
   readonly #ours: OurSide;
   readonly #queries: QueryImports;
   readonly #exporter: Exporter | undefined;
+  readonly #identity: OwnIdentity | undefined;
+  readonly #vanished: VanishedImports;
+  readonly #reporting: Task;
   readonly #timer: Timer;
+  /** The last leader may have left some. */
+  #hasReports = true;
   #isUntidy = false;
   #isClosed = false;
 
@@ -47,18 +77,29 @@ export class ConsulFeed implements Feed {
         listener.confirm(bridgeSource(datacenter));
         this.#queries.start();
       },
-      onService: (name) => this.#changed([name]),
+      onService: (name) => {
+        this.#changed([name]);
+        listener.changed(this.#vanished.waiting().map((waiting) => originPrefix + waiting));
+      },
       onNodes: () => clock.atTurnEnd(() => this.#listNodes()),
       onState: () => this.#stateChanged(),
     });
     this.#ours = new OurSide({
       ...options,
       onServices: (names) => this.#changed(names),
-      onAll: () => {
-        this.#changed(this.#names());
-        listener.changedAll();
-      },
+      onAll: () => this.#changedAll(),
+      onMarks: () => this.#reporting.want(),
     });
+    const onChange = (name: string): void => listener.changed([originPrefix + name]);
+    this.#vanished = new VanishedImports({ ...options, theirs: this.#theirs, onChange });
+    this.#reporting = new Task(options, { name: 'report drains', run: async () => this.#reportDrains() });
+    this.#identity = options.exports
+      ? new OwnIdentity({
+          ...options,
+          adopted: (isFirst) => this.#adopted(isFirst),
+          onChange: () => this.#changedAll(),
+        })
+      : undefined;
     const plan = (subject: string) => (subject === ofNodes ? this.#nodesPlan() : this.#plan(subject));
     const onWritten = (subject: string) =>
       subject === ofNodes ? listener.changedState() : this.#theirs.readAgain(subject);
@@ -92,19 +133,27 @@ export class ConsulFeed implements Feed {
     const view = this.#theirs.service(name);
     if (view === undefined || !this.#ours.isLive) return unknown;
     if ('problem' in view) return { instances: undefined, problems: [view.problem] };
-    const { exports, imports } = this.#crossing(name, view.entries);
+    if (!this.#vanished.mayDrop(name, this.#vanishedFrom(name, view.entries))) return unknown;
+    const { drained, exports, imports } = this.#crossing(name, view.entries);
     const failure = this.#exporter?.failureOf(name);
     const problems = [
-      ...(this.#exporter === undefined ? [] : this.#exportPlan(exports, view.entries).problems),
+      ...(this.#exportPlan(exports, view.entries)?.problems ?? []),
       ...(failure === undefined ? [] : [`cannot export it: ${failure}`]),
     ];
-    return { instances: imports.map(importedInstance), problems };
+    const instances = imports.map((entry): SourceInstance => {
+      const instance = importedInstance(entry);
+      // Hosts of 0.3.0 know only the mark of the twin.
+      return drained.has(entry) && instance.status !== 'critical' ? { ...instance, status: 'draining' } : instance;
+    });
+    return { instances, problems };
   }
 
   close(): void {
     this.#isClosed = true;
     this.#timer.cancel();
-    for (const part of [this.#exporter, this.#theirs, this.#ours, this.#queries]) part?.close();
+    for (const part of [this.#exporter, this.#identity, this.#vanished, this.#theirs, this.#ours, this.#queries])
+      part?.close();
+    void this.#reporting.stop();
   }
 
   #names(): ReadonlySet<string> {
@@ -114,10 +163,72 @@ export class ConsulFeed implements Feed {
   #changed(names: Iterable<string>): void {
     if (this.#isClosed) return;
     this.#isUntidy = true;
+    this.#identity?.review();
+    this.#reporting.want();
     for (const name of names) {
       this.#exporter?.review(name);
       this.#options.listener.changed([originPrefix + name]);
     }
+  }
+
+  #changedAll(): void {
+    this.#changed(this.#names());
+    this.#options.listener.changedAll();
+  }
+
+  /** The exports of 0.3.0 have no id. They are ours if its bridge ran here, or if they have one of our hosts. */
+  #adopted(isFirst: boolean): readonly string[] | undefined {
+    const { adopts, lastStatus, node } = this.#options;
+    if (!isFirst) return adopts;
+    if (!this.#theirs.isWhole || !this.#ours.isLive) return undefined;
+    const isOld = (host: string): boolean =>
+      isExportOf(this.#theirs.node(exportedNodeName(host))?.Meta, node, [unmarked]);
+    const hasOld = (lastStatus?.exports && !lastStatus.reportsDrains) || [...this.#ours.hosts()].some(isOld);
+    return hasOld ? [...adopts, unmarked] : adopts;
+  }
+
+  #vanishedFrom(name: string, entries: readonly ConsulEntry[]): readonly Instance[] {
+    const { node } = this.#options;
+    const drained = this.#ours
+      .instances(name)
+      .filter(
+        (it) => it.node === node && it.origin === originPrefix + name && it.status === 'draining' && !it.isNodeDrained,
+      );
+    const present = new Set(drained.length === 0 ? [] : entries.map(processOfEntry));
+    return drained.filter((instance) => !present.has(processOf(instance)));
+  }
+
+  #reportDrains(): void {
+    const { listener, node } = this.#options;
+    if (!this.#ours.isLive || !this.#theirs.isWhole || this.trouble !== undefined) return;
+    const reporters = new Map<string, ReturnType<typeof drainReporter> | undefined>();
+    const reports = new Map<string, string>();
+    for (const mark of this.#ours.marks()) {
+      const name = mark.service.toLowerCase();
+      if (!reporters.has(name)) reporters.set(name, this.#reporterFor(name));
+      const report = reporters.get(name)?.(mark);
+      if (report !== undefined) reports.set(`${mark.service}/${mark.slot}`, JSON.stringify(report));
+    }
+    if (reports.size > 0 || this.#hasReports) listener.listed(drainReportsPrefix(node), reports);
+    this.#hasReports = reports.size > 0;
+    this.#reporting.rest(reportsPauseMs);
+  }
+
+  /** Undefined while the service is not known well enough. */
+  #reporterFor(name: string): ReturnType<typeof drainReporter> | undefined {
+    const names = [name, ...[...this.#theirs.names()].filter((it) => it !== name && it.replaceAll('/', '-') === name)];
+    const views = names.map((it) => this.#entries(it));
+    const plan = views[0] && this.#exportPlan(this.#crossing(name, views[0]).exports, views[0]);
+    // A write that is on its way may yet make Consul return the instance.
+    const isExported =
+      this.#exporter === undefined ||
+      (plan !== undefined && this.#theirs.isFresh(name) && !this.#exporter.isWriting(name));
+    if (views.includes(undefined) || !isExported) return undefined;
+    return drainReporter({
+      ours: this.#ours.instances(name),
+      theirs: views.flatMap((it) => it!),
+      stale: plan?.stale ?? [],
+    });
   }
 
   #stateChanged(): void {
@@ -151,13 +262,19 @@ export class ConsulFeed implements Feed {
 
   #plan(name: string): ExportPlan | undefined {
     const entries = this.#entries(name);
-    if (entries === undefined || !this.#ours.isLive) return undefined;
+    if (entries === undefined || !this.#ours.isLive || !this.#theirs.isFresh(name)) return undefined;
     return this.#exportPlan(this.#crossing(name, entries).exports, entries);
   }
 
-  #exportPlan(instances: Crossing['exports'], entries: readonly ConsulEntry[]): ExportPlan {
+  #exportPlan(instances: Crossing['exports'], entries: readonly ConsulEntry[]): ExportPlan | undefined {
+    const ids = this.#identity?.ids;
+    if (ids === undefined) return undefined;
     return exportPlan(instances, entries, {
       syncNode: this.#options.node,
+      ids,
+      hasNamesake: (instance) =>
+        this.#ours.instancesOn(instance.node).filter((it) => processOf(it) === processOf(instance)).length > 1,
+      theirService: (node, id) => this.#theirs.serviceAt(node, id),
       ourNode: (name) => this.#ours.node(name),
       theirNode: (name) => this.#theirs.node(name),
     });
@@ -166,16 +283,21 @@ export class ConsulFeed implements Feed {
   /** Removes our nodes without instances. A new instance there would go with them, and be written again. */
   #nodesPlan(): ExportPlan | undefined {
     const all = [...this.#theirs.names()].map((name) => this.#entries(name));
-    if (!this.isComplete || all.includes(undefined)) return undefined;
+    const ids = this.#identity?.ids;
+    if (!this.isComplete || all.includes(undefined) || ids === undefined) return undefined;
     const used = new Set(all.flatMap((entries) => entries!.map(({ Node }) => Node.Node)));
     const afterwards = [...this.#theirs.nodes()]
-      .filter(({ Meta, Node }) => isExportOf(Meta, this.#options.node) && !used.has(Node))
-      .map(({ Node }) => ({ path: 'catalog/deregister', body: { Node } }) as const);
-    return { first: [], afterwards, problems: [] };
+      .filter(({ Meta, Node }) => isExportOf(Meta, this.#options.node, ids) && !used.has(Node))
+      .map(({ Node }) => ({ path: 'catalog/deregister', body: { Node }, target: { node: Node } }) as const);
+    return { first: [], afterwards, stale: [], problems: [] };
   }
 
   /** What needs all services is done once a second at most, and when nothing else is going on. */
   #tidy(): void {
+    for (const subject of this.#exporter?.sweep() ?? []) {
+      if (subject === ofNodes) this.#options.listener.changedState();
+      else this.#changed([subject]);
+    }
     if (!this.#isUntidy || !this.isComplete || this.#exporter?.isIdle === false) return;
     this.#isUntidy = false;
     const names = [...this.#theirs.names()];

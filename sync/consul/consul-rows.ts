@@ -1,5 +1,6 @@
 // The rows of Consul's catalog and health endpoints, as far as the bridge reads them.
 
+import { processOf } from '../../registry/model/drained-instances.ts';
 import type { CheckStatus } from '../../registry/model/instance.ts';
 
 type Meta = Readonly<Record<string, string>> | null;
@@ -54,6 +55,10 @@ export function statusOf({ Status }: Pick<ConsulCheck, 'Status'>): CheckStatus {
 export function healthOf({ Checks }: ConsulEntry): CheckStatus {
   const statuses = Checks.map(statusOf);
   return statuses.includes('critical') ? 'critical' : statuses.includes('warning') ? 'warning' : 'passing';
+}
+
+export function processOfEntry({ Node, Service }: ConsulEntry): string {
+  return processOf({ node: Node.Node, id: Service.ID });
 }
 
 /** Throws unless the answer is a list. */

@@ -12,11 +12,15 @@ import { type ConsulEntry, rowsOf } from './consul-rows.ts';
 export interface ConsulSourceOptions extends RoleEnvironment {
   readonly api: ConsulApi;
   readonly exports: boolean;
+  /** The ids of exports that an operator has declared this cluster's. */
+  readonly adopts?: readonly string[];
 }
 
 export class ConsulSource implements Source {
   readonly exports: boolean;
+  readonly reportsDrains = true;
   readonly #options: ConsulSourceOptions;
+  readonly #memory = { ids: [] };
 
   constructor(options: ConsulSourceOptions) {
     this.exports = options.exports;
@@ -36,6 +40,6 @@ export class ConsulSource implements Source {
   }
 
   follow(listener: FeedListener, context: FeedContext): Feed {
-    return new ConsulFeed({ ...this.#options, ...context, listener });
+    return new ConsulFeed({ adopts: [], ...this.#options, ...context, listener, memory: this.#memory });
   }
 }

@@ -9,6 +9,7 @@ import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { WriteCounters } from '../additions-first.ts';
 import type { ExportPlan, ExportWrite } from './exports.ts';
+import { RepeatedWrites } from './repeated-writes.ts';
 
 const subjectsMax = 4;
 const writesPerSubjectMax = 4;
@@ -26,14 +27,16 @@ export interface ExporterOptions extends RoleEnvironment {
 /** A subject that has had writes since it was last in order. */
 interface Attempt {
   readonly task: Task;
-  /** The writes of the last run. If they come back, they have failed, or somebody undoes them. */
+  /** The writes of the last run. If they come back, they have failed. */
   plan?: string;
+  isWriting?: boolean;
   failure?: string | undefined;
 }
 
 export class Exporter {
   readonly #options: ExporterOptions;
   readonly #attempts = new Map<string, Attempt>();
+  readonly #repeats = new RepeatedWrites();
   /** The runs that write, and those that wait for their turn. */
   #writing = 0;
   readonly #waiting: (() => void)[] = [];
@@ -48,9 +51,18 @@ export class Exporter {
     return this.#writing === 0;
   }
 
-  /** Why the last writes for this subject have failed. */
+  isWriting(subject: string): boolean {
+    return this.#attempts.get(subject)?.isWriting === true;
+  }
+
+  /** Why the last writes for this subject have failed, or do not last. */
   failureOf(subject: string): string | undefined {
-    return this.#attempts.get(subject)?.failure;
+    return this.#attempts.get(subject)?.failure ?? this.#repeats.problemOf(subject);
+  }
+
+  /** Returns the subjects whose writes last again. */
+  sweep(): readonly string[] {
+    return this.#repeats.sweep(this.#options.clock.monotonicMs());
   }
 
   review(subject: string): void {
@@ -84,47 +96,53 @@ export class Exporter {
     return attempt;
   }
 
-  async #inTurn(step: () => Promise<void>): Promise<void> {
+  async #inTurn<T>(step: () => Promise<T>): Promise<T> {
     if (++this.#writing > subjectsMax) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    await step().finally(() => {
+    return step().finally(() => {
       this.#writing--;
       this.#waiting.shift()?.();
     });
   }
 
-  async #export(subject: string, attempt: Attempt): Promise<void> {
-    const { onWritten, plan: planOf } = this.#options;
+  /** Resolves with a pause if the writes have to wait. */
+  async #export(subject: string, attempt: Attempt): Promise<number | undefined> {
+    const { clock, onWritten, plan: planOf } = this.#options;
     const { task } = attempt;
     const plan = task.isStopped ? undefined : planOf(subject);
-    if (plan === undefined) return;
+    if (plan === undefined) return undefined;
     if (textOf(plan) === noWrites) {
       this.#attempts.delete(subject);
       void task.stop();
-      return;
+      return undefined;
     }
-    const isRepeat = attempt.plan === textOf(plan);
-    attempt.plan = textOf(plan);
+    const writes = [...plan.first, ...plan.afterwards];
+    const pauseMs = writes.reduce(
+      (ms, write) => Math.min(ms, this.#repeats.pauseMs(write, clock.monotonicMs())),
+      Infinity,
+    );
+    if (pauseMs > 0) return pauseMs;
+    [attempt.plan, attempt.isWriting] = [textOf(plan), true];
     // A dead instance must go even if a new one is refused.
-    const errors = [await this.#write(plan.first, task), await this.#write(plan.afterwards, task)];
+    const errors = [await this.#write(subject, plan.first, task), await this.#write(subject, plan.afterwards, task)];
     const error = errors.find((each) => each !== undefined);
-    if (task.isStopped) return;
+    attempt.isWriting = false;
+    if (task.isStopped) return undefined;
     attempt.failure = error === undefined ? undefined : messageOf(error);
     onWritten(subject);
     if (error !== undefined) throw error;
-    if (isRepeat) throw new Error(`the same writes for ${JSON.stringify(subject)} are needed again and again`);
-    task.rest(repeatPauses.minMs);
-    task.want();
+    return repeatPauses.minMs;
   }
 
   /** Resolves with the first error. */
-  #write(writes: readonly ExportWrite[], { signal }: Task): Promise<unknown> {
-    const { api, counters } = this.#options;
+  #write(subject: string, writes: readonly ExportWrite[], { signal }: Task): Promise<unknown> {
+    const { api, clock, counters } = this.#options;
     const call = (write: ExportWrite) => async (): Promise<void> => {
-      await api.request({ ...write, method: 'PUT', signal }).catch((error: unknown) => {
+      await api.request({ path: write.path, body: write.body, method: 'PUT', signal }).catch((error: unknown) => {
         counters.failures++;
         throw error;
       });
       counters.writes++;
+      this.#repeats.worked(subject, write, clock.monotonicMs());
     };
     return runBounded(writes.map(call), writesPerSubjectMax).then(
       () => undefined,

@@ -2,8 +2,14 @@
 // what Consul has, so it also repairs what somebody has changed there.
 
 import { isDeepStrictEqual } from 'node:util';
-import { exportedNodeName, exportMeta, isExportOf } from '../../registry/model/consul-bridge.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
+import {
+  exportedNodeName,
+  exporterOf,
+  exportMeta,
+  isExported,
+  isExportOf,
+} from '../../registry/model/consul-bridge.ts';
+import { nameMark, quoted } from '../../registry/model/dns-label.ts';
 import type { CheckStatus, Instance } from '../../registry/model/instance.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
@@ -43,17 +49,27 @@ interface Registration {
 export interface ExportWrite {
   readonly path: 'catalog/register' | 'catalog/deregister';
   readonly body: object;
+  /** What it changes in Consul: a node, or a service on it. */
+  readonly target: { readonly node: string; readonly id?: string };
 }
 
 export interface ExportPlan {
   /** Instances that serve. The others must wait for them, or the service could be empty in between. */
   readonly first: readonly ExportWrite[];
   readonly afterwards: readonly ExportWrite[];
+  /** The exports that Consul's clients get until these writes are done, and should not. */
+  readonly stale: readonly ConsulEntry[];
   readonly problems: readonly string[];
 }
 
 export interface ExportContext {
   readonly syncNode: string;
+  /** See `BridgeIdentity`. */
+  readonly ids: readonly string[];
+  /** Whether another instance on its node has the same id, in any case and any service. */
+  hasNamesake(instance: Instance): boolean;
+  /** The service, in lower case, that has this id on this node of Consul. */
+  theirService(node: string, id: string): string | undefined;
   ourNode(name: string): Node | undefined;
   theirNode(name: string): ConsulNode | undefined;
 }
@@ -63,38 +79,74 @@ export function exportPlan(
   theirs: readonly ConsulEntry[],
   context: ExportContext,
 ): ExportPlan {
-  const { syncNode } = context;
   const problems = new Set<string>();
   const wanted = new Map<string, Registration>();
-  for (const instance of instances.toSorted((a, b) => (a.slot < b.slot ? -1 : 1))) {
-    const node = exportedNodeName(nodeNameOf(instance));
-    const occupant = context.theirNode(node);
-    if (occupant !== undefined && !isExportOf(occupant.Meta, syncNode)) {
-      problems.add(`cannot export it: Consul has a node ${quoted(node)} that this bridge has not written`);
+  const isOwn = ({ Service }: ConsulEntry): boolean => isExportOf(Service.Meta, context.syncNode, context.ids);
+  const stored = new Map(theirs.map((entry) => [nameOf(entry.Node.Node, entry.Service.ID), entry]));
+  const nodes = new Map(theirs.map(({ Node }) => [Node.Node.toLowerCase(), Node]));
+  // The nodes in these entries may be newer than the list of nodes.
+  const theirNode = (name: string): ConsulNode | undefined => nodes.get(name.toLowerCase()) ?? context.theirNode(name);
+  for (const instance of instances.toSorted((a, b) => (`${a.slot}/${a.service}` < `${b.slot}/${b.service}` ? -1 : 1))) {
+    const { node, problem } = nodeFor(nodeNameOf(instance), { ...context, theirNode });
+    if (problem !== undefined) problems.add(problem);
+    if (node === undefined) continue;
+    const id = idsFor(instance, stored.get(nameOf(node, instance.id)), context).find((each) => {
+      const occupant = stored.get(nameOf(node, each));
+      if (wanted.has(nameOf(node, each))) return false;
+      if (occupant !== undefined) return isOwn(occupant);
+      return (context.theirService(node, each) ?? instance.service.toLowerCase()) === instance.service.toLowerCase();
+    });
+    if (id === undefined) {
+      problems.add(`cannot export ${quoted(instance.id)}: its id is taken on Consul's node ${quoted(node)}`);
       continue;
     }
-    // In Consul, an id is unique on its node, whatever the service. Only agents and their like see to that.
-    const isUnique = instance.origin === undefined && nodeOfSlot(instance.slot) !== undefined;
-    const id =
-      isUnique && !wanted.has(nameOf(node, instance.id)) ? instance.id : `${instance.service}:${instance.slot}`;
     const registration = registrationOf(instance, { id, node }, context);
     const lost = Object.keys(instance.meta).filter((key) => !Object.hasOwn(registration.Service.Meta, key));
     if (lost.length > 0) problems.add(`exported without the meta ${quoted(lost.join())}, which Consul would refuse`);
     wanted.set(nameOf(node, id), registration);
   }
   const removals: ExportWrite[] = [];
-  for (const entry of theirs.filter(({ Service }) => isExportOf(Service.Meta, syncNode))) {
+  const stale: ConsulEntry[] = [];
+  for (const entry of theirs.filter(isOwn)) {
     const body = { Node: entry.Node.Node, ServiceID: entry.Service.ID };
     const name = nameOf(body.Node, body.ServiceID);
     const registration = wanted.get(name);
-    if (registration === undefined) removals.push({ path: 'catalog/deregister', body });
+    if ((registration?.Check.Status ?? 'critical') === 'critical' && healthOf(entry) !== 'critical') stale.push(entry);
+    const target = { node: body.Node, id: body.ServiceID };
+    if (registration === undefined) removals.push({ path: 'catalog/deregister', body, target });
     else if (isStored(registration, entry)) wanted.delete(name);
   }
   const writes = (isCritical: boolean): ExportWrite[] =>
     [...wanted.values()]
       .filter(({ Check }) => (Check.Status === 'critical') === isCritical)
-      .map((body) => ({ path: 'catalog/register', body }));
-  return { first: writes(false), afterwards: [...writes(true), ...removals], problems: [...problems] };
+      .map((body) => ({ path: 'catalog/register', body, target: { node: body.Node, id: body.Service.ID } }));
+  return { first: writes(false), afterwards: [...writes(true), ...removals], stale, problems: [...problems] };
+}
+
+/** Two clusters may have hosts of the same name. The one that comes second adds its id. */
+function nodeFor(host: string, { ids, syncNode, theirNode }: ExportContext): { node?: string; problem?: string } {
+  const [usual, other] = [exportedNodeName(host), `${exportedNodeName(host)}-${ids[0]}`];
+  const isOwn = (name: string): boolean => isExportOf(theirNode(name)?.Meta, syncNode, ids);
+  const occupant = theirNode(usual);
+  // It does not go back, or both clusters could claim the name again and again.
+  if (occupant === undefined || isOwn(usual)) return { node: occupant === undefined && isOwn(other) ? other : usual };
+  const taken = `Consul has a node ${quoted(usual)}`;
+  if (!isExported(occupant.Meta)) return { problem: `cannot export it: ${taken} that this bridge has not written` };
+  const id = exporterOf(occupant.Meta, syncNode);
+  const advice =
+    id === undefined ? '' : `; if that was this cluster before a restore, start the bridge with --adopt-exports ${id}`;
+  return { node: other, problem: `${taken} from another bridge, so ours is ${quoted(other)}${advice}` };
+}
+
+/**
+ * The ids that the instance may have in Consul, the best first. There, an id is unique on its node, whatever
+ * the service and the case. `occupant` has the instance's own id, and keeps it when a namesake arrives.
+ */
+function idsFor(instance: Instance, occupant: ConsulEntry | undefined, context: ExportContext): readonly string[] {
+  const { address, id, origin, port, service, slot } = instance;
+  const isThere = occupant?.Service.Address === address && (occupant.Service.Port ?? 0) === port;
+  const keepsId = origin === undefined && nodeOfSlot(slot) !== undefined && (isThere || !context.hasNamesake(instance));
+  return [...(keepsId ? [id] : []), `${service}:${slot}`, `${service}:${slot}:${nameMark(`${service}/${slot}`)}`];
 }
 
 function nameOf(node: string, id: string): string {
@@ -104,22 +156,23 @@ function nameOf(node: string, id: string): string {
 function registrationOf(
   instance: Instance,
   { id, node }: { readonly id: string; readonly node: string },
-  { ourNode, syncNode }: ExportContext,
+  { ids, ourNode, syncNode }: ExportContext,
 ): Registration {
   const { address, checks, meta, port, service, status, tags, warningWeight = 1, weight } = instance;
   const record = ourNode(instance.node);
+  const marks = exportMeta(syncNode, ids[0]);
   const failure = checks.find((check) => check.status !== 'passing')?.output ?? '';
   return {
     Node: node,
     Address: record?.address ?? noAddress,
-    NodeMeta: acceptedMeta(record?.meta ?? {}, syncNode),
+    NodeMeta: acceptedMeta(record?.meta ?? {}, marks),
     Service: {
       ID: id,
       Service: service,
       Address: address,
       Port: port,
       Tags: tags,
-      Meta: acceptedMeta(meta, syncNode),
+      Meta: acceptedMeta(meta, marks),
       Weights: { Passing: Math.max(1, weight), Warning: warningWeight },
     },
     Check: {
@@ -132,8 +185,7 @@ function registrationOf(
   };
 }
 
-function acceptedMeta(meta: Meta, syncNode: string): Meta {
-  const marks = exportMeta(syncNode);
+function acceptedMeta(meta: Meta, marks: Meta): Meta {
   const pairs = Object.entries(meta)
     .filter(([key, value]) => metaKey.test(key) && Buffer.byteLength(value) <= metaValueBytesMax)
     .slice(0, metaPairsMax - Object.keys(marks).length);

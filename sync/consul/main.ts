@@ -4,7 +4,7 @@
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
 import { ConsulClient } from '../../common/consul/consul-client.ts';
 import { consulAccess, consulOptions, consulUrl } from '../../common/consul/consul-options.ts';
-import type { RoleEnvironment, RunningRole } from '../../common/runtime/role.ts';
+import { type RoleEnvironment, type RunningRole, UsageError } from '../../common/runtime/role.ts';
 import { defaultBridgeName } from '../../registry/model/consul-bridge.ts';
 import { checkSyncValues, startSync } from '../start-sync.ts';
 import { syncOptions } from '../sync-options.ts';
@@ -20,6 +20,13 @@ export const options = defineOptions({
     section: 'Consul',
     help: "also write Rollcall's instances into Consul",
   },
+  'adopt-exports': {
+    kind: 'string',
+    default: '',
+    placeholder: 'ID',
+    section: 'Consul',
+    help: 'treat the exports with the meta rollcall-cluster=ID as those of this cluster; "unmarked" means those without it',
+  },
   'cluster-name': {
     ...clusterName,
     default: defaultBridgeName,
@@ -32,12 +39,20 @@ type Values = OptionValues<typeof options>;
 
 export function check(values: Values): void {
   consulUrl(values.consulAddr, '--consul-addr');
+  if (!/^(|[0-9a-z]{6}|unmarked)$/.test(values.adoptExports))
+    throw new UsageError('--adopt-exports: expected six letters and digits, or "unmarked"');
+  if (values.adoptExports !== '' && !values.export) throw new UsageError('--adopt-exports needs --export');
   checkSyncValues(values);
 }
 
 export async function start(values: Values, environment: RoleEnvironment): Promise<RunningRole> {
   check(values);
   const api = new ConsulClient(consulAccess(values), environment.clock);
-  const role = await startSync(values, new ConsulSource({ ...environment, api, exports: values.export }), environment);
+  const adopts = values.adoptExports === '' ? [] : [values.adoptExports];
+  const role = await startSync(
+    values,
+    new ConsulSource({ ...environment, api, exports: values.export, adopts }),
+    environment,
+  );
   return { ...role, stop: (...args) => role.stop(...args).finally(() => api.close()) };
 }

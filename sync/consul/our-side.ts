@@ -13,8 +13,10 @@ import { remove } from '../../common/wire/api/txn.ts';
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
 import { handOverPrefix } from '../../registry/model/consul-bridge.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
+import type { DrainMark } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Node } from '../../registry/model/node.ts';
+import { nodeNameOf } from '../../registry/model/node.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
 
 const callTimeoutMs = 5_000;
@@ -25,6 +27,8 @@ export interface OurSideOptions extends RoleEnvironment {
   /** Names are in lower case. */
   readonly onServices: (names: Iterable<string>) => void;
   readonly onAll: () => void;
+  /** A mark of a drained instance has been set or taken back. */
+  readonly onMarks: () => void;
 }
 
 interface Seen {
@@ -46,6 +50,7 @@ export class OurSide {
   /** By label. */
   readonly #seen = new Map<string, Seen>();
   #wasLive = false;
+  #marksVersion = 0;
 
   constructor(options: OurSideOptions) {
     const { clock, node, onAll, random, service } = options;
@@ -77,6 +82,22 @@ export class OurSide {
     const own = name.replaceAll('/', '-');
     const members = this.#registry.catalog.service(labelOfService(own))?.whole().members() ?? [];
     return Array.from(members, ({ instance }) => instance).filter(({ service }) => service.toLowerCase() === own);
+  }
+
+  marks(): Iterable<DrainMark> {
+    return this.#registry.catalog.drains.all();
+  }
+
+  /** Without the copies of Consul's. */
+  instancesOn(node: string): readonly Instance[] {
+    return this.#registry.catalog.instancesOn(node).filter(({ sourceNode }) => sourceNode === undefined);
+  }
+
+  /** The hosts and syncs that have instances or a record. */
+  hosts(): ReadonlySet<string> {
+    const { catalog } = this.#registry;
+    const recorded = [...catalog.nodes()].filter(({ external }) => external?.isCopy !== true).map(({ name }) => name);
+    return new Set([...recorded, ...Array.from(catalog.instances(), nodeNameOf)]);
   }
 
   /** Not one of Consul's. */
@@ -121,6 +142,8 @@ export class OurSide {
       this.#seen.set(entry.label, { entry, names, revision: entry.revision });
       changed.push(...names);
     }
+    if (catalog.drains.version !== this.#marksVersion) this.#options.onMarks();
+    this.#marksVersion = catalog.drains.version;
     const hasReturned = freshness === 'live' && !this.#wasLive;
     this.#wasLive = freshness === 'live';
     if (hasReturned) this.#options.onAll();

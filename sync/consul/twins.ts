@@ -1,11 +1,14 @@
 // Which instances cross the bridge. Pure. A copy is never copied back. While a host runs both agents,
 // each registry has an original with the same node and id, and needs no copy of that twin, unless its
 // own fails and the twin does not: a program reports to the TTL check of one agent only.
+// Consul's twin is also imported while it is in maintenance, which takes ours out, and while ours is
+// drained, so that the drain lasts when the host moves back.
 
 import { isExported } from '../../registry/model/consul-bridge.ts';
+import { processOf } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isInMaintenance, isMaintenance } from '../../registry/model/verdict.ts';
-import { type ConsulEntry, healthOf } from './consul-rows.ts';
+import { type ConsulEntry, healthOf, processOfEntry } from './consul-rows.ts';
 
 /** One service in both registries, with the copies that they have. */
 export interface Sides {
@@ -15,6 +18,8 @@ export interface Sides {
 
 export interface Crossing {
   readonly imports: readonly ConsulEntry[];
+  /** The imports whose twins are draining. */
+  readonly drained: ReadonlySet<ConsulEntry>;
   readonly exports: readonly Instance[];
   /** The nodes that have twins, in lower case. */
   readonly twinNodes: readonly string[];
@@ -34,11 +39,18 @@ export function crossingOf({ ours, theirs }: Sides, handedOver: ReadonlySet<stri
   const crosses = (node: string, id: string, [from, to]: readonly ReadonlyMap<string, Condition>[]): boolean => {
     const [original, twin] = [from!.get(nameOf(node, id)), to!.get(nameOf(node, id))];
     if (twin === undefined) return true;
-    if (twin === 'stopped') return false;
+    if (twin === 'stopped') return original === 'stopped' && handedOver.has(node.toLowerCase());
     return handedOver.has(node.toLowerCase()) || (twin === 'failing' && original === 'serving');
   };
+  const draining = new Set(ourOriginals.filter(({ status }) => status === 'draining').map(processOf));
+  const drained = new Set(theirOriginals.filter((it) => draining.has(processOfEntry(it))));
+  const isImported = (it: ConsulEntry): boolean =>
+    drained.has(it) ||
+    theirCondition(it) === 'stopped' ||
+    crosses(it.Node.Node, it.Service.ID, [theirConditions, ourConditions]);
   return {
-    imports: theirOriginals.filter((it) => crosses(it.Node.Node, it.Service.ID, [theirConditions, ourConditions])),
+    imports: theirOriginals.filter(isImported),
+    drained,
     exports: ourOriginals.filter((it) => crosses(it.node, it.id, [ourConditions, theirConditions])),
     twinNodes: ourOriginals
       .filter((it) => theirConditions.has(nameOf(it.node, it.id)))

@@ -43,16 +43,18 @@ export class WatchedList {
 
   /** Resolves with the pause before the next query. */
   async #read(): Promise<number> {
-    const { api, onAnswer, path } = this.#options;
+    const { api, clock, onAnswer, path } = this.#options;
     const [index, { signal }] = [this.#index, this.#task];
+    const askedMs = clock.monotonicMs();
     try {
       const answer = await api.request({ path, signal, after: index === 0 ? undefined : { index, waitMs } });
       signal.throwIfAborted();
       onAnswer(answer, answer.index !== index);
       this.isLoaded = true;
       this.#setTrouble(undefined, index === 0);
-      // After a restore, the index is lower, and the next query waits for one above that.
-      this.#index = Math.max(1, answer.index);
+      // A restore ends the wait with the old answer. The index is lower then, so the next query must not wait.
+      const isCutShort = answer.index === index && clock.monotonicMs() < askedMs + waitMs;
+      this.#index = isCutShort ? 0 : Math.max(1, answer.index);
       return Math.max(pauseMsMin, answer.chars / charsPerPauseMs);
     } catch (error) {
       this.#index = 0;

@@ -49,7 +49,14 @@ test('copies are not copied back', (t) => {
   t.is(crosses(imported, theirs([], 'other-rollcall', marks)), 'nothing');
 });
 
-const context = { syncNode: 'consul.sync', ourNode: () => undefined, theirNode: () => undefined };
+const context = {
+  syncNode: 'consul.sync',
+  ids: ['abcdef', 'unmarked'],
+  hasNamesake: () => false,
+  ourNode: () => undefined,
+  theirNode: () => undefined,
+  theirService: () => undefined,
+};
 
 test('Consul gets an instance that serves before it loses one', (t) => {
   const instances = [ours('draining'), ours('passing', { node: 'host-b' })];
@@ -67,6 +74,7 @@ test('the bridge leaves alone what others have written in Consul', (t) => {
   t.deepEqual(exportPlan([ours('passing')], [another, theirs([])], { ...context, theirNode }), {
     first: [],
     afterwards: [],
+    stale: [],
     problems: ['cannot export it: Consul has a node "host-a-rollcall" that this bridge has not written'],
   });
 });

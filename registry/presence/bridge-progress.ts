@@ -1,0 +1,111 @@
+// Whether Consul still returns instances that were drained here, by the reports of the bridges.
+
+import { isDenied } from '../../common/client/is-denied.ts';
+import { eachKey } from '../../common/client/pages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { Call } from '../../common/wire/api/call.ts';
+import { type KeyValue, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { get } from '../../common/wire/api/txn.ts';
+import { callsOf } from '../keeper/term-writes.ts';
+import {
+  drainReportsPrefix,
+  identityKey,
+  isBridgeSource,
+  type Listing,
+  parseDrainReport,
+  parseIdentity,
+} from '../model/consul-bridge.ts';
+import { drainedKey, processOfSlot } from '../model/drained-instances.ts';
+import { syncsPrefix } from '../model/key-kinds.ts';
+import { copiedNodes, parseSyncStatus, syncLeaderKey, syncListPrefix, syncStatusKey } from '../model/sync-records.ts';
+import type { Drain } from './drain-progress.ts';
+
+export interface ClusterAccess {
+  readonly service: Pick<Service, 'range' | 'txn'>;
+  call(): Call;
+}
+
+export interface ConcernedBridge {
+  readonly node: string;
+  /** False for a bridge of 0.3.0. */
+  readonly reportsDrains: boolean;
+}
+
+export interface BridgeProgress {
+  /** The bridges that have not reported on every instance. */
+  readonly missing: readonly string[];
+  readonly listings: readonly (Listing & { readonly service: string })[];
+}
+
+/** A bridge that does not run counts if Consul may have one of the instances. */
+export async function concernedBridges(
+  access: ClusterAccess,
+  instances: Drain['instances'],
+): Promise<readonly ConcernedBridge[]> {
+  const keys = new Set<string>();
+  try {
+    const range = { ...prefixRange(syncsPrefix), keysOnly: true };
+    await eachKey(
+      (request) => access.service.range(request, access.call()),
+      range,
+      ({ key }) => keys.add(String(key).toLowerCase()),
+    );
+  } catch (error) {
+    if (!isDenied(error)) throw error;
+  }
+  const nodes = [...new Set(Array.from(keys, (key) => key.slice(syncsPrefix.length).split('/')[0]!))];
+  const rows = await read(
+    access,
+    nodes.flatMap((node) => [syncStatusKey(node), identityKey(node)]),
+  );
+  const hosts = instances.flatMap(({ slot }) => processOfSlot(slot)?.split('/')[0] ?? []);
+  return nodes.flatMap((node) => {
+    const status = parseSyncStatus(rows.get(syncStatusKey(node))?.value);
+    const identity = parseIdentity(rows.get(identityKey(node))?.value);
+    const hasExports = status?.exports === true || (identity !== undefined && !identity.isRetired);
+    const isWorking = isBridgeSource(status?.source) && keys.has(syncLeaderKey(node)) && status?.trouble === undefined;
+    const hasHost = hosts.some((host) => keys.has(syncListPrefix(node, copiedNodes) + host));
+    return hasExports || isWorking || hasHost
+      ? { node, reportsDrains: status === undefined || status.reportsDrains === true }
+      : [];
+  });
+}
+
+export async function bridgeProgress(
+  access: ClusterAccess,
+  bridges: readonly ConcernedBridge[],
+  instances: Drain['instances'],
+): Promise<BridgeProgress> {
+  const nodes = bridges.flatMap(({ node, reportsDrains }) => (reportsDrains ? node : []));
+  const questions = nodes.flatMap((node) =>
+    instances.map(({ service, slot }) => ({
+      node,
+      service,
+      mark: drainedKey(service, slot),
+      report: `${drainReportsPrefix(node)}${service}/${slot}`,
+    })),
+  );
+  const rows = await read(
+    access,
+    questions.flatMap(({ mark, report }) => [mark, report]),
+  );
+  const missing = new Set<string>();
+  const listings = questions.flatMap(({ mark, node, report, service }) => {
+    const { listing, revision } = parseDrainReport(rows.get(report)?.value);
+    if (!rows.has(mark)) return [];
+    if (revision >= rows.get(mark)!.modRevision) return listing === undefined ? [] : { ...listing, service };
+    missing.add(node);
+    return [];
+  });
+  return { missing: [...missing], listings };
+}
+
+async function read({ call, service }: ClusterAccess, keys: readonly string[]): Promise<ReadonlyMap<string, KeyValue>> {
+  const rows = new Map<string, KeyValue>();
+  for (const part of callsOf(keys)) {
+    const { responses } = await service.txn(TxnRequest.create({ success: part.map((key) => get(key)) }), call());
+    for (const kv of responses.flatMap(({ responseRange }) => responseRange?.kvs ?? [])) rows.set(String(kv.key), kv);
+  }
+  return rows;
+}

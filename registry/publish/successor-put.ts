@@ -1,0 +1,62 @@
+// Puts an instance under a new key, because its name, address or port has changed. If the process is
+// drained, the new key gets a mark first. The put fails if a drain begins or ends meanwhile, so a drained
+// process is never returned in between.
+
+import { copyOfKeyValue } from '../../common/client/event-copy.ts';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { eachKey } from '../../common/client/pages.ts';
+import { prefixRange } from '../../common/client/prefix-range.ts';
+import * as m from '../../common/wire/api/generated/messages.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isOlder, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
+import { covers, drainedKey, drainedPrefix, parseMark } from '../model/drained-instances.ts';
+import { parseInstance, parseKey } from '../model/key-layout.ts';
+import { type PutOutcome, putIf, type RecordPut } from './record-calls.ts';
+
+const attemptsMax = 5;
+const call = (): ReturnType<typeof outgoingCall> => outgoingCall({ timeoutMs: 5_000 });
+
+/** Undefined unless both keys are those of instances. */
+export async function putSuccessor(
+  service: Service,
+  record: RecordPut,
+  formerKey: string,
+): Promise<PutOutcome | undefined> {
+  const [parsed, place] = [parseInstance(record.key, record.value), parseKey(formerKey)];
+  if (!('instance' in parsed) || place.kind !== 'instance') return undefined;
+  const { instance } = parsed;
+  const former = { ...instance, service: place.service, slot: place.id };
+  const [marks, ownKey] = [prefixRange(drainedPrefix(former.service)), drainedKey(instance.service, instance.slot)];
+  let carried = 0;
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    let found: m.KeyValue | undefined;
+    const revision = await eachKey(
+      (request) => service.range(request, call()),
+      marks,
+      (kv) => {
+        const mark = parseMark(kv);
+        if (mark === undefined || String(kv.key) === ownKey || !covers(mark, former)) return;
+        if (kv.modRevision > (found?.modRevision ?? 0)) found = copyOfKeyValue(kv);
+      },
+    );
+    if (found !== undefined && found.modRevision !== carried) {
+      const success = [put(ownKey, found.value, await leaseLike(service, found.lease))];
+      const request = m.TxnRequest.create({ compare: [isUnchanged(found.key, found.modRevision)], success });
+      if ((await service.txn(request, call())).succeeded) carried = found.modRevision;
+      continue;
+    }
+    // The drain was taken back before anybody could know the new key.
+    if (found === undefined && carried > 0)
+      await service.txn(m.TxnRequest.create({ success: [remove(ownKey)] }), call());
+    const outcome = await putIf(service, record, isOlder(marks, revision + 1));
+    if (outcome !== undefined) return outcome;
+  }
+  throw new Error(`the drains of ${former.service} keep changing`);
+}
+
+/** A user may not share the lease of a mark that it may not write. */
+async function leaseLike(service: Service, id: bigint): Promise<bigint> {
+  if (id === 0n) return id;
+  const { ttl } = await service.leaseTimeToLive(m.LeaseTimeToLiveRequest.create({ id }), call());
+  return (await service.leaseGrant(m.LeaseGrantRequest.create({ ttl: Math.max(1, ttl) }), call())).id;
+}
