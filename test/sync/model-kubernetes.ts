@@ -2,7 +2,7 @@
 // made to show. It knows lists in pages and watches. real-cluster.ts uses the real one.
 
 import { type KubernetesApi, KubernetesError, type WatchRequest } from '../../common/kubernetes/api-client.ts';
-import type { SimulatedClock } from '../harness/simulated-clock.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 
 export interface KubeObject {
   readonly metadata: { name: string; namespace?: string; [field: string]: unknown };
@@ -19,13 +19,13 @@ export class ModelKubernetes {
   /** Returns the error with which a request fails. */
   fails: (path: string) => Error | undefined = () => undefined;
   pageObjects = 2;
-  readonly #clock: SimulatedClock;
+  readonly #clock: Pick<Clock, 'after'>;
   readonly #objects = new Map<string, Change>();
   /** The change at index i has the version i + 1. */
   readonly #changes: Change[] = [];
   readonly #watches = new Set<{ deliver(): void; end(error?: Error): void }>();
 
-  constructor(clock: SimulatedClock, uid = 'first') {
+  constructor(clock: Pick<Clock, 'after'>, uid = 'first') {
     this.#clock = clock;
     for (const name of ['kube-system', 'shop', 'other']) this.put('namespaces', { metadata: { name, uid } });
   }

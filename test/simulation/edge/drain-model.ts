@@ -1,5 +1,5 @@
 // Which drains are in force. The drain of an instance lasts until it is undone or the instance is
-// deregistered; that of a node lasts until it is undone, for whatever runs there.
+// deregistered; a change of its port does not end it. That of a node lasts until it is undone, for whatever runs there.
 
 import type { Timeline } from '../timeline.ts';
 import type { SimHost } from './host.ts';
@@ -55,6 +55,15 @@ export class DrainModel {
     if (node === undefined) return;
     this.#ended.set(node, this.#store.revision);
     this.#nodes.delete(node);
+  }
+
+  /** An agent that gives an instance another port keeps it drained. */
+  registered(subject: Subject, all: readonly Subject[]): void {
+    const leaseOf = ({ keys }: Subject) => this.#store.keys.get(keys.instance)?.lease;
+    const formers = all.filter(
+      (it) => it !== subject && it.offer === subject.offer && leaseOf(it) === leaseOf(subject),
+    );
+    if (formers.length === 1) subject.drained.makeDue(formers[0]!.drained.dueMs);
   }
 
   deregistered(subject: Subject): void {

@@ -39,7 +39,7 @@ for (const mutation of edgeMutations) {
     let found = '';
     for (let seed = 1; seed <= seedsMax && !found.includes(mutation.breaks); seed++) {
       t.timeout(runTimeoutMs);
-      found = await simulateEdge(seed, mutation.faults, 1, mutation.world).then(
+      found = await simulateEdge(seed, mutation.faults, 1, { hasSyncs: false, ...mutation.world }).then(
         () => '',
         (error: Error) => (error instanceof SimulationFailure ? error.message : Promise.reject(error)),
       );

@@ -114,6 +114,11 @@ export class EdgeFaults {
         }
         this.#later(() => core.network.heal());
       },
+      'outage of the sources': () => {
+        invariants.syncs?.sources.setDown(true);
+        this.#later(() => invariants.syncs?.sources.setDown(false));
+      },
+      'backup or restore of Consul': () => invariants.syncs?.sources.backUpOrRestore(),
       'backup or restore': () => (core.hasBackup ? this.#restore() : core.backUp()),
     };
     this.#kinds = Object.entries(all).filter(([name]) => parts.only?.includes(name) ?? schedule.below(5) < 2);

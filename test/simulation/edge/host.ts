@@ -15,7 +15,7 @@ import { createKeeper } from '../../../registry/create-keeper.ts';
 import type { Keeper } from '../../../registry/keeper/keeper.ts';
 import { type Life, Machine, type Signal, type Site } from './machine.ts';
 import { none, Offer } from './offer.ts';
-import { checkTtlMs, leaseTtlMs, reportMs } from './rules.ts';
+import { checkTtlMs, leaseTtlMs, metricsPort, reportMs } from './rules.ts';
 import { Fact } from './subject.ts';
 import { Trouble } from './trouble.ts';
 
@@ -236,7 +236,16 @@ export class SimHost extends Machine {
 }
 
 function textOf({ id, service }: Offer, port: number): string {
-  return JSON.stringify({ service, id, port, checks: [{ tcp: `:${port}`, interval: '2s' }] });
+  const ports = [
+    { name: 'main', port, default: true },
+    { name: 'metrics', port: metricsPort },
+  ];
+  return JSON.stringify({
+    service,
+    id,
+    ...(port % 2 === 0 ? { ports } : { port }),
+    checks: [{ tcp: `:${port}`, interval: '2s' }],
+  });
 }
 
 async function statusOf(done: Promise<void>): Promise<number> {

@@ -14,7 +14,9 @@ import { HostInvariants } from './host-invariants.ts';
 import type { Machine, Site } from './machine.ts';
 import type { SimReader } from './reader.ts';
 import { checkTtlMs, keeperMs, leaseTtlMs, readMs, reportMs, rules, settleMs, spreadMs } from './rules.ts';
+import type { Sources } from './sources.ts';
 import { Subject } from './subject.ts';
+import { SyncInvariants } from './sync-invariants.ts';
 import { lookMs, Trouble } from './trouble.ts';
 
 /** Without its agent: the lease, and the time that a keeper takes. */
@@ -25,11 +27,13 @@ export interface Checked {
   readonly readers: readonly SimReader[];
   /** All candidates for the keeper. */
   readonly machines: readonly Machine[];
+  readonly sources: Sources | undefined;
 }
 
 export class EdgeInvariants {
   readonly subjects: readonly Subject[];
   readonly drains: DrainModel;
+  readonly syncs: SyncInvariants | undefined;
   readonly #holds: HoldModel;
   readonly #site: Site;
   readonly #hosts: readonly HostInvariants[];
@@ -44,11 +48,12 @@ export class EdgeInvariants {
   /** A reader cannot know which instances will be held. */
   readonly #doubt: Trouble;
 
-  constructor(site: Site, { hosts, readers, machines }: Checked) {
+  constructor(site: Site, { hosts, readers, machines, sources }: Checked) {
     this.subjects = hosts.flatMap((host) =>
       host.offers.flatMap((offer) => offer.ports.map((port) => new Subject(host, offer, port))),
     );
     this.drains = new DrainModel(site.core.store, site.timeline);
+    this.syncs = sources && new SyncInvariants(site, sources);
     this.#holds = new HoldModel(site, this.subjects);
     this.#site = site;
     this.#hosts = hosts.map((host) => new HostInvariants(site, host, this.subjects));
@@ -74,7 +79,9 @@ export class EdgeInvariants {
       if (subject === undefined) for (const host of this.#hosts) host.see(change);
       else this.#holds.see(subject, change);
       if (subject !== undefined && change.cause === 'deregistered') this.drains.deregistered(subject);
+      if (subject !== undefined && change.cause === 'registered') this.drains.registered(subject, this.subjects);
     }
+    this.syncs?.see(changes);
     this.update();
   }
 
@@ -120,6 +127,7 @@ export class EdgeInvariants {
     const isKeeperSettled = this.#keeperTrouble.calmMs > keeperMs && core.trouble.calmMs > settleMs;
     for (const host of this.#hosts) host.check(isKeeperSettled);
     this.update();
+    this.syncs?.look(isKeeperSettled);
     for (const subjects of this.#used.values()) for (const each of subjects) this.#makeDue(each, isKeeperSettled);
     for (const reader of this.#readers) {
       if (this.#isSettled(reader)) reader.syncedMs = timeline.nowMs;
@@ -141,6 +149,7 @@ export class EdgeInvariants {
     }
     for (const model of [this.#holds, ...this.#hosts]) model.restored();
     this.drains.restored(this.subjects);
+    this.syncs?.restored();
   }
 
   /** The next agent of this machine starts its checks from scratch. */
@@ -196,6 +205,7 @@ export class EdgeInvariants {
       if (answer.kind === 'error') this.#checkError(reader, service, answer.why);
       else if (answer.kind !== 'pending') for (const subject of subjects) this.#checkAnswer(reader, subject, answer);
     }
+    this.syncs?.checkReader(reader, isAtRest);
   }
 
   #checkError(reader: SimReader, service: string, why: string): void {
@@ -225,10 +235,10 @@ export class EdgeInvariants {
 
   #isOwed(reader: SimReader, { live, service, slot, undecidedMs }: Subject, answer: Known): boolean {
     if (live.dueMs > reader.syncedMs) return false;
-    // A limit of the product: a process that starts before the keeper's decision cannot know the
-    // instance. If the service has others, it answers from those, even if none of them serves.
+    // A process that starts before the keeper's decision cannot know the instance. It may return the
+    // others of the service, but must not say that there is none.
     const isUnknown = reader.syncedMs <= undecidedMs + lookMs && !reader.clientsOf(service).returned.has(slot);
-    return !isUnknown || answer.listed.length === 0;
+    return !isUnknown || answer.kind === 'absent';
   }
 
   /** Each reader has what a new one would read. */
@@ -236,6 +246,7 @@ export class EdgeInvariants {
     const layout = rollcallLayout();
     const fresh = new Catalog([layout]);
     fresh.load(layout, await this.#site.core.registry(), this.#site.core.revision);
+    this.syncs?.checkAgreement();
     const wanted = linesOf(fresh);
     for (const reader of this.#readers) {
       const has = linesOf(reader.catalog);

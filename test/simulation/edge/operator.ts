@@ -4,16 +4,18 @@
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import * as m from '../../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../../common/wire/api/generated/service.ts';
-import { formatDrainedMark } from '../../../registry/model/drained-instances.ts';
+import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { drainedNodesPrefix } from '../../../registry/model/key-kinds.ts';
-import { drainProgress } from '../../../registry/presence/drain-progress.ts';
-import type { SimHost } from './host.ts';
+import { bridgeProgress, concernedBridges } from '../../../registry/presence/bridge-progress.ts';
+import { type Drain, drainProgress } from '../../../registry/presence/drain-progress.ts';
 import { type Life, Machine } from './machine.ts';
-import type { Subject } from './subject.ts';
 
 const pollMs = 200;
 const pollsMax = 10;
 const call = () => outgoingCall({ timeoutMs: 2_000 });
+
+type Marked = Drain['instances'];
+type Node = Pick<Machine, 'name'>;
 
 export class DrainOperator extends Machine {
   #service: Service | undefined;
@@ -24,7 +26,7 @@ export class DrainOperator extends Machine {
   }
 
   /** Resolves with the revision of the marks if all readers have confirmed them. */
-  async drain(instances: readonly Subject[], node?: SimHost): Promise<number | undefined> {
+  async drain(instances: Marked, node?: Node): Promise<number | undefined> {
     const value = Buffer.from(formatDrainedMark(this.process!.wallMs()));
     const success = marksOf(instances, node).map((key) =>
       m.RequestOp.create({ requestPut: m.PutRequest.create({ key, value }) }),
@@ -42,8 +44,24 @@ export class DrainOperator extends Machine {
     return undefined;
   }
 
+  /** Whether the bridges have confirmed these marks; and if so, whether Consul still returns an instance. */
+  async askBridges(instances: Marked): Promise<'out' | 'listed' | undefined> {
+    const access = { service: this.#service!, call };
+    try {
+      const bridges = await concernedBridges(access, instances);
+      for (let poll = 0; poll < pollsMax; poll++) {
+        const { listings, missing } = await bridgeProgress(access, bridges, instances);
+        if (missing.length === 0) return listings.length === 0 ? 'out' : 'listed';
+        await new Promise<void>((resolve) => this.process!.after(pollMs, resolve));
+      }
+    } catch {
+      // As for the readers.
+    }
+    return undefined;
+  }
+
   /** Deletes only marks that exist now, so that a late call cannot undo a later drain. */
-  async undo(instances: readonly Subject[], node?: SimHost): Promise<void> {
+  async undo(instances: Marked, node?: Node): Promise<void> {
     const { keys, revision } = this.site.core.store;
     const marks = marksOf(instances, node).filter((key) => keys.has(key.toString()));
     if (marks.length === 0) return;
@@ -64,7 +82,7 @@ export class DrainOperator extends Machine {
   }
 }
 
-function marksOf(instances: readonly Subject[], node: SimHost | undefined): readonly Buffer[] {
+function marksOf(instances: Marked, node: Node | undefined): readonly Buffer[] {
   const ofNode = node === undefined ? [] : [drainedNodesPrefix() + node.name];
-  return [...ofNode, ...instances.map(({ keys }) => keys.mark)].map((key) => Buffer.from(key));
+  return [...ofNode, ...instances.map(({ service, slot }) => drainedKey(service, slot))].map((key) => Buffer.from(key));
 }

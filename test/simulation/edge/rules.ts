@@ -7,6 +7,12 @@ export const rules = {
   dead: 'a dead service leaves in time',
   answers: 'a reader answers if it can know',
   drain: 'a confirmed drain lasts',
+  drainFollows: 'a drain belongs to its process',
+  drainedEverywhere: 'a drain succeeds only when Consul no longer returns the instance',
+  twin: "Consul's maintenance takes the twin out",
+  converges: 'a sync converges',
+  own: 'a sync changes only what is its own',
+  ports: 'a named port leads to the same instances',
   watch: 'a blocking query gets every change',
   failed: 'a dead host is listed as failed until it returns',
   keeper: 'there is a keeper',
@@ -14,6 +20,8 @@ export const rules = {
   idle: 'an idle fleet writes nothing',
 } as const;
 
+/** The number of the named port that some instances have. */
+export const metricsPort = 9100;
 export const leaseTtlMs = 15_000;
 export const checkTtlMs = 6_000;
 /** How often a service with a TTL check reports. */

@@ -1,5 +1,6 @@
 // One run of the edge, from a seed: agents and readers on a simulated core, with changes and faults
-// for a while, then time to heal, then time in which nothing may happen. With two sites, each has
+// for a while, then time to heal, then time in which nothing may happen. Two in three runs also
+// have both syncs. With two sites, each has
 // all that, and the first has a host whose services fail over to the second.
 
 import { type Random, seededRandom } from '../../../common/runtime/random.ts';
@@ -18,6 +19,7 @@ import type { Site } from './machine.ts';
 import { QuickTimeline } from './quick-timeline.ts';
 import { SimReader } from './reader.ts';
 import { readMs, rules } from './rules.ts';
+import { Sources } from './sources.ts';
 import { lookMs } from './trouble.ts';
 import { type ChangeKind, Workload } from './workload.ts';
 
@@ -32,7 +34,7 @@ const seedsPerLongEnd = 4;
 /** Longer than the period of audits. */
 const idleMs = 20_000;
 /** Several times as many as any run needs. */
-const eventsMax = 200_000;
+const eventsMax = 400_000;
 const hostCounts = [1, 2, 3, 3];
 /** In both sites, in the first, and in the second. */
 const sharedServices = ['web', 'db', 'only-1', 'only-11'];
@@ -56,6 +58,7 @@ export interface EdgeWorld {
   readonly changes?: readonly ChangeKind[];
   readonly changeEveryMs?: number;
   readonly faultEveryMs?: number;
+  readonly hasSyncs?: boolean;
 }
 
 /** Throws `SimulationFailure` at the first broken rule. */
@@ -82,6 +85,7 @@ interface Fleet {
   readonly site: Site;
   readonly hosts: readonly SimHost[];
   readonly readers: readonly SimReader[];
+  readonly sources: Sources | undefined;
   readonly streams: { readonly faults: Random; readonly changes: Random };
 }
 
@@ -121,9 +125,10 @@ class EdgeRun {
   async play(only: readonly string[] | undefined): Promise<EdgeOutcome> {
     const { journal, timeline } = this.site;
     const [fleets, border] = [this.#fleets, this.#border];
-    const machinesOf = ({ hosts, readers, site }: Fleet) => [
+    const machinesOf = ({ hosts, readers, site, sources }: Fleet) => [
       ...hosts,
       ...readers,
+      ...(sources?.machines ?? []),
       ...(border !== undefined && site === this.site ? [border] : []),
     ];
     await this.#runUntil(() => fleets.every(({ site }) => site.core.isWhole));
@@ -189,11 +194,13 @@ class EdgeRun {
       { length: this.#world.hosts ?? hostCounts[random.below(hostCounts.length)]! },
       (_, at) => new SimHost(base + at + 1, site),
     );
+    const hasSyncs = this.#world.hasSyncs ?? (base === 0 && !shared.hasFallback && random.below(3) > 0);
     const follows = ['all', 'all', 'used'] as const;
     return {
       site,
       hosts,
       readers: follows.map((follow, at) => new SimReader(`reader-${base + at + 1}`, site, follow)),
+      sources: hasSyncs ? new Sources(site, this.#stream(), (error) => this.fail(error)) : undefined,
       streams: { faults: this.#stream(), changes: this.#stream() },
     };
   }
@@ -230,11 +237,15 @@ class EdgeRun {
     for (;;) {
       const { nowMs } = this.site.timeline;
       const revisions = cores.map(({ revision }) => revision);
-      const isWritten = (): boolean => cores.some(({ revision }, index) => revision !== revisions[index]);
+      const consul = this.#fleets[0]!.sources?.consul;
+      const exports = consul?.writes;
+      const isWritten = (): boolean =>
+        cores.some(({ revision }, index) => revision !== revisions[index]) || consul?.writes !== exports;
       const isLate = nowMs >= lateUntilMs;
       await this.#runUntil(() => this.site.timeline.nowMs >= nowMs + idleMs || (!isLate && isWritten()));
       if (!isWritten()) return;
       if (!isLate) continue;
+      demand(consul?.writes === exports, () => `${rules.idle}: the bridge writes to Consul`);
       for (const [index, core] of cores.entries()) await this.#checkWrites(core, revisions[index]!);
       return;
     }

@@ -3,10 +3,11 @@
 
 import type { Query } from '../../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../../registry/resolve/resolver.ts';
+import { atPort, wholeService } from '../../../registry/resolve/selector.ts';
 import { demand } from '../journal.ts';
 import type { Timeline } from '../timeline.ts';
 import { type Answer, answerOf, isSame, type Known, textOf } from './answer.ts';
-import { readMs, rules } from './rules.ts';
+import { metricsPort, readMs, rules } from './rules.ts';
 
 export interface WatcherParts {
   /** Of the machine. */
@@ -44,6 +45,7 @@ export class Watcher {
     }
     this.#pendingSinceMs = undefined;
     if (answer.kind === 'error') return answer;
+    this.#checkPort(answer);
     for (const slot of answer.returned) this.returned.add(slot);
     const latest = this.#latest ?? answer;
     this.#latest = answer;
@@ -58,6 +60,26 @@ export class Watcher {
     if (this.#own === undefined || this.#isWaiting) this.#take(current);
     const own = this.#own!;
     demand(isSame(own, current), () => this.#broken(`still has ${show(own)}, not ${show(current)}`));
+  }
+
+  /** The instances with a port `metrics` have it with one number. */
+  #checkPort({ datacenter, index, listed, returned }: Known): void {
+    const { query, resolver } = this.#parts;
+    if (
+      (this.#latest !== undefined && index === this.#latest.index) ||
+      !listed.some(({ ports }) => ports !== undefined)
+    )
+      return;
+    const named = answerOf(resolver, { ...query, datacenter, selector: atPort(wholeService, 'metrics') });
+    if (!('returned' in named)) return;
+    const wanted = listed.flatMap(({ ports, slot }) => (ports !== undefined && returned.includes(slot) ? slot : []));
+    const isRight =
+      String(wanted.sort()) === String(named.returned.toSorted()) &&
+      named.listed.every(({ port }) => port === metricsPort);
+    demand(
+      isRight,
+      () => `${rules.ports}: ${query.service} at ${this.#parts.name} has ${textOf(named)}, not ${wanted}`,
+    );
   }
 
   #take(answer: Answer): void {

@@ -7,6 +7,7 @@ import type { EdgeInvariants } from './invariants.ts';
 import type { Site } from './machine.ts';
 import { none, type Offer, type Source } from './offer.ts';
 import { DrainOperator } from './operator.ts';
+import { SourceWorkload } from './source-workload.ts';
 import type { Subject } from './subject.ts';
 
 export type ChangeKind = 'removal' | 'definition' | 'maintenance' | 'crash' | 'drain' | 'lasting drain';
@@ -31,6 +32,7 @@ export class Workload {
   readonly #parts: WorkloadParts;
   readonly #operator: DrainOperator;
   readonly #sources: readonly Source[];
+  readonly #ofSources: SourceWorkload | undefined;
   #isStopped = false;
 
   constructor(parts: WorkloadParts) {
@@ -45,14 +47,24 @@ export class Workload {
     ]);
     for (const host of parts.hosts) for (const offer of host.offers) this.#define(host, offer, false, schedule);
     this.#next(parts.everyMs ?? pick(schedule, [1_000, 3_000, 8_000]));
+    const { syncs } = parts.invariants;
+    if (syncs !== undefined)
+      this.#ofSources = new SourceWorkload({
+        ...parts,
+        syncs,
+        operator: this.#operator,
+        schedule: seededRandom(schedule.below(2 ** 31)),
+      });
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.#ofSources?.stop();
   }
 
   async undoDrains(): Promise<void> {
     for (const host of this.#parts.hosts) await this.#undo(this.#subjectsOf(host), host);
+    await this.#ofSources?.undoDrains();
   }
 
   /** Makes one change. */
@@ -122,6 +134,11 @@ export class Workload {
     site.journal.note(`the drain of ${node?.name ?? instances} is confirmed`);
     invariants.drains.confirmed(revision, instances, node);
     invariants.look();
+    if (invariants.syncs === undefined || (await this.#operator.askBridges(instances)) !== 'out') return;
+    for (const { drained, host, keys, port } of instances) {
+      const isInForce = Number.isFinite(drained.dueMs) && site.core.store.keys.get(keys.mark)?.modRevision === revision;
+      if (isInForce) invariants.syncs.checkOutOfConsul({ address: host.address, port });
+    }
   }
 
   #undo(instances: readonly Subject[], node?: SimHost): Promise<void> {
