@@ -29,7 +29,9 @@ async function dispatch(argv: readonly string[]): Promise<number> {
   const role = roleNames.find((name) => name === word);
   if (role !== undefined) return (await import('./run-role.ts')).runRole(role, rest, context);
   if (isConsulMode(argv)) {
-    return (await import('../cli/consul-modes.ts')).runConsulMode(rest.slice(1), verbEnvironment(context, []));
+    const { runConsulMode } = await import('../cli/consul-modes.ts');
+    const { registeredRecords } = await import('../agent/external/registered-records.ts');
+    return runConsulMode(rest.slice(1), verbEnvironment(context, []), registeredRecords);
   }
   if (word === 'sync') return dispatchSync(rest);
   if (word === 'dev') return (await import('./dev.ts')).runDev(rest, context);

@@ -48,7 +48,8 @@ export const roles: Readonly<Record<ServingName, RoleInfo>> = {
     prefixes: ['ROLLCALL_SYNC_'],
   },
   'sync consul': {
-    summary: "keeps Consul's services and ours in both; --hand-over NODE, --copy-keys and --remove run once",
+    summary:
+      "keeps Consul's services and ours in both; --hand-over, --copy-services, --copy-keys and --remove run once",
     prefixes: ['ROLLCALL_SYNC_'],
   },
 };

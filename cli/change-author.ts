@@ -2,7 +2,7 @@
 
 import { ownUserName } from '../common/host/own-user-name.ts';
 import { isApiError } from '../common/wire/api/errors.ts';
-import { type RequestOp, TxnRequest } from '../common/wire/api/generated/messages.ts';
+import { type Compare, type RequestOp, TxnRequest } from '../common/wire/api/generated/messages.ts';
 import { noteOperation } from '../registry/model/change-note.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { orExit } from './exit-error.ts';
@@ -10,17 +10,23 @@ import type { Session } from './session.ts';
 
 /**
  * Carries out the operations together with a note. A user who may change services but not write
- * notes is not refused for that.
+ * notes is not refused for that. Resolves with whether the conditions held.
  */
-export async function changeWithNote(session: Session, operations: readonly RequestOp[], why: string): Promise<void> {
+export async function changeWithNote(
+  session: Session,
+  operations: readonly RequestOp[],
+  why: string,
+  compare: Compare[] = [],
+): Promise<boolean> {
   const { client } = session;
   const host = ownNodeName();
   const note = noteOperation(`cli-${host}`, { by: `${userOf(session)} on ${host}`, why });
   try {
-    await client.txn(TxnRequest.create({ success: [...operations, note] }), session.call());
+    return (await client.txn(TxnRequest.create({ compare, success: [...operations, note] }), session.call())).succeeded;
   } catch (error) {
     if (!isApiError(error, 'permissionDenied')) return orExit(Promise.reject(error));
-    await orExit(client.txn(TxnRequest.create({ success: [...operations] }), session.call()));
+    return (await orExit(client.txn(TxnRequest.create({ compare, success: [...operations] }), session.call())))
+      .succeeded;
   }
 }
 

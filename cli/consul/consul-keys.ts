@@ -1,6 +1,6 @@
 // Reads all of Consul's keys in one answer of its leader, so that they are those of one moment.
 
-import { type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
+import { type ConsulAnswer, type ConsulApi, ConsulError } from '../../common/consul/consul-api.ts';
 import type { KvContent } from '../../registry/model/kv-entry.ts';
 
 /** What Consul's JSON has in place of a byte that is not UTF-8. */
@@ -19,6 +19,8 @@ export interface ConsulKeys {
   readonly keys: readonly ConsulKey[];
   /** Keys whose true names Consul cannot tell. They are not in `keys`. */
   readonly misnamed: readonly ConsulKey[];
+  /** That of the last write or deletion of any key. */
+  readonly index: number;
 }
 
 interface ListedKey {
@@ -35,11 +37,25 @@ export async function readConsulKeys(consul: ConsulApi): Promise<ConsulKeys> {
   const keys: ConsulKey[] = [];
   const misnamed: ConsulKey[] = [];
   let checks = 0;
-  for (const listed of await list(consul)) {
+  const { all, index } = await list(consul);
+  for (const listed of all) {
     const isTrue = !listed.Key.includes(replacement) || (++checks <= nameChecksMax && (await exists(consul, listed)));
     (isTrue ? keys : misnamed).push(keyOf(listed));
   }
-  return { keys, misnamed };
+  return { keys, misnamed, index };
+}
+
+/** Consul tells the index also to a token that may read no key, unless lists need a right of their own. */
+export function readKeysIndex(consul: ConsulApi): Promise<Pick<ConsulAnswer, 'index' | 'isFiltered'>> {
+  return consul.request({ path: 'kv/?keys&consistent' }).catch((error: unknown) => {
+    if (error instanceof ConsulError && error.status === 403) return { index: -1, isFiltered: true };
+    return noKeys(error);
+  });
+}
+
+function noKeys(error: unknown): Omit<ConsulAnswer, 'chars'> {
+  if (!(error instanceof ConsulError) || error.status !== 404) throw error;
+  return { value: [], index: error.index, isFiltered: error.isFiltered };
 }
 
 /** The nodes of the sessions that the token may read, by id. */
@@ -61,16 +77,13 @@ async function exists(consul: ConsulApi, { Key, ModifyIndex }: ListedKey): Promi
   }
 }
 
-async function list(consul: ConsulApi): Promise<readonly ListedKey[]> {
+async function list(consul: ConsulApi): Promise<{ all: readonly ListedKey[]; index: number }> {
   const path = 'kv/?recurse&consistent';
-  const { value, isFiltered } = await consul.request({ path, isExact: true }).catch((error: unknown) => {
-    if (error instanceof ConsulError && error.status === 404) return { value: [], isFiltered: error.isFiltered };
-    throw error;
-  });
+  const { index, isFiltered, value } = await consul.request({ path, isExact: true }).catch(noKeys);
   if (isFiltered)
     throw new Error('the token may not read all keys; it needs key_prefix "" { policy = "read" } and no deny');
   if (!Array.isArray(value)) throw new Error('the answer is not a list of keys');
-  return value as readonly ListedKey[];
+  return { all: value as readonly ListedKey[], index };
 }
 
 function keyOf({ Flags, Key, LockIndex, ModifyIndex, Session, Value }: ListedKey): ConsulKey {

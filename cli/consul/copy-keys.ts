@@ -44,8 +44,9 @@ export const copyKeys = defineMode({
       bridge,
       changes.filter(({ key }) => !tooLarge.has(key)),
     );
-    await compare(bridge, source, tooLarge);
-    await copyQueries(bridge, values.overwrite);
+    const queries = await fromConsul(consul.request({ path: 'query?consistent' }));
+    await compare(bridge, source, tooLarge, queries.index);
+    await copyQueries(bridge, queries, values.overwrite);
     return 0;
   },
 });
@@ -98,10 +99,15 @@ function report({ session }: Bridge, changes: readonly KeyChange[]): void {
   session.out.write(`${[sum, ...listLines([...deleted, ...replaced])].join('\n')}\n`);
 }
 
-async function compare(bridge: Bridge, source: ConsulKeys, tooLarge: ReadonlySet<string>): Promise<void> {
+async function compare(
+  bridge: Bridge,
+  source: ConsulKeys,
+  tooLarge: ReadonlySet<string>,
+  queriesIndex: number,
+): Promise<void> {
   const { consul, session } = bridge;
   const stored = await orExit(readStoredKeys(bridge));
-  const { keys, misnamed } = await fromConsul(readConsulKeys(consul));
+  const { index, keys, misnamed } = await fromConsul(readConsulKeys(consul));
   const changed = changedBetween({ before: source.keys, after: keys });
   if (changed.length > 0) {
     const message = "Consul's keys have changed during the copy; stop the programs that write them, and run this again";
@@ -114,6 +120,6 @@ async function compare(bridge: Bridge, source: ConsulKeys, tooLarge: ReadonlySet
   if (left.length > 0) throw refusal(session, `${counted(left.length, 'key')} could not be copied`, left);
   const differing = differences(keyChanges(keys, stored.entries));
   if (differing.length > 0) throw refusal(session, "a client has changed Rollcall's keys during the copy", differing);
-  await orExit(markCopied(bridge, stored));
+  await orExit(markCopied(bridge, stored, { index, queriesIndex }));
   session.out.write(`Consul and Rollcall have the same ${counted(keys.length, 'key')}\n`);
 }

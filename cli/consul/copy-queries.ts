@@ -1,21 +1,21 @@
 // The part of `sync consul --copy-keys` that makes Consul's prepared queries our own, so that they outlast the bridge.
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import type { ConsulAnswer } from '../../common/consul/consul-api.ts';
 import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isOlder, put } from '../../common/wire/api/txn.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { copiedQueries } from '../../registry/queries/consul-queries.ts';
 import { orExit } from '../exit-error.ts';
 import { readRouting } from '../sites/routing-read.ts';
-import { type Bridge, fromConsul } from './mode.ts';
+import type { Bridge } from './mode.ts';
 import { refusal } from './refusal.ts';
 
 /** etcd's default --max-txn-ops is 128. */
 const queriesPerCall = 100;
 
 /** Those that are bound to a session stay behind, as sessions do. */
-export async function copyQueries({ consul, session }: Bridge, overwrites: boolean): Promise<void> {
-  const answer = await fromConsul(consul.request({ path: 'query?consistent' }));
+export async function copyQueries({ session }: Bridge, answer: ConsulAnswer, overwrites: boolean): Promise<void> {
   const { problems: unfit, queries } = copiedQueries(answer.value);
   const problems = [...(answer.isFiltered ? ['the token may not read all of them'] : []), ...unfit];
   const table = (await readRouting(session)).table.queries;

@@ -1,7 +1,7 @@
 // The flags that turn `rollcall sync consul` into a command that runs once. Every start of the
 // executable loads this file, so it imports nothing.
 
-const modeFlags = ['copy-keys', 'remove', 'hand-over'] as const;
+const modeFlags = ['copy-keys', 'copy-services', 'remove', 'hand-over'] as const;
 export type ConsulMode = (typeof modeFlags)[number];
 
 /** The modes that these arguments name, with one dash or two, with or without `=value`. */

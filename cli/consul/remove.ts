@@ -9,42 +9,46 @@ import { isAbsent, remove } from '../../common/wire/api/txn.ts';
 import { endLeases } from '../../registry/etcd-roles/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
 import { exportMeta, isBridgeSource, isExportOf } from '../../registry/model/consul-bridge.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
 import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts';
 import { orExit } from '../exit-error.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { warnOfHolds } from '../service/node-forget.ts';
 import { usageError } from '../service-arguments.ts';
-import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { flag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';
 import { type Bridge, defineMode } from './mode.ts';
 import { counted } from './name-list.ts';
+import { refuseLosses } from './only-in-consul.ts';
 import { refusal } from './refusal.ts';
 import { doubtAboutLists } from './whole-lists.ts';
 
 export const removeBridge = defineMode({
   flag: 'remove',
-  usage: '--consul-addr URL [flags]',
+  usage: '--consul-addr URL [--force] [flags]',
   summary: 'removes all that the bridge has written, in Rollcall and in Consul',
   details:
+    'It refuses while a service, an available instance, a key or a prepared query exists only in Consul.\n' +
     'Stop all copies of the bridge first. The keys that --copy-keys has copied stay, and so does the access of a\n' +
     'bridge that has joined. If Consul cannot be cleaned, Rollcall still is, and the exit code is 1.',
-  options: { remove: flag('selects this mode') },
+  options: {
+    remove: flag('selects this mode'),
+    force: flag('goes on although something exists only in Consul: after a trial, or a move back'),
+  },
   async run(bridge, values) {
     if (!values.remove) throw usageError('--remove takes no value');
-    await cleanRollcall(bridge);
+    await cleanRollcall(bridge, values.force);
     const problems = await cleanConsul(bridge).catch((error: unknown) => [messageOf(error)]);
     if (problems.length === 0) return 0;
-    const message = `Rollcall is clean, but Consul may still have nodes with the meta rollcall-sync=${bridge.node}; unless it is gone for good, correct the above and run this again`;
+    const message = `Rollcall is clean, but Consul may still have nodes with the meta rollcall-sync=${bridge.node}; unless it is gone for good, correct the above and run this again with --force`;
     throw refusal(bridge.session, message, problems);
   },
 });
 
-async function cleanRollcall(bridge: Bridge): Promise<void> {
+async function cleanRollcall(bridge: Bridge, isForced: boolean): Promise<void> {
   const { node, session } = bridge;
   const { isRunning, status } = await readBridgeState(bridge);
-  const own = (await readRegistry(session)).instances.filter(({ instance }) => instance.node === node);
+  const { instances } = await readRegistry(session);
+  const own = instances.filter(({ instance }) => instance.node === node);
   // A sync of Kubernetes cannot always tell its source.
   const isOther =
     status?.source === undefined
@@ -53,9 +57,11 @@ async function cleanRollcall(bridge: Bridge): Promise<void> {
   if (isOther) throw refusal(session, `${node} is a sync of Kubernetes, not a bridge to Consul; check --cluster-name`);
   const running = `${node} is running, and would write everything again; stop all its copies first`;
   if (isRunning) throw refusal(session, running);
-  const lost = (await readRoutingIfAllowed(session)).table.queries
-    .all()
-    .filter(({ copiedBy, Session }) => copiedBy === node && Session === '');
+  await refuseLosses(
+    bridge,
+    instances.map(({ instance }) => instance),
+    isForced,
+  );
   await orExit(endLeases(session.client, node, () => session.call()));
   // Deleting the key of a copy that was elected meanwhile would let a second one in.
   const request = TxnRequest.create({
@@ -65,12 +71,6 @@ async function cleanRollcall(bridge: Bridge): Promise<void> {
   if (!(await orExit(session.client.txn(request, session.call()))).succeeded) throw refusal(session, running);
   await orExit(forgetNode(session.client, node, () => session.call()));
   session.out.write(`removed ${counted(own.length, 'instance')} of ${node} from Rollcall\n`);
-  if (lost.length > 0) {
-    const names = lost.map(({ id, Name }) => quoted(Name || id)).join(', ');
-    session.out.complain(
-      `Warning: the copies of these prepared queries are gone; --copy-keys keeps them, or says why not: ${names}`,
-    );
-  }
   await warnOfHolds(session, node);
 }
 

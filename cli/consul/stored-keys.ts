@@ -7,7 +7,13 @@ import { type RequestOp, TxnRequest } from '../../common/wire/api/generated/mess
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { isOlder, put, remove } from '../../common/wire/api/txn.ts';
 import { entryOf, readKeys, readTree } from '../../registry/kv/kv-reads.ts';
-import { formatKeysRecord, keysCopiedKey, keysWrittenKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';
+import {
+  formatKeysRecord,
+  type KeysRecord,
+  keysCopiedKey,
+  keysWrittenKey,
+  parseKeysRecord,
+} from '../../registry/model/copied-kv.ts';
 import { dataPrefix } from '../../registry/model/key-kinds.ts';
 import { storedValue } from '../../registry/model/kv-entry.ts';
 import { dataKey, keyBytes, sessionKey } from '../../registry/model/kv-layout.ts';
@@ -73,8 +79,12 @@ export async function writeChanges(
 }
 
 /** Records that these keys are equal to Consul's. */
-export async function markCopied(bridge: Bridge, { entries, revision }: StoredReading): Promise<void> {
-  const record = formatKeysRecord({ at: bridge.session.clock.wallMs(), keys: entries.length });
+export async function markCopied(
+  bridge: Bridge,
+  { entries, revision }: StoredReading,
+  indexes: Pick<KeysRecord, 'index' | 'queriesIndex'>,
+): Promise<void> {
+  const record = formatKeysRecord({ at: bridge.session.clock.wallMs(), keys: entries.length, ...indexes });
   await commit(bridge, revision, [put(keysWrittenKey(bridge.node), record), put(keysCopiedKey(bridge.node), record)]);
 }
 

@@ -2,6 +2,7 @@
 // holders. `sync-findings.ts` says whether the bridge works. Pure.
 
 import { formatDuration } from '../../common/runtime/units.ts';
+import { serversService } from '../../registry/model/consul-bridge.ts';
 import type { KeysRecord } from '../../registry/model/copied-kv.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
@@ -12,8 +13,6 @@ import type { ListedBridge } from '../reads/bridge-read.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 
 const subject = 'consul';
-/** Consul lists its servers as this service. */
-const serversService = 'consul';
 const copyKeys = '"rollcall sync consul --copy-keys"';
 
 export interface MoveFacts {
@@ -31,6 +30,8 @@ export interface MoveFacts {
 interface Remainder {
   readonly bridge: ListedBridge;
   readonly hosts: readonly string[];
+  /** Nodes without an agent, with their services, as far as they have not been taken over. */
+  readonly external: readonly string[];
   /** Those without any instance of our own. */
   readonly services: readonly string[];
   /** Instances on hosts that have moved. */
@@ -43,7 +44,7 @@ interface Remainder {
 export function consulFindings(facts: MoveFacts): Finding[] {
   const hosts = facts.nodes.filter(({ external, name }) => external === undefined && !isSyncNode(name));
   const ours = { ...facts, nodes: hosts };
-  const remainders = facts.bridges.map((bridge) => remainderOf(bridge, ours));
+  const remainders = facts.bridges.map((bridge) => remainderOf(bridge, facts, hosts));
   return [
     ...remainders.flatMap((remainder) => progressFindings(remainder, hosts.length)),
     ...lockFindings(ours, remainders),
@@ -52,7 +53,11 @@ export function consulFindings(facts: MoveFacts): Finding[] {
   ];
 }
 
-function remainderOf(bridge: ListedBridge, { bridges, instances, nodes }: MoveFacts): Remainder {
+function remainderOf(
+  bridge: ListedBridge,
+  { bridges, instances, nodes }: MoveFacts,
+  moved: MoveFacts['nodes'],
+): Remainder {
   const copies = instances.filter(({ node }) => node === bridge.node);
   const imported = copies.filter(({ service }) => service !== serversService);
   const own = instances.filter(({ node }) => !bridges.some((each) => each.node === node));
@@ -60,22 +65,33 @@ function remainderOf(bridge: ListedBridge, { bridges, instances, nodes }: MoveFa
   const isServer = among(
     copies.flatMap(({ service, sourceNode = '' }) => (service === serversService ? sourceNode : [])),
   );
-  const hasMoved = among(nodes.map(({ name }) => name));
+  const hasMoved = among(moved.map(({ name }) => name));
+  const isKnown = among(nodes.map(({ name }) => name));
+  const isExternal = among(bridge.externalNodes);
   const isHandedOver = among(bridge.handedOver);
   const instancesOn = (isChosen: (host: string) => boolean): string[] =>
     imported.flatMap(({ service, sourceNode = '' }) => (isChosen(sourceNode) ? `${service} on ${sourceNode}` : []));
-  const hosts = bridge.consulNodes.filter((name) => !hasMoved(name) && !isServer(name));
+  const hosts = bridge.consulNodes.filter((name) => !hasMoved(name) && !isServer(name) && !isExternal(name));
+  const isInUse = among(imported.map(({ sourceNode = '' }) => sourceNode));
+  const external = [
+    ...instancesOn((host) => isExternal(host) && !hasMoved(host)),
+    ...bridge.externalNodes.filter((name) => !isKnown(name) && !isInUse(name)),
+  ];
   return {
     bridge,
     hosts,
+    external,
     services: [...new Set(imported.map(({ service }) => service))].filter((service) => !isOwnService(service)),
     leftBehind: instancesOn((host) => hasMoved(host) && !isHandedOver(host)),
     onServers: instancesOn((host) => isServer(host) && !hasMoved(host)),
-    isEmpty: hosts.length + imported.length === 0,
+    isEmpty: hosts.length + external.length + imported.length === 0,
   };
 }
 
-function progressFindings({ bridge, hosts, leftBehind, onServers, services }: Remainder, moved: number): Finding[] {
+function progressFindings(
+  { bridge, external, hosts, leftBehind, onServers, services }: Remainder,
+  moved: number,
+): Finding[] {
   const { exports, isCurrent, node } = bridge;
   const age = isCurrent ? '' : ', as far as the bridge last knew';
   const findings = [ok(subject, `${node}: ${moved} of ${moved + hosts.length} hosts have moved${age}`)];
@@ -86,6 +102,10 @@ function progressFindings({ bridge, hosts, leftBehind, onServers, services }: Re
   ] as const;
   for (const [what, names] of lists)
     if (names.length > 0) findings.push(ok(subject, `${node}: ${what}: ${listed(names)}`));
+  if (external.length > 0) {
+    const text = `${node}: external nodes, which have no agent, are only in Consul: ${listed(external)}`;
+    findings.push(warning(subject, text, 'take them over with "rollcall sync consul --copy-services"'));
+  }
   if (leftBehind.length > 0) {
     const text = `${node}: instances that a moved host has only in Consul's agent: ${listed(leftBehind)}`;
     findings.push(warning(subject, text, "register them with Rollcall on that host before you stop Consul's agent"));

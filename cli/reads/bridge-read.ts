@@ -1,8 +1,9 @@
 // Reads what the bridges to Consul keep in the cluster besides their instances.
 
-import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
+import { agentCheck, handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
 import { type KeysRecord, keysCopiedKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';
 import { locksPrefix } from '../../registry/model/key-kinds.ts';
+import { parseNodeValue } from '../../registry/model/node.ts';
 import { copiedNodes, syncListPrefix, syncPrefix } from '../../registry/model/sync-records.ts';
 import type { Session } from '../session.ts';
 import { readRowsIfAllowed } from './registry-read.ts';
@@ -15,6 +16,8 @@ export interface ListedBridge {
   readonly exports: boolean;
   /** The names of Consul's nodes, without those that the bridge exports. */
   readonly consulNodes: readonly string[];
+  /** Those among them that have no agent. */
+  readonly externalNodes: readonly string[];
   /** Hosts that are listed twice for a moment. */
   readonly handedOver: readonly string[];
   /** The last `--copy-keys` that succeeded. */
@@ -29,11 +32,17 @@ export async function readBridges(session: Session, syncs: readonly ListedSync[]
     const rows = new Map((await readRowsIfAllowed(session, prefix)).map(({ key, value }) => [key.toString(), value]));
     const below = (start: string): string[] =>
       [...rows.keys()].filter((key) => key.startsWith(start)).map((key) => key.slice(start.length));
+    const nodesPrefix = syncListPrefix(node, copiedNodes);
+    const isExternal = (name: string): boolean => {
+      const parsed = parseNodeValue(rows.get(nodesPrefix + name)!, name);
+      return 'node' in parsed && !parsed.node.checks?.some(({ id }) => id === agentCheck);
+    };
     bridges.push({
       node,
       isCurrent: leader !== undefined && status.trouble === undefined,
       exports: status.exports === true,
-      consulNodes: below(syncListPrefix(node, copiedNodes)),
+      consulNodes: below(nodesPrefix),
+      externalNodes: below(nodesPrefix).filter(isExternal),
       handedOver: below(handOverPrefix(node)),
       keysCopied: parseKeysRecord(rows.get(keysCopiedKey(node))),
     });

@@ -41,13 +41,16 @@ export class ConsulError extends HttpError {
   override readonly name = 'ConsulError';
   /** A 404 may only mean that the token may not see it. */
   readonly isFiltered: boolean;
+  /** A 404 for keys has one too. */
+  readonly index: number;
 
-  constructor(status: number, text: string, isFiltered = false, retryAfterMs = 0) {
+  constructor(status: number, text: string, isFiltered = false, retryAfterMs = 0, index = 0) {
     super(`${text.slice(0, messageCharsMax).replace(/\s+/g, ' ').trim() || 'the request failed'} (${status})`, {
       status,
       retryAfterMs,
     });
     this.isFiltered = isFiltered;
+    this.index = index;
   }
 }
 

@@ -42,9 +42,10 @@ export class ConsulClient implements ConsulApi {
     });
     if (headers[rollcallHeader.toLowerCase()] !== undefined) throw new Error('this is a host of Rollcall, not Consul');
     const isFiltered = headers['x-consul-results-filtered-by-acls'] === 'true';
-    if (status !== 200) throw new ConsulError(status, text, isFiltered, retryAfterMs);
+    const index = Number(headers['x-consul-index']) || 0;
+    if (status !== 200) throw new ConsulError(status, text, isFiltered, retryAfterMs, index);
     const value = parsed(text, isExact ? parseExactJson : JSON.parse);
-    return { value, chars: text.length, index: Number(headers['x-consul-index']) || 0, isFiltered };
+    return { value, chars: text.length, index, isFiltered };
   }
 
   close(): void {

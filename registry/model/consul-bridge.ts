@@ -4,6 +4,7 @@
 //     /rollcall/registry/syncs/consul.sync/hand-over/host-a   empty; both registries list this host twice
 //     /rollcall/registry/syncs/consul.sync/identity           which exports are this cluster's; without a lease
 //     /rollcall/registry/syncs/consul.sync/drains/web/SLOT    what Consul has of a drained instance
+//     /rollcall/registry/syncs/consul.sync/copied-services/rds   marks of what `--copy-services` wrote for this node
 //
 // In Consul, the instances of our host `host-a` are on the node `host-a-rollcall`. Under its own name,
 // Consul's agent or its leader would remove them.
@@ -18,6 +19,13 @@ export const bridgeSource = (datacenter: string): string => `Consul ${datacenter
 export const isBridgeSource = (source: string | undefined): boolean => source?.startsWith('Consul ') === true;
 
 export const handOverPrefix = (syncNode: string): string => `${syncPrefix(syncNode)}hand-over/`;
+
+export const copiedServicesPrefix = (syncNode: string): string => `${syncPrefix(syncNode)}copied-services/`;
+
+/** Consul lists its servers as this service. */
+export const serversService = 'consul';
+/** Every node with an agent has this check in Consul. A node without it is external. */
+export const agentCheck = 'serfHealth';
 
 export const exportedNodeName = (node: string): string => `${node}-rollcall`;
 

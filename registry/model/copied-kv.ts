@@ -13,17 +13,22 @@ export interface KeysRecord {
   readonly at: number;
   /** How many keys Rollcall had then. */
   readonly keys: number;
+  /** Consul's indexes of all keys and of all prepared queries then. Only in `keys-copied`, and not from 0.3.0. */
+  readonly index?: number | undefined;
+  readonly queriesIndex?: number | undefined;
 }
 
-export function formatKeysRecord({ at, keys }: KeysRecord): Buffer {
-  return Buffer.from(JSON.stringify({ at, keys }));
+export function formatKeysRecord({ at, index, keys, queriesIndex }: KeysRecord): Buffer {
+  return Buffer.from(JSON.stringify({ at, keys, index, queriesIndex }));
 }
 
 /** Undefined if the value is not such a record. */
 export function parseKeysRecord(value: Buffer | undefined): KeysRecord | undefined {
   try {
-    const { at, keys } = JSON.parse(String(value)) as Record<string, unknown>;
-    return typeof at === 'number' && typeof keys === 'number' ? { at, keys } : undefined;
+    const { at, index, keys, queriesIndex } = JSON.parse(String(value)) as Record<string, unknown>;
+    if (typeof at !== 'number' || typeof keys !== 'number') return undefined;
+    const hasIndexes = typeof index === 'number' && typeof queriesIndex === 'number';
+    return hasIndexes ? { at, keys, index, queriesIndex } : { at, keys };
   } catch {
     return undefined;
   }

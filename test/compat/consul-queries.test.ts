@@ -196,8 +196,8 @@ withConsul("a bridge copies queries, and they outlast it as Rollcall's own", asy
   t.regex(copied.stdout, /prepared queries that are now Rollcall's own/, copied.stderr);
   t.regex((await change()).text, /would bring this query back/);
   await next.running.end('SIGTERM');
-  const removed = await execute(rollcallBin, [...site.bridgeArgs, '--remove']);
-  t.notRegex(removed.stderr, /prepared queries/);
+  const removed = await execute(rollcallBin, [...site.bridgeArgs, '--remove', '--force']);
+  t.notRegex(removed.stderr, /prepared quer/);
   t.notRegex((await site.rollcall('get', '--prefix', '/rollcall/routing/')).stdout, new RegExp(`consul.sync|${Token}`));
   const body = { Name: 'db', Port: 1 };
   await send(`${host.url}/v1/agent/service/register`, { method: 'PUT', body, token: consul.rootToken });

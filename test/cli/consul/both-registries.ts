@@ -1,6 +1,7 @@
 // A real Consul and a core node, with the modes of `sync consul` and the records of a bridge.
 
 import type { ExecutionContext } from 'ava';
+import { registeredRecords } from '../../../agent/external/registered-records.ts';
 import { runConsulMode } from '../../../cli/consul-modes.ts';
 import { formatInstance, type Instance } from '../../../registry/model/instance.ts';
 import { instanceSlot } from '../../../registry/model/instance-slot.ts';
@@ -24,7 +25,7 @@ export async function startBoth(t: ExecutionContext, { acls = false } = {}) {
     hasFilterHeader: consul.version[0] > 1 || consul.version[1] >= 11,
     async mode(...args: readonly string[]): Promise<VerbResult> {
       const { complaints, environment, written } = recordedEnvironment();
-      const exitCode = await runConsulMode([...shared, ...token, ...args], environment);
+      const exitCode = await runConsulMode([...shared, ...token, ...args], environment, registeredRecords);
       return { exitCode, stdout: written(), stderr: complaints() };
     },
     tokenFlags: async (rules: string) => ['--consul-token-file', consul.tokenFile(await consul.tokenWith(rules))],

@@ -6,6 +6,7 @@ import { formatLeaseRecord, leaseRecordKey } from '../../../registry/model/lease
 import * as records from '../../../registry/model/sync-records.ts';
 import { eventually } from '../../harness/eventually.ts';
 import { freePort } from '../../harness/free-ports.ts';
+import { send } from '../../harness/real-consul.ts';
 import { memoryDirectory, startRollcall } from '../../harness/rollcall.ts';
 import { withTools } from '../../harness/tools.ts';
 import { startBoth } from './both-registries.ts';
@@ -63,19 +64,127 @@ test('it says what it could not remove from Consul, and still cleans Rollcall', 
   t.regex(await rollcall('service', 'list'), /db/);
   await rollcall('del', records.syncStatusKey(node));
 
-  const partial = await mode('--remove', ...(await tokenFlags('node "a-rollcall" { policy = "write" }')));
+  const partial = await mode('--remove', '--force', ...(await tokenFlags('node "a-rollcall" { policy = "write" }')));
   t.regex(
     partial.stderr,
-    hasFilterHeader ? /may not read all exported nodes/ : /^Warning: nodes that the token may not/,
+    hasFilterHeader ? /may not read all exported nodes/ : /^Warning: nodes that the token may not/m,
   );
   t.is(partial.exitCode, hasFilterHeader ? 1 : 0);
-  const denied = await mode('--remove', ...(await tokenFlags('node_prefix "" { policy = "read" }')));
+  const denied = await mode('--remove', '--force', ...(await tokenFlags('node_prefix "" { policy = "read" }')));
   t.regex(denied.stderr, /node b-rollcall: .*Permission denied/);
   t.is(denied.exitCode, 1);
 
   await leaveBridge(both);
   await consul.stop();
-  const gone = await mode('--remove');
+  const refused = await mode('--remove');
+  t.regex(refused.stderr, /only the bridge's copies.*service db has no instance in Rollcall.*nothing was removed/s);
+  const gone = await mode('--remove', '--force');
   t.like(gone, { exitCode: 1, stdout: 'removed 1 instance of consul.sync from Rollcall\n' });
   t.regex(gone.stderr, /ECONNREFUSED.*\nError: Rollcall is clean, but Consul may still have nodes/);
+});
+
+const register = ({ consul }: Both, Node: string, Service: object, rest: object = {}) =>
+  consul.call('PUT', 'catalog/register', { Node, Address: '127.0.1.9', Service, ...rest });
+
+test('it changes nothing while a service or an available instance is only in Consul', async (t) => {
+  const both = await startBoth(t);
+  const { consul, mode, putInstance, rollcall } = both;
+  await leaveBridge(both);
+  await register(both, 'rds', { Service: 'orders-db' });
+  await register(both, 'old-1', { Service: 'Web', ID: 'web' });
+  await register(both, 'old-2', { Service: 'web' }, { Check: { Name: 'alive', Status: 'critical' } });
+  await register(both, 'HOST-A', { Service: 'web' });
+  await register(both, 'a-rollcall', { Service: 'cart', Meta: exportMeta(node) }, { SkipNodeUpdate: true });
+  await consul.call('PUT', 'agent/service/register', { Name: 'vault' });
+  await putInstance({ node: 'host-a', service: 'web' });
+
+  const { exitCode, stderr } = await mode('--remove');
+  t.is(exitCode, 1);
+  t.deepEqual(stderr.match(/^ {2}\w+ \S+/gm)?.sort(), ['  instance Web/web', '  service orders-db', '  service vault']);
+  t.regex(stderr, /--copy-services/);
+  t.regex(await rollcall('service', 'list'), /db/);
+  t.true((await nodesOf(both)).includes('a-rollcall'));
+
+  const forced = await mode('--remove', '--force');
+  t.is(forced.exitCode, 0);
+  t.regex(forced.stderr, /^Warning: .*orders-db/s);
+});
+
+test("it names keys and queries that are newer than the copy, and needs only the bridge's token otherwise", async (t) => {
+  const both = await startBoth(t, { acls: true });
+  const { consul, hasFilterHeader, mode, rollcall, tokenFlags } = both;
+  const rules = ['service_prefix', 'node_prefix', 'query_prefix', 'agent_prefix'];
+  const limited = await tokenFlags(rules.map((kind) => `${kind} "" { policy = "read" }`).join('\n'));
+  for (const key of ['kept', 'dropped', 'changed']) await consul.call('PUT', `kv/${key}`, 'old');
+  await consul.call('POST', 'query', { Name: 'early', Service: { Service: 'web' } });
+  t.regex((await mode('--remove')).stderr, /key "kept" is only in Consul.*prepared query .* is only in Consul/s);
+  t.regex((await mode('--remove', ...limited)).stderr, /keys may not all have been copied/);
+  t.is((await mode('--copy-keys')).exitCode, 0);
+  await rollcall('del', '/rollcall-kv/data/dropped');
+
+  await consul.call('PUT', 'kv/changed', 'new');
+  await consul.call('POST', 'query', { Name: 'late', Service: { Service: 'web' } });
+  t.regex((await mode('--remove', ...limited)).stderr, /keys have changed since --copy-keys.*\n.*management token/);
+  t.deepEqual((await mode('--remove')).stderr.match(/^ {2}\w.*/gm), [
+    '  key "changed" was written in Consul after --copy-keys',
+    '  prepared query "late" is only in Consul',
+  ]);
+
+  await rollcall('put', `${records.syncPrefix(node)}keys-copied`, '{"at":1,"keys":3}');
+  t.regex((await mode('--remove')).stderr, /"dropped" is only in Consul\n.*unless they were changed or deleted/);
+
+  t.is((await mode('--copy-keys', '--overwrite')).exitCode, 0);
+  await rollcall('del', '/rollcall-kv/data/dropped');
+  t.like(await mode('--remove', ...(hasFilterHeader ? limited : [])), { exitCode: 0, stderr: '' });
+});
+
+test('--copy-services writes what catalog/register does, and keeps hosts and newer records', async (t) => {
+  const both = await startBoth(t);
+  const { consul, endpoint, mode, rollcall } = both;
+  const http = `127.0.0.1:${await freePort()}`;
+  const flags = ['--http-addr', http, '--advertise', '127.0.0.1', '--node', 'host-a'];
+  await startRollcall(t, ['agent', '--endpoints', endpoint, '--data-dir', memoryDirectory(t), ...flags]);
+  const ours = (method: string, path: string, body?: unknown) =>
+    send(`http://${http}/v1/${path}`, { method, body, token: '' });
+  const stored = async (): Promise<string> =>
+    `${await rollcall('get', '--prefix', '/rollcall/services/')}${await rollcall('get', '/rollcall/nodes/rds')}`.replace(
+      /"since":\d+/g,
+      '',
+    );
+  const Service = {
+    Service: 'db',
+    ID: 'main',
+    Port: 5432,
+    Tags: ['a'],
+    Meta: { v: '9' },
+    Weights: { Passing: 3, Warning: 2 },
+  };
+  const Definition = { Interval: '10s', TCP: '127.0.1.9:5432' };
+  const Checks = [
+    { Name: 'alive', Status: 'passing' },
+    { Name: 'port', ServiceID: 'main', Status: 'warning', Output: 'slow', Definition },
+  ];
+  const body = { Node: 'rds', Address: '127.0.1.9', NodeMeta: { 'external-node': 'true' }, Service, Checks };
+  await ours('PUT', 'catalog/register', body);
+  const expected = await stored();
+  await ours('PUT', 'catalog/deregister', { Node: 'rds' });
+  await consul.call('PUT', 'catalog/register', body);
+  await consul.call('PUT', 'agent/service/register', { Name: 'vault' });
+
+  const first = await mode('--copy-services');
+  t.is(first.exitCode, 0);
+  t.regex(first.stderr, /does not run these checks.*port on rds/s);
+  t.is(await stored(), expected);
+  t.regex((await mode('--copy-services')).stdout, /wrote 0 records\n$/);
+
+  await register(both, 'rds', { ...Service, Port: 5433 }, { SkipNodeUpdate: true });
+  t.regex((await mode('--copy-services')).stdout, /wrote 1 record\n {2}replaced db\/main on rds\n$/);
+  await eventually('the new port', async () => (await ours('GET', 'catalog/service/db')).text.includes('5433'));
+  await ours('PUT', 'catalog/register', { ...body, Service: { ...Service, Port: 6000 } });
+  await register(both, 'Host-A', { Service: 'printer' });
+  const last = await mode('--copy-services');
+  t.regex(last.stdout, /kept as it is: db\/main on rds differs/);
+  t.regex(last.stderr, /printer\/printer on host-a: a host of Rollcall has that name/);
+  t.is(last.exitCode, 1);
+  t.regex(await stored(), /^(?!.*printer).*"port":6000/s);
 });

@@ -10,7 +10,7 @@ const keysCopied = { at: 0, keys: 12 };
 const finished = { consulNodes: ['server-1'] };
 
 function report(facts: Partial<MoveFacts>, bridge: Partial<ListedBridge> = {}): string[] {
-  const usual = { node, isCurrent: true, exports: true, handedOver: [], keysCopied: undefined };
+  const usual = { node, isCurrent: true, exports: true, externalNodes: [], handedOver: [], keysCopied: undefined };
   const bridges = [{ ...usual, consulNodes: ['server-1', 'Host-A', 'host-b'], ...bridge }];
   const findings = consulFindings({
     bridges,
@@ -43,6 +43,15 @@ test('doctor counts the moved hosts without servers and external nodes, and name
     'ok: hosts that forward keys and locks to Consul: host-a (http://127.0.0.1:8501)',
   ]);
   t.is(complaints(report(facts, { handedOver: ['host-a'] })), '');
+});
+
+test('an external node is no host to move, and is named until it has been taken over', (t) => {
+  const bridge = { consulNodes: ['server-1', 'rds', 'printer'], externalNodes: ['rds', 'printer'] };
+  const lines = report({ instances: [servers, copy('db', 'rds')] }, bridge);
+  t.is(lines[0], 'ok: 1 of 1 hosts have moved');
+  t.is(complaints(lines), 'warning: external nodes, which have no agent, are only in Consul: db on rds, printer');
+  const nodes = [forwarding, ...bridge.externalNodes.map((name) => ({ name, external: { id: '' } }))];
+  t.regex(report({ nodes }, bridge).at(-1)!, /no host or service is left in Consul/);
 });
 
 test('long lists of hosts are cut', (t) => {
