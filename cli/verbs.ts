@@ -22,6 +22,7 @@ import { nodeList } from './service/node-list.ts';
 import { serviceRegister } from './service/register.ts';
 import { serviceRelease } from './service/release.ts';
 import { serviceResolve } from './service/resolve.ts';
+import { serviceRetire } from './service/retire.ts';
 import { serviceShow } from './service/show.ts';
 import { serviceTraffic } from './service/traffic.ts';
 import { serviceWait } from './service/wait.ts';
@@ -72,6 +73,7 @@ export const registryVerbs: readonly Verb[] = [
   serviceRegister,
   serviceDeregister,
   serviceRelease,
+  serviceRetire,
   serviceDrain,
   nodeDrain,
   nodeForget,

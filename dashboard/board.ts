@@ -14,6 +14,7 @@ import { isUnchecked } from './instance-state.ts';
 import type { NodeRow, ServiceRow } from './messages.ts';
 import { serviceRow } from './service-row.ts';
 import type { Troubles } from './trouble-follower.ts';
+import type { Vacancies } from './vacancy-follower.ts';
 
 /** How long a node that fell silent is listed, unless it comes back. */
 const goneNodesForMs = 86_400_000;
@@ -24,14 +25,16 @@ export interface BoardSources {
   readonly catalog: Catalog;
   readonly history: History;
   readonly troubles: Troubles;
+  readonly vacancies: Vacancies;
   readonly nowMs: number;
 }
 
-/** `entry` is undefined if all instances of the service have expired. */
+/** `entry` is undefined if all instances of the service have expired, or have left although it has callers. */
 interface KnownService {
   readonly label: string;
   readonly name: string;
   readonly entry: ServiceEntry | undefined;
+  readonly vacantSince?: number;
 }
 
 export class Board {
@@ -68,8 +71,8 @@ export class Board {
     const changed = [
       this.#services.replaceAll(knownServices(sources), change, {
         nameOf: ({ label }) => label,
-        versionOf: ({ label, name, entry }) =>
-          `${catalog.routing.version}.${entry?.revision}.${entry?.version}.${history.versionOf(name)}.${age}${hasCalmed(label) ? ' calm' : ''} ${troubles.get(label)?.version}`,
+        versionOf: ({ label, name, entry, vacantSince }) =>
+          `${catalog.routing.version}.${entry?.revision}.${entry?.version}.${history.versionOf(name)}.${age}${hasCalmed(label) ? ' calm' : ''} ${troubles.get(label)?.version} ${vacantSince}`,
         toJson: (service) => JSON.stringify(this.#rowOf(service, sources)),
       }),
       this.#nodes.replaceAll(knownNodes(catalog, history.goneNodes(nowMs - goneNodesForMs)), change, {
@@ -95,7 +98,10 @@ export class Board {
     );
   }
 
-  #rowOf({ label, name, entry }: KnownService, { catalog, history, troubles, nowMs }: BoardSources): ServiceRow {
+  #rowOf(
+    { label, name, entry, vacantSince }: KnownService,
+    { catalog, history, troubles, nowMs }: BoardSources,
+  ): ServiceRow {
     const members = entry === undefined ? [] : [...asAnswered(entry, catalog.routing.policyOf(label)).members()];
     const instances = members.map(({ instance }) => instance);
     const unchecked = new Set(members.filter(isUnchecked).map(({ instance }) => instance.slot));
@@ -113,14 +119,20 @@ export class Board {
       strip: coarseStrip(strip),
       flapsSince: flapping?.sinceMs,
       troubles: troubles.get(label)?.bySlot,
+      vacantSince,
     });
   }
 }
 
-function* knownServices({ catalog, history, nowMs }: BoardSources): Generator<KnownService> {
+function* knownServices({ catalog, history, nowMs, vacancies }: BoardSources): Generator<KnownService> {
   for (const entry of catalog.services()) yield { label: entry.label, name: entry.name, entry };
+  for (const [label, { alarmMs, name, sinceMs }] of vacancies) {
+    if (alarmMs !== undefined && catalog.service(label) === undefined)
+      yield { label, name, entry: undefined, vacantSince: sinceMs };
+  }
   for (const name of history.services()) {
     const label = dnsLabel(name, serviceOctetsMax);
+    if (vacancies.has(label)) continue;
     if (catalog.service(label) !== undefined || history.expired(name, [], nowMs).length === 0) continue;
     yield { label, name, entry: undefined };
   }

@@ -120,11 +120,12 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
     answer(context, async (caller) => {
       const { catalog } = dashboard.registry;
       const label = context.params.label ?? '';
-      const name = catalog.service(label)?.name ?? label;
+      const vacantName = dashboard.vacancies.current.get(label)?.name;
+      const name = catalog.service(label)?.name ?? vacantName ?? label;
       const leases = await leasesOf(caller.service, name, caller.call());
       const entries = dashboard.journal.history.lastEntriesOf(name);
       const troubles = dashboard.troubles.current.get(label)?.bySlot;
-      const details = serviceDetails({ catalog, entries, label, leases, troubles, nowMs: clock.wallMs() });
+      const details = serviceDetails({ catalog, entries, label, leases, troubles, vacantName, nowMs: clock.wallMs() });
       if (details === undefined)
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
       return { ...details, dns: await dnsAnswer(labelOfService(details.name), dns?.()) } satisfies ServiceDetails;

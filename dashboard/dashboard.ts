@@ -22,6 +22,7 @@ import { timelineOf } from './past.ts';
 import { siteFacts } from './site-facts.ts';
 import type { ClientRights } from './traffic-looks.ts';
 import { TroubleFollower, type Troubles } from './trouble-follower.ts';
+import { type Vacancies, VacancyFollower } from './vacancy-follower.ts';
 
 /** After a keeper has died, there is another one within this time. */
 const electionMaxMs = 10_000;
@@ -77,6 +78,7 @@ export class Dashboard implements PageSource {
   readonly #streams: PageStreams;
   readonly journal: JournalFollower;
   readonly troubles: TroubleFollower;
+  readonly vacancies: VacancyFollower;
   readonly usage: DashboardUsage;
   #unfollow = (): void => {};
   /** The change of the board with which the facts about the cluster came. */
@@ -88,6 +90,7 @@ export class Dashboard implements PageSource {
   #sitesDueMs = 0;
   #historyVersion = 0;
   #shownTroubles: Troubles | undefined;
+  #shownVacancies: Vacancies | undefined;
   #freshness: Freshness | undefined;
   /** The last time that parts of the board could grow old, in units of `renewalMs`. */
   #age = 0;
@@ -103,6 +106,7 @@ export class Dashboard implements PageSource {
     const reports = new UsageCache(options);
     this.usage = new DashboardUsage({ ...options, reports });
     this.troubles = new TroubleFollower({ ...options, usage: reports });
+    this.vacancies = new VacancyFollower(options);
     this.#cluster = new ClusterWatch(options.cluster, options.clock, () => {
       this.#clusterChange = this.#board.touch();
       this.#streams.changed();
@@ -147,10 +151,12 @@ export class Dashboard implements PageSource {
       this.#cluster.start();
       this.journal.start(() => this.#streams.changed());
       this.troubles.start(() => this.#streams.changed());
+      this.vacancies.start(() => this.#streams.changed());
     } else {
       this.#cluster.stop();
       this.journal.stop();
       this.troubles.stop();
+      this.vacancies.stop();
       this.usage.stop();
     }
   }
@@ -159,14 +165,17 @@ export class Dashboard implements PageSource {
     const { catalog, freshness } = this.registry;
     const { history } = this.journal;
     const troubles = this.troubles.current;
+    const vacancies = this.vacancies.current;
     const nowMs = this.#options.clock.wallMs();
     const hasHistory = history.version !== this.#historyVersion;
     const age = Math.floor(nowMs / renewalMs);
     const isDue = age !== this.#age || this.#board.isDue(nowMs);
-    if (catalog.version !== this.#catalogVersion || hasHistory || isDue || troubles !== this.#shownTroubles) {
-      this.#board.refresh({ catalog, history, troubles, nowMs });
+    const hasReports = troubles !== this.#shownTroubles || vacancies !== this.#shownVacancies;
+    if (catalog.version !== this.#catalogVersion || hasHistory || isDue || hasReports) {
+      this.#board.refresh({ catalog, history, troubles, vacancies, nowMs });
     }
     this.#shownTroubles = troubles;
+    this.#shownVacancies = vacancies;
     this.#age = age;
     if (freshness !== this.#freshness) this.#board.touch();
     if (hasHistory) {

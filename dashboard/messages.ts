@@ -55,6 +55,8 @@ export interface ServiceRow {
   readonly flapsSince?: number;
   /** The available instances that fail for proxies; absent if there are none. */
   readonly errors?: readonly RowErrors[];
+  /** Since when it has had no instance; present only if it has callers, and is not retired. */
+  readonly vacantSince?: number;
 }
 
 export interface NodeRow {

@@ -37,6 +37,8 @@ export interface DetailsQuestion {
   readonly leases: ReadonlyMap<string, bigint>;
   /** By slot: the instances that fail for proxies. */
   readonly troubles?: ReadonlyMap<string, Trouble> | undefined;
+  /** Its name, if it has callers and no instance. */
+  readonly vacantName?: string | undefined;
 }
 
 /** Returns undefined if nothing is known about the service. */
@@ -56,8 +58,8 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
     serviceNames: [],
     nowMs,
   });
-  if (instances.length + gone.length === 0) return undefined;
-  const name = entry?.name ?? gone[0]!.service;
+  if (instances.length + gone.length === 0 && question.vacantName === undefined) return undefined;
+  const name = entry?.name ?? gone[0]?.service ?? question.vacantName!;
   const unchecked = new Set(known.filter(isUnchecked).map(({ instance }) => instance));
   const stateIn = ({ instance }: ExplainedInstance): InstanceState =>
     unchecked.has(instance) ? 'unchecked' : stateOf(instance);

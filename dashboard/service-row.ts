@@ -23,6 +23,7 @@ export interface ServiceFacts {
   readonly flapsSince?: number | undefined;
   /** By slot: the instances that fail for proxies. */
   readonly troubles?: ReadonlyMap<string, Trouble> | undefined;
+  readonly vacantSince?: number | undefined;
 }
 
 /** An instance as the overview needs it, whatever it was read from. */
@@ -46,6 +47,7 @@ export function serviceRow({
   strip,
   flapsSince,
   troubles,
+  vacantSince,
 }: ServiceFacts): ServiceRow {
   const judged = instances.map((instance) =>
     judgedInstance(instance, unchecked?.has(instance.slot) === true, errorsOf(instance, troubles)),
@@ -56,6 +58,7 @@ export function serviceRow({
     tags: tagsOf(instances),
     ...(strip.length === 0 ? {} : { strip }),
     ...(flapsSince === undefined ? {} : { flapsSince }),
+    ...(vacantSince === undefined ? {} : { vacantSince, changed: row.changed ?? vacantSince }),
   };
 }
 

@@ -14,12 +14,14 @@ import { ListNames } from './keeper/list-names.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import { failsCheck } from './keeper/repeat-check.ts';
 import { tcpReach } from './keeper/tcp-reach.ts';
+import { ListVacancies, type VacancyListener } from './usage/list-vacancies.ts';
 import { TroubleEntries } from './usage/trouble-entries.ts';
 import { TroubleFeed } from './usage/trouble-feed.ts';
 import { UsageCache } from './usage/usage-cache.ts';
+import { type Alarms, VacancyEntries } from './usage/vacancy-entries.ts';
 
 export function createKeeper(
-  options: Omit<KeeperOptions, 'duties'>,
+  options: Omit<KeeperOptions, 'duties'> & Pick<VacancyListener, 'onVacant'>,
   probes: Probes = { reach: tcpReach, failsCheck: (address, check) => failsCheck(address, check, options.clock) },
 ): Keeper {
   const duties = (context: TermContext): readonly Duty[] => [
@@ -30,25 +32,51 @@ export function createKeeper(
     new ListLabels(context),
     new ListAddresses(context),
     new ForgetUsage(context),
-    new JournalWriter({
-      ...context,
-      reach: probes.reach,
-      followErrors(open, onEntries) {
-        const [usage, entries] = [new UsageCache(options), new TroubleEntries({ ...options, open, onEntries })];
-        const feed = new TroubleFeed({
-          ...options,
-          usage,
-          onTroubles: (troubles, revision) => entries.see(troubles, revision),
-        });
-        return {
-          close() {
-            feed.close();
-            entries.close();
-            usage.clear();
-          },
-        };
-      },
-    }),
+    ...reportingDuties(context, probes, options.onVacant),
   ];
   return new Keeper({ ...options, duties });
+}
+
+/** The journal, and the duty whose alarms it records. Either may be the first to have read the cluster. */
+function reportingDuties(
+  context: TermContext,
+  { reach }: Probes,
+  onVacant: VacancyListener['onVacant'],
+): readonly Duty[] {
+  let alarms: Alarms | undefined;
+  let alarmEntries: VacancyEntries | undefined;
+  const vacancies = new ListVacancies(context, {
+    onVacant,
+    onAlarms(now) {
+      alarms = now;
+      alarmEntries?.see(now);
+    },
+  });
+  const journal = new JournalWriter({
+    ...context,
+    reach,
+    followErrors(all, onEntries) {
+      const begun = [...all];
+      alarmEntries = new VacancyEntries(
+        begun.filter(({ kind }) => kind === 'service'),
+        onEntries,
+      );
+      if (alarms !== undefined) alarmEntries.see(alarms);
+      const open = begun.filter(({ kind }) => kind === 'traffic');
+      const [usage, entries] = [new UsageCache(context), new TroubleEntries({ ...context, open, onEntries })];
+      const feed = new TroubleFeed({
+        ...context,
+        usage,
+        onTroubles: (troubles, revision) => entries.see(troubles, revision),
+      });
+      return {
+        close() {
+          feed.close();
+          entries.close();
+          usage.clear();
+        },
+      };
+    },
+  });
+  return [vacancies, journal];
 }

@@ -61,6 +61,8 @@ export class HostRegistry {
   readonly hasCopy: Promise<boolean>;
   /** Undefined with `--report-usage=false`. */
   readonly usage: HostUsage | undefined;
+  /** While this process is the keeper: the services that have callers and no instance. */
+  vacant: readonly string[] = [];
   readonly #options: HostRegistryOptions;
   readonly #reporter: UsageReporter | undefined;
   readonly #keeper: Keeper;
@@ -103,7 +105,10 @@ export class HostRegistry {
       onChange: () => this.#tell(),
     });
     this.#own = new OwnInstances(this.home);
-    this.#keeper = createKeeper({ ...options, prefix }, options.probes);
+    const onVacant = (names: readonly string[]): void => {
+      this.vacant = names;
+    };
+    this.#keeper = createKeeper({ ...options, prefix, onVacant }, options.probes);
     const storage = options.values.dataDir === '' ? ({ lacksDataDir: true } as const) : {};
     this.#presence = new ReaderPresence({ ...options, prefix, state: () => ({ ...this.#readerState(), ...storage }) });
     const reporter = reporterNamed(options.name);

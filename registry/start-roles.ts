@@ -21,6 +21,7 @@ import { withFormatGuard } from './model/format-guard.ts';
 import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
 import { registerSiteMetrics } from './resolve/site-metrics.ts';
 import { homeOf } from './sites/site-options.ts';
+import { registerVacancyMetric } from './usage/vacancy-metric.ts';
 
 /** The second client gets the same announcements, and the first one checks them every minute. */
 const upstreamMembersMs = 3_600_000;
@@ -117,6 +118,7 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
     const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
     if (usesRegistry) registerRegistryMetrics(metrics, registry.home);
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
+    registerVacancyMetric(metrics, () => registry.vacant);
     closers.add(registerProcessMetrics(metrics, clock));
     registerTaskMetrics(metrics, options);
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;

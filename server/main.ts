@@ -162,7 +162,16 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
   );
   const isConnected = (member: bigint): boolean => links.forNode.connectedSince(member) !== undefined;
   const joined: JoinedNode | undefined =
-    entered && openJoinedNode({ ...entered, ...environment, node, connections, isConnected, tls: peerTls.dialer });
+    entered &&
+    openJoinedNode({
+      ...entered,
+      ...environment,
+      node,
+      connections,
+      isConnected,
+      tls: peerTls.dialer,
+      metrics: metrics.registry,
+    });
   let peers: PeerPort | undefined;
   const unfollow = peerTls.dialer.follow(environment);
   try {

@@ -2,6 +2,7 @@
 // its `ReadUse`, so counting it costs one lookup.
 
 import type { IncomingMessage } from 'node:http';
+import { isOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import type { Identity } from '../../registry/model/usage-record.ts';
 import type { Program } from '../../registry/usage/api-programs.ts';
 import type { Asked } from '../../registry/usage/demands.ts';
@@ -26,6 +27,7 @@ export class ReadUse {
   count(request: CountedRequest): void {
     const address = request.socket.remoteAddress;
     const agent = request.headers['user-agent']?.slice(0, agentCharsMax) ?? '';
+    if (isOwnUserAgent(agent)) return;
     const key = `${address} ${tokenIn(request.headers)?.slice(0, agentCharsMax)} ${agent}`;
     let mark = this.#marks.get(key);
     if (mark === undefined) {

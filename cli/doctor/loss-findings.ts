@@ -1,6 +1,7 @@
 // What is missing from the answers: nodes that disappeared, and services that are not well. Pure.
 
 import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { callersOfVacant, hostsText, type VacancyFacts } from '../../registry/usage/vacant-services.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
 import type { ListedNode } from '../reads/node-rows.ts';
 import type { JudgedService } from '../service/service-rows.ts';
@@ -22,17 +23,32 @@ export function nodeFindings(nodes: readonly ListedNode[], nowMs: number): Findi
   return shortened(findings);
 }
 
+/** Services that have callers and no instance. */
+export function vacancyFindings(facts: VacancyFacts): Finding[] {
+  const findings = Array.from(callersOfVacant(facts), ([label, hosts]) => {
+    const { name = label, sinceMs } = facts.vacancies.get(label) ?? {};
+    const since = sinceMs === undefined ? '' : ` since ${timeText(sinceMs)} (${ageText(sinceMs, facts.usage.nowMs)})`;
+    const advice = `start an instance; "rollcall service history ${name}" says how the last one left; if the service is gone on purpose: "rollcall service retire ${name}"`;
+    return problem('services', `${name} has no instance${since}, but has callers on ${hostsText(hosts)}`, advice);
+  });
+  return shortened(findings);
+}
+
 /** A problem if a service has no answer left, otherwise a warning. */
-export function serviceFindings(services: readonly JudgedService[]): Finding[] {
+export function serviceFindings(services: readonly JudgedService[], vacant: readonly Finding[] = []): Finding[] {
   const wrong = services.filter(({ condition }) => condition !== 'ok' && condition !== 'paused');
-  if (wrong.length === 0) return [ok('services', 'no service has a failing or missing instance')];
+  if (wrong.length + vacant.length === 0) return [ok('services', 'no service has a failing or missing instance')];
   const findings = wrong.map(({ service, condition, passing, total, problem: why = '' }) => {
     const state = condition === 'missing' ? 'missing an instance' : condition;
     const text = `${service} is ${state}, ${passing} of ${total} answered: ${why}`;
     const advice = `"rollcall explain ${service}" says what to do`;
     return condition === 'down' ? problem('services', text, advice) : warning('services', text, advice);
   });
-  return [...shortened(findings.filter(isProblem)), ...shortened(findings.filter((finding) => !isProblem(finding)))];
+  return [
+    ...vacant,
+    ...shortened(findings.filter(isProblem)),
+    ...shortened(findings.filter((finding) => !isProblem(finding))),
+  ];
 }
 
 function isProblem({ state }: Finding): boolean {

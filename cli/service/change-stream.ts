@@ -7,7 +7,7 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { get } from '../../common/wire/api/txn.ts';
 import { ChangeReader, withoutLists } from '../../registry/journal/change-reader.ts';
 import { parseBatch } from '../../registry/journal/journal-batch.ts';
-import type { JournalEntry } from '../../registry/model/journal-entry.ts';
+import { isReported, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { registryPrefix } from '../../registry/model/keeper-keys.ts';
 import { journalPrefix } from '../../registry/model/key-kinds.ts';
 import { registryRange } from '../../registry/model/key-layout.ts';
@@ -53,7 +53,7 @@ export async function followChanges(
   return () => watcher.close();
 }
 
-/** The same for the entries about errors that proxies see. Only the keeper makes those. */
+/** The same for the entries about errors that proxies see, and services without instances. Only the keeper makes those. */
 export function followErrors(session: Session, onEntries: (entries: readonly JournalEntry[]) => void): void {
   const { client, clock, out, random } = session;
   createWatcher(client, {
@@ -63,7 +63,7 @@ export function followErrors(session: Session, onEntries: (entries: readonly Jou
     onEvents(events) {
       // A later version of a batch has old entries, which were thinned.
       const entries = events.flatMap(({ kv }) => (kv?.version === 1 ? parseBatch(kv.value).entries : []));
-      onEntries(entries.filter(({ kind }) => kind === 'traffic'));
+      onEntries(entries.filter(isReported));
     },
     onCompacted: () => followErrors(session, onEntries),
     onRefused: ({ message }) =>

@@ -5,6 +5,8 @@ import { tcpReach } from '../../registry/keeper/tcp-reach.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 
 const probesRunningMax = 64;
+/** To look up such an address would make this host a caller of that service. */
+const serviceName = /\.(?:service|instance|query)\./i;
 
 export interface ProbedInstance {
   readonly instance: Instance;
@@ -27,7 +29,13 @@ export async function probePorts(instances: readonly Instance[], probesMax: numb
     const reach = await tcpReach(instance.address, instance.port);
     if (reach !== 'unknown') probed.push({ instance, isListening: reach === 'alive' });
   };
-  await runBounded(withPort.slice(0, probesMax).map(probe), probesRunningMax);
+  await runBounded(
+    withPort
+      .filter(({ address }) => !serviceName.test(address))
+      .slice(0, probesMax)
+      .map(probe),
+    probesRunningMax,
+  );
   return { probed, skipped: withPort.length - probed.length };
 }
 

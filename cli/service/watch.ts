@@ -6,7 +6,7 @@ import { printableLine } from '../../common/printable-text.ts';
 import { entryWords, matchesWords, unknownWord } from '../../registry/journal/entry-words.ts';
 import { selectEntries } from '../../registry/journal/journal-queries.ts';
 import { PendingEntries } from '../../registry/journal/pending-entries.ts';
-import { changeWords, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import { changeWords, isReported, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { type CommandEnvironment, startCommand } from '../child-command.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { usageError } from '../service-arguments.ts';
@@ -103,10 +103,10 @@ async function runFor({ clock, env, out }: Session, { command, entry, timeoutMs 
 
 function variablesOf(entry: JournalEntry): CommandEnvironment {
   // Errors of requests change no status.
-  const { before, after } = entry.kind === 'traffic' ? { before: '', after: '' } : changeWords(entry);
+  const { before, after } = isReported(entry) ? { before: '', after: '' } : changeWords(entry);
   const values = {
     SERVICE: entry.service,
-    INSTANCE: entry.name,
+    INSTANCE: entry.kind === 'service' ? '' : entry.name,
     NODE: entry.node,
     STATUS: after,
     BEFORE: before,

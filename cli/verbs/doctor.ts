@@ -1,6 +1,7 @@
 // `doctor`: looks for what usually goes wrong in a cluster and on this host, and says what to do.
 // It works as far as it can while the cluster is away.
 
+import { isIP } from 'node:net';
 import { isDenied } from '../../common/client/is-denied.ts';
 import { serverFacts, serverMetrics } from '../../common/client/server-facts.ts';
 import { lookUpHost } from '../../common/host/look-up-host.ts';
@@ -21,10 +22,11 @@ import { type AskedMember, isRefusal } from '../../dashboard/cluster-facts.ts';
 import { KnownRecords } from '../../registry/identity/known-records.ts';
 import { rotationReport } from '../../registry/identity/rotation-report.ts';
 import { goneForMs } from '../../registry/journal/explanation.ts';
-import { dnsLabel, serviceOctetsMax } from '../../registry/model/dns-label.ts';
+import { dnsLabel, labelOfService } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
 import { joinPrefix, keeperKey, readersPrefix } from '../../registry/model/key-kinds.ts';
 import type { Node } from '../../registry/model/node.ts';
+import { ownNodeName } from '../../registry/model/own-node-name.ts';
 import { parseReaderRecord } from '../../registry/model/reader-record.ts';
 import { aclFindings } from '../doctor/acl-findings.ts';
 import {
@@ -39,7 +41,7 @@ import { consulFindings } from '../doctor/consul-findings.ts';
 import { etcdHistoryFinding, etcdVersionFindings, historyRevisionsMax } from '../doctor/etcd-findings.ts';
 import { type Finding, problem, warning } from '../doctor/finding.ts';
 import { loadFindings } from '../doctor/load-findings.ts';
-import { nodeFindings, serviceFindings } from '../doctor/loss-findings.ts';
+import { nodeFindings, serviceFindings, vacancyFindings } from '../doctor/loss-findings.ts';
 import { namesakeFindings } from '../doctor/namesake-findings.ts';
 import { ownCertificates } from '../doctor/own-certificates.ts';
 import { refusalAdvice } from '../doctor/refusals.ts';
@@ -74,6 +76,7 @@ import { journalEnd, readJournalIfPossible } from '../service/journal-read.ts';
 import { probePorts } from '../service/port-probes.ts';
 import { judgedServices } from '../service/service-rows.ts';
 import { readTroubles, readUsageIfAllowed } from '../service/usage-read.ts';
+import { readVacancies } from '../service/vacancy-read.ts';
 import type { Session } from '../session.ts';
 import type { MachineAdvice } from '../settings-hint.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
@@ -267,7 +270,7 @@ async function registryFindings(
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),
       ...portFindings(await probePorts(serving, probesMax)),
-      ...(await resolverCheck(session, serving, domain)),
+      ...(await resolverCheck(nodes, serving, domain)),
     ];
   } catch (error) {
     const advice =
@@ -283,7 +286,14 @@ async function lossFindings(session: Session, listed: readonly ListedInstance[])
   const instances = listed.map(({ instance }) => instance);
   const nowMs = session.clock.wallMs();
   const entries = await readJournalIfPossible(session, nowMs - goneForMs);
-  const services = serviceFindings(judgedServices(listed, entries, nowMs));
+  const [usage, { retired, vacancies }] = [await readUsageIfAllowed(session), await readVacancies(session, entries)];
+  const present = new Set(instances.map(({ service }) => labelOfService(service)));
+  const isExempt = (label: string): boolean => present.has(label) || retired.has(label);
+  const isGoneOnPurpose = (label: string): boolean => retired.has(label) && !present.has(label);
+  const services = serviceFindings(
+    judgedServices(listed, entries, nowMs).filter(({ service }) => !isGoneOnPurpose(labelOfService(service))),
+    usage && vacancyFindings({ usage, vacancies, isExempt }),
+  );
   try {
     return [...nodeFindings(await readNodes(session, { instances, entries }), nowMs), ...services];
   } catch (error) {
@@ -307,15 +317,15 @@ async function keeperFindings(session: Session): Promise<Finding[]> {
   return keeperFinding(kvs[0]?.value, await journalEnd(session).catch(() => undefined), session.clock.wallMs());
 }
 
-/** Looks up one service, as every program on this host would. That counts as a use, so it prefers one that is in use. */
-async function resolverCheck(session: Session, serving: readonly Instance[], domain: string): Promise<Finding[]> {
-  const { records = [] } = (await readUsageIfAllowed(session)) ?? {};
-  const used = new Set(records.flatMap(({ uses }) => uses.flatMap(({ isOngoing, name }) => (isOngoing ? name : []))));
-  const examples = serving.filter(({ address }) => /^[\d.]+$|:/.test(address));
-  const example = examples.find(({ service }) => used.has(dnsLabel(service, serviceOctetsMax))) ?? examples[0];
-  if (example === undefined) return [];
-  const name = `${dnsLabel(example.service, serviceOctetsMax)}.service.${domain}`;
-  const expected = serving.filter(({ service }) => service === example.service).map(({ address }) => address);
+/**
+ * Looks up a name as every program on this host would. It is that of a node, or else that of an address, because
+ * the lookup of a service would make this host its caller.
+ */
+async function resolverCheck(nodes: readonly Node[], serving: readonly Instance[], domain: string): Promise<Finding[]> {
+  if (serving.length === 0) return [];
+  const named = nodes.filter(({ address, name }) => isIP(address) !== 0 && dnsLabel(name) === name.toLowerCase());
+  const node = named.find(({ name }) => name === ownNodeName()) ?? named[0];
+  const name = node === undefined ? `7f000001.addr.${domain}` : `${dnsLabel(node.name)}.node.${domain}`;
   const found = await lookUpHost(name).catch((error: unknown) => new Error(messageOf(error)));
-  return resolverFindings({ name, expected, found });
+  return resolverFindings({ name, expected: [node?.address ?? '127.0.0.1'], found });
 }

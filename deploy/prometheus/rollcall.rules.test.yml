@@ -24,6 +24,26 @@ tests:
             exp_annotations:
               summary: 1 instances of db fail on b
               description: "Run: rollcall explain db"
+  - name: services have callers and no instance, as a host and as a core node report it
+    interval: 30s
+    input_series:
+      - { series: 'rollcall_service_without_instance{instance="a",service="db"}', values: 1x10 stale }
+      - { series: 'rollcall_service_without_instance{instance="core",service=""}', values: _x11 1x10 }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RollcallServiceWithoutInstance
+        exp_alerts:
+          - exp_labels: { severity: critical, service: db }
+            exp_annotations:
+              summary: db has callers, but no instance
+              description: "Run: rollcall doctor. If it is gone on purpose, run: rollcall service retire NAME"
+      - eval_time: 9m
+        alertname: RollcallServiceWithoutInstance
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              description: "Run: rollcall doctor. If it is gone on purpose, run: rollcall service retire NAME"
+              summary: "A service has callers, but no instance"
   - name: agent, DNS and proxy without the cluster
     interval: 30s
     input_series:

@@ -11,6 +11,14 @@ groups:
         annotations:
           summary: "{{ $labels.service }} has no instance that passes its checks"
           description: "Clients get no address for it. Run: rollcall explain {{ $labels.service }}"
+      # Only the keeper has this metric. On a core node, it has no name of a service.
+      - alert: RollcallServiceWithoutInstance
+        expr: max by (service) (rollcall_service_without_instance) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ or $labels.service "A service" }} has callers, but no instance'
+          description: "Run: rollcall doctor. If it is gone on purpose, run: rollcall service retire NAME"
       - alert: RollcallInstanceFailing
         expr: rollcall_agent_instances{status="critical"} > 0
         for: 5m

@@ -1,6 +1,7 @@
 // The protocol of HTTP requests, upgrades included: sends one request on each leg that the loop
 // opens (attempts.ts), says whether it may be repeated, and forwards the response while it arrives.
 
+import { hasOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import { maskUrl } from '../../common/runtime/mask-urls.ts';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts, type Failure, type Repeat, type Target, type Work } from '../routes/attempts.ts';
@@ -65,6 +66,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
       limits: context.limits,
       preferred,
       address: request.peer.address,
+      isProbe: hasOwnUserAgent(request.head.fields),
     });
   }
 

@@ -3,6 +3,7 @@
 // so only one that an instance has certainly not processed goes to the next. There is no time limit
 // for an instance that runs, because clients have deadlines and streams may be silent.
 
+import { isOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import { Status } from '../../common/wire/api/status.ts';
 import { errorResponse, errorTrailers } from '../../common/wire/grpc/status-fields.ts';
 import type { ErrorCode } from '../../common/wire/http2/error-code.ts';
@@ -50,7 +51,12 @@ export class GrpcRelay implements Work, StreamReceiver {
     this.#target = target;
     this.#messages = new ClientBytes(call.client);
     const limits = { ...context.limits, hedgeMs: 0, responseMs: 0, idleMs: 0 };
-    this.#attempts = new Attempts(context, this, { target, limits, address: call.peer.address });
+    this.#attempts = new Attempts(context, this, {
+      target,
+      limits,
+      address: call.peer.address,
+      isProbe: call.head.fields.some(({ name, value }) => name === 'user-agent' && isOwnUserAgent(value)),
+    });
   }
 
   start(hasEnded: boolean): this {

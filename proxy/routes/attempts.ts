@@ -82,6 +82,8 @@ export interface Plan {
   readonly preferred?: InstanceLoad | undefined;
   /** The address of the client. */
   readonly address?: string | undefined;
+  /** A health check of Rollcall, which counts as no use. */
+  readonly isProbe?: boolean;
 }
 
 export class Attempts implements LegOwner {
@@ -119,7 +121,7 @@ export class Attempts implements LegOwner {
     const { target } = this.#plan;
     const begin = (): void => {
       if (this.#isOver) return;
-      this.#use = 'service' in target ? this.#context.balancer.useOf(target) : undefined;
+      this.#use = 'service' in target && !this.#plan.isProbe ? this.#context.balancer.useOf(target) : undefined;
       this.#use?.set(this.#plan.address);
       this.#scheduleTick();
       if (!this.#openNext()) this.#giveUp('');

@@ -3,7 +3,7 @@
 // become one entry with a count. So instances that flap for hours do not push out the entry that
 // says who deregistered another one. Only if that is not enough, the oldest window is dropped.
 
-import { type JournalEntry, subjectOf } from '../model/journal-entry.ts';
+import { isReported, type JournalEntry, subjectOf } from '../model/journal-entry.ts';
 import { mergedEntry } from './pending-entries.ts';
 
 export const journalEntriesMax = 20_000;
@@ -60,7 +60,7 @@ export function thinnedEntries(entries: readonly JournalEntry[]): JournalEntry[]
   for (const entry of entries) {
     const subject = subjectOf(entry);
     const before = open.get(subject);
-    if (entry.event === 'status' || entry.kind === 'traffic') {
+    if (entry.event === 'status' || isReported(entry)) {
       open.set(subject, before === undefined ? entry : mergedEntry(before, entry));
     } else {
       if (before !== undefined) done.push(before);

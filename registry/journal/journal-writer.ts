@@ -32,7 +32,7 @@ const coveragePeriodMs = 300_000;
 export interface JournalWriterOptions extends TermContext {
   /** Tries the client ports of members. */
   readonly reach: MemberWatchOptions['reach'];
-  /** Starts reporting which instances fail for proxies. `open`: those of which the journal says so. */
+  /** Starts reporting which instances fail for proxies, and which services lack instances. `open`: those of which the journal says so. */
   readonly followErrors?: (
     open: Iterable<JournalEntry>,
     onEntries: MemberWatchOptions['onEntries'],
@@ -102,8 +102,8 @@ export class JournalWriter implements Duty {
     const errors = new Map<string, JournalEntry>();
     await this.#batches.load(({ through, entries, members: known }) => {
       for (const entry of entries) {
-        if (entry.event === 'errors') errors.set(subjectOf(entry), entry);
-        if (entry.event === 'errors-ended') errors.delete(subjectOf(entry));
+        if (entry.event === 'errors' || entry.event === 'no-instance') errors.set(subjectOf(entry), entry);
+        if (entry.event === 'errors-ended' || entry.event === 'no-instance-ended') errors.delete(subjectOf(entry));
       }
       members = known ?? members;
       this.#covered = Math.max(this.#covered, through);

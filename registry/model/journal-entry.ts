@@ -15,7 +15,8 @@ import { isInMaintenance } from './verdict.ts';
  * `expired`: its lease ran out. `taken-over`: another process registered the same key. `held`: its
  * lease ran out, but it stays in the answers on evidence. `released`: no longer held, because its
  * agent is back (then it has a state afterwards), or because the hold has ended. `errors` and
- * `errors-ended`: proxies began and ceased to report that its requests fail.
+ * `errors-ended`: proxies began and ceased to report that its requests fail. `no-instance` and
+ * `no-instance-ended`: a service began and ceased to have callers but no instance.
  */
 export const journalEvents = [
   'registered',
@@ -28,11 +29,13 @@ export const journalEvents = [
   'released',
   'errors',
   'errors-ended',
+  'no-instance',
+  'no-instance-ended',
 ] as const;
 export type JournalEvent = (typeof journalEvents)[number];
 
 /** `traffic` is about an instance too, but says nothing about its state. */
-export const journalKinds = ['instance', 'node', 'member', 'traffic'] as const;
+export const journalKinds = ['instance', 'node', 'member', 'traffic', 'service'] as const;
 export type JournalKind = (typeof journalKinds)[number];
 
 export interface RecordedState {
@@ -57,7 +60,7 @@ export interface JournalEntry {
   readonly kind: JournalKind;
   /** Empty for nodes and members. */
   readonly service: string;
-  /** The id of the instance, or the name of the node or member. */
+  /** The id of the instance, or the name of the node, member or service. */
   readonly name: string;
   /** The last part of the instance's key, which identifies it in its service; otherwise empty. */
   readonly slot: string;
@@ -146,6 +149,11 @@ export function changeWords(entry: JournalEntry): { readonly before: string; rea
     before: wasUnreadable ? 'unreadable' : stateWord(before),
     after: isUnreadable(entry) ? 'unreadable' : stateWord(after),
   };
+}
+
+/** Whether it begins or ends something that the keeper concludes from the reports of hosts. */
+export function isReported({ kind }: Pick<JournalEntry, 'kind'>): boolean {
+  return kind === 'traffic' || kind === 'service';
 }
 
 /** Whether entries of this kind have a service and a slot. */

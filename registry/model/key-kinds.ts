@@ -165,6 +165,13 @@ export const trafficPrefix = declare('usage/traffic/NODE~ROLE', 'JSON', ['agent'
 export const looksPrefix = declare('usage/looks/LEASE', 'JSON', ['agent', 'keeper', 'operator'], 'lease', {
   content: 'the service whose traffic somebody looks at',
 });
+export const vacantPrefix = declare('usage/vacant/LABEL', 'JSON', ['keeper'], 'state', {
+  content:
+    'the service has [lost all its instances](usage.md#services-without-instances); with `alarmMs`, it has callers',
+});
+export const retiredPrefix = declare('usage/retired/LABEL', 'JSON', ['keeper', 'operator'], 'state', {
+  content: 'the service is retired, until a new instance registers',
+});
 export const membersKey = declare('registry/members', 'text', ['keeper'], 'lease', {
   content: 'the member list as the keeper last read it; hosts read the list when this changes',
 });

@@ -41,6 +41,8 @@ export class HostUsage {
   #overflowMs = 0;
   /** As of the last sweep. */
   #missingNames: ReadonlySet<string> = new Set();
+  /** The services that were found at some time, alone and with their tags. If one goes missing, no flood may hide that. */
+  #usedNames: ReadonlySet<string> = new Set();
 
   constructor(options: HostUsageOptions) {
     this.#options = options;
@@ -52,7 +54,7 @@ export class HostUsage {
 
   /** Whether a missing service with this label would find no room. Asking is much cheaper than trying. */
   dropsMissing(label: string): boolean {
-    return this.#missing.isFull && !this.#missingNames.has(label);
+    return this.#missing.isFull && !this.#missingNames.has(label) && !this.#usedNames.has(label);
   }
 
   /** For DNS and the proxy. */
@@ -97,16 +99,19 @@ export class HostUsage {
     const lost = idle.uses.filter((tally) => !this.#uses.addPast(tally.demand, tally));
     for (const tally of idle.listings) this.#scanners.addPast(tally.demand, tally);
     // A flood has filled it, so nearly all new names are random.
-    if (this.#missing.isFull) this.#missing.remove(({ lastMs }) => lastMs === 0);
+    const isLost = ({ demand, isOngoing }: Tally): boolean => isOngoing && this.#wasFound(demand);
+    if (this.#missing.isFull) this.#missing.remove((tally) => tally.lastMs === 0 && !isLost(tally));
     for (const table of [this.#uses, this.#missing, this.#scanners]) table.sweep(nowMs);
     this.#missing.remove(({ lastMs }) => nowMs - lastMs > missingAgeMaxMs);
     // A name that a program keeps asking for is not random, so it goes last.
-    this.#missing.trim(missingMax * (1 - freeShare), ({ isOngoing, isRepeated }) => !(isOngoing && isRepeated));
+    this.#missing.trim(missingMax * (1 - freeShare), (it) => !(it.isOngoing && it.isRepeated) && !isLost(it));
+    this.#missing.trim(missingMax * (1 - freeShare), (it) => !isLost(it));
     this.#missing.trim(missingMax * (1 - freeShare), () => true);
     this.#missingNames = new Set(Array.from(this.#missing.tallies(), ({ demand }) => demand.name));
     this.#scanners.trim(scannersMax, () => true);
     lost.push(...this.#uses.trim(usesMax * (1 - freeShare), ({ isOngoing }) => !isOngoing));
     const uses = usesOf([...this.#uses.tallies(), ...this.#programs.uses()]);
+    this.#usedNames = new Set(uses.flatMap(({ name, tag = '' }) => [name, `${name} ${tag}`]));
     // Only this host can tell that a name in another datacenter has been registered since.
     const foundMs = new Map(this.#missing.size === 0 ? [] : uses.map((use) => [demandKey(use), use.lastMs]));
     this.#missing.remove(({ key, lastMs }) => (foundMs.get(key) ?? 0) > lastMs);
@@ -127,7 +132,12 @@ export class HostUsage {
   }
 
   #noteMissing(demand: Demand): Tally | undefined {
-    return this.#tell(this.#missing.note(demand));
+    return this.#tell(this.#missing.note(demand, this.#wasFound(demand) ? missingMax : 0));
+  }
+
+  /** With the same tag, because a flood may consist of wrong tags. */
+  #wasFound({ name, tag = '' }: Demand): boolean {
+    return this.#usedNames.has(`${name} ${tag}`);
   }
 
   #tell(tally: Tally | undefined): Tally | undefined {

@@ -45,9 +45,9 @@ export class UseTable {
     return this.#tallies.values();
   }
 
-  /** Undefined if it is new and there is no room. */
-  note(demand: Demand): Tally | undefined {
-    const tally = this.#tallyOf(demand);
+  /** Undefined if it is new and there is no room. `spare`: by how many it may exceed the size of the table. */
+  note(demand: Demand, spare = 0): Tally | undefined {
+    const tally = this.#tallyOf(demand, spare);
     return tally && Object.assign(tally, { isSeen: true, isOngoing: true });
   }
 
@@ -88,10 +88,10 @@ export class UseTable {
     return this.remove((tally) => removed.has(tally));
   }
 
-  #tallyOf({ caller, datacenter, fallbacks, how, name, spelling, tag }: Demand): Tally | undefined {
+  #tallyOf({ caller, datacenter, fallbacks, how, name, spelling, tag }: Demand, spare = 0): Tally | undefined {
     const demand = { name, spelling, how, tag, datacenter, fallbacks, caller };
     const key = demandKey(demand);
-    if (!this.#tallies.has(key) && !this.isFull) {
+    if (!this.#tallies.has(key) && this.size < this.#sizeMax + spare) {
       this.#tallies.set(key, {
         demand,
         key,

@@ -6,6 +6,7 @@ import { serverFacts } from '../../common/client/server-facts.ts';
 import { formatHostPort } from '../../common/config/host-port.ts';
 import { joinPaths } from '../../common/join/join-routes.ts';
 import { endpointUrl } from '../../common/join/machine-files.ts';
+import type { MetricsRegistry } from '../../common/metrics/metrics.ts';
 import type { BodyProblem } from '../../common/port/gateway/request-body.ts';
 import { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { Routes } from '../../common/port/routes/routes.ts';
@@ -14,6 +15,7 @@ import { objectIn } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import { passwordsKey } from '../../registry/model/key-kinds.ts';
+import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { ServerConfig } from '../options/server-config.ts';
 import { openCoreDuties } from './core-duties.ts';
@@ -29,6 +31,7 @@ export interface JoinedNodeOptions extends EnteredCluster, RoleEnvironment {
   readonly connections: HostConnections;
   /** With the certificate of this member. */
   readonly tls: ClientTls;
+  readonly metrics: MetricsRegistry;
   readonly isConnected: (member: bigint) => boolean;
 }
 
@@ -46,6 +49,7 @@ export interface JoinedNode {
 export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   const { clock, config, given, identity, node, place, tls } = options;
   let keeper: ReturnType<typeof startKeeperThread> | undefined;
+  registerVacancyMetric(options.metrics, () => Array.from({ length: keeper?.vacantServices() ?? 0 }, () => ''));
   let onReady = (): void => {};
   const ready = new Promise<void>((resolve) => {
     onReady = resolve;

@@ -1,4 +1,4 @@
-// Adapter: runs keeper-worker.ts, passes on its log lines and its failing tasks, and starts it again if it fails.
+// Adapter: runs keeper-worker.ts, passes on its log lines, failing tasks and alarms, and starts it again if it fails.
 
 import { Worker } from 'node:worker_threads';
 import type { ClientFiles } from '../../common/join/machine-files.ts';
@@ -29,11 +29,12 @@ const resignMs = 1_000;
 export function startKeeperThread(
   settings: KeeperSettings,
   { clock, log, tasks }: RoleEnvironment,
-): { close(): Promise<void> } {
+): { vacantServices(): number; close(): Promise<void> } {
   let worker: Worker;
   let exited: Promise<unknown>;
   let restart: Timer | undefined;
   let isClosed = false;
+  let vacantServices = 0;
   let failing: readonly ListedTask[] = [];
   const setFailing = (now: readonly ListedTask[]): void => {
     for (const task of failing) tasks?.delete(task);
@@ -48,17 +49,21 @@ export function startKeeperThread(
       workerData: settings,
     });
     exited = new Promise((resolve) => worker.once('exit', resolve));
-    worker.on('message', (news: KeeperLine | ListedTask[]) =>
-      Array.isArray(news) ? setFailing(news) : log[news.level](news.message, news.fields),
-    );
+    worker.on('message', (news: KeeperLine | ListedTask[] | number) => {
+      if (typeof news === 'number') vacantServices = news;
+      else if (Array.isArray(news)) setFailing(news);
+      else log[news.level](news.message, news.fields);
+    });
     worker.on('error', (error) => {
       log.error('the thread of the keeper has failed', { error: error.stack });
       setFailing([]);
+      vacantServices = 0;
       if (!isClosed) restart = clock.after(restartMs, start);
     });
   };
   start();
   return {
+    vacantServices: () => vacantServices,
     async close() {
       isClosed = true;
       restart?.cancel();

@@ -32,7 +32,7 @@ const service = withFormatGuard(client, { clock, log });
 const tasks = new TaskList();
 tasks.onChange(() => parentPort!.postMessage(tasks.all().filter(({ failure }) => failure?.isLasting)));
 const parts = { service, clock, random, log, tasks, prefix };
-const keeper = createKeeper({ ...parts, name });
+const keeper = createKeeper({ ...parts, name, onVacant: (names) => parentPort!.postMessage(names.length) });
 const announcements = new MemberAnnouncements({ ...parts, news: new MemberNews(), isKeeper: () => keeper.isKeeper });
 const election = followKeys({
   ...parts,

@@ -17,6 +17,7 @@ import { registerServiceMetrics } from '../../proxy/routes/status-report.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { registerRegistryMetrics } from '../../registry/resolve/registry-metrics.ts';
 import { registerSiteMetrics } from '../../registry/resolve/site-metrics.ts';
+import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
 import { ServerMetrics } from '../../server/metrics/server-metrics.ts';
 import { registerSyncMetrics } from '../../sync/sync-metrics.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
@@ -44,6 +45,7 @@ function metricNames(): ReadonlySet<string> {
   registerDnsMetrics(dns, createStats, () => 'live');
   registerRegistryMetrics(dns, { catalog: new Catalog([]), lostForMs: 0 });
   registerSiteMetrics(dns, { remotes: new Map(), placements: new Map() } as never);
+  registerVacancyMetric(dns, () => []);
   registerSyncMetrics(dns, 'prod', () => undefined);
   registerTaskMetrics(dns, { clock: realClock } as never);
   const agent = new MetricsRegistry();

@@ -15,6 +15,7 @@ import { exactText } from './time-text.ts';
 export function entryState(entry: JournalEntry): Mark {
   const { event, after } = entry;
   if (event === 'errors') return 'errors';
+  if (event === 'no-instance') return 'critical';
   if (after?.isMaintenance) return 'maintenance';
   if (isLost(entry)) return 'gone';
   const isWanted = event === 'deregistered' || event === 'draining' || (event === 'released' && after === undefined);
@@ -37,6 +38,7 @@ export function entryWord(entry: JournalEntry): string {
   if (after?.isMaintenance) return 'maintenance';
   if (isUnreadable(entry)) return 'unreadable';
   if (event === 'errors-ended') return 'errors ended';
+  if (entry.kind === 'service') return event === 'no-instance' ? 'no instance' : 'alarm ended';
   if (event !== 'status') return event;
   return after === undefined ? 'changed' : stateWord(after);
 }

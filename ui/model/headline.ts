@@ -160,6 +160,7 @@ function isLostWithNodes(
   condition: Condition,
   dead: ReadonlyMap<string, unknown>,
 ): boolean {
+  if (nodes.length === 0) return false;
   if (condition !== 'down' && condition !== 'missing' && condition !== 'held') return false;
   return nodes.every(
     (node, index) => !troubled.has(states[index]!) || (lostLetters.has(states[index]!) && dead.has(node)),
@@ -215,6 +216,14 @@ const words: Readonly<Record<Condition, string>> = {
 function serviceProblem(row: ServiceRow, condition: Condition, nowMs: number): Problem {
   const { label, name, problem, total, flapsSince = 0 } = row;
   const place = { view: 'services', item: label } as const;
+  if (total === 0 && row.vacantSince !== undefined) {
+    return {
+      place,
+      name,
+      text: `has callers, but no instance since ${clockText(row.vacantSince, nowMs)}`,
+      tone: 'bad',
+    };
+  }
   if (condition === 'errors') return { place, name, text: errorsSentence(row), tone: 'bad' };
   if (condition === 'flapping') {
     return { place, name, text: `fails again and again since ${clockText(flapsSince, nowMs)}`, tone: 'warning' };

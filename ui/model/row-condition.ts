@@ -29,6 +29,7 @@ export function rowCondition(row: ServiceRow): Condition {
     const isPartlyAnswered = condition === 'failing' || condition === 'ok';
     if (row.flapsSince !== undefined && isPartlyAnswered) condition = 'flapping';
     if (row.errors !== undefined) condition = 'errors';
+    if (row.vacantSince !== undefined) condition = 'down';
     known.set(row, condition);
   }
   return condition;

@@ -63,7 +63,11 @@ function cellsOf(row: ServiceRow, minuteMs: number | undefined) {
         <i>/{row.total}</i>
       </td>
       <td class="instances">
-        <InstanceMarks row={row} />
+        {row.total === 0 && row.vacantSince !== undefined ? (
+          <small>none, but it has callers</small>
+        ) : (
+          <InstanceMarks row={row} />
+        )}
       </td>
       <td class="hour">{minuteMs === undefined ? null : <Strip row={row} nowMs={minuteMs} />}</td>
       <td class="number changed">

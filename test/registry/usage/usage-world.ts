@@ -60,8 +60,8 @@ export class UsageWorld {
     this.etcd.delete(`/rollcall/services/${service}/${id}`);
   }
 
-  startKeeper() {
-    const keeper = createKeeper({ ...this.parts(), name: 'keeper' }, probes);
+  startKeeper(onVacant?: (names: readonly string[]) => void) {
+    const keeper = createKeeper({ ...this.parts(), name: 'keeper', onVacant }, probes);
     keeper.start();
     return keeper;
   }
@@ -132,10 +132,10 @@ export class UsageWorld {
     return troublesOf(reports, proxyingHosts(await this.usage())).map(({ id, text }) => `${id}: ${text}`);
   }
 
-  /** The entries of the journal about errors. */
-  errorEntries() {
+  /** The entries of the journal about errors, or of another kind. */
+  errorEntries(wanted = 'traffic') {
     const entries = this.rowsBelow('/rollcall/journal/').flatMap(({ value }) => parseBatch(value).entries);
-    return entries.filter(({ kind }) => kind === 'traffic');
+    return entries.filter(({ kind }) => kind === wanted);
   }
 
   rowsBelow(prefix: string) {

@@ -1,0 +1,44 @@
+// The services that have lost all their instances, as the keeper lists them, while a page is open.
+
+import { type FollowedKeys, type FollowKeysOptions, followKeys } from '../common/client/follow-keys.ts';
+import { vacantPrefix } from '../registry/model/key-kinds.ts';
+import { parseVacancy, type Vacancy } from '../registry/model/vacancy.ts';
+
+const silenceMs = 60_000;
+
+/** By the label of the service. */
+export type Vacancies = ReadonlyMap<string, Vacancy>;
+
+export class VacancyFollower {
+  /** Another object after each change. It has only those with an alarm, and the retired ones. */
+  current: Vacancies = new Map();
+  readonly #options: Pick<FollowKeysOptions<Vacancy>, 'clock' | 'random' | 'service'>;
+  #keys: FollowedKeys<Vacancy> | undefined;
+
+  constructor(options: Pick<FollowKeysOptions<Vacancy>, 'clock' | 'random' | 'service'>) {
+    this.#options = options;
+  }
+
+  start(onChange: () => void): void {
+    this.#keys = followKeys({
+      ...this.#options,
+      silenceMs,
+      deniedPauseMs: silenceMs,
+      prefix: vacantPrefix(),
+      parse({ value }, label) {
+        const vacancy = parseVacancy(value, label);
+        return vacancy.alarmMs !== undefined || vacancy.isRetired ? vacancy : undefined;
+      },
+      onChange: () => {
+        this.current = new Map(this.#keys?.values);
+        onChange();
+      },
+    });
+  }
+
+  stop(): void {
+    this.#keys?.close();
+    this.#keys = undefined;
+    this.current = new Map();
+  }
+}

@@ -1,0 +1,272 @@
+// The keeper's duty of listing the services that have lost all their instances, of raising the alarm for
+// those that have callers, and of ending retirements. DESIGN.md has the rules.
+
+import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
+import { isDenied } from '../../common/client/is-denied.ts';
+import { Task } from '../../common/runtime/task.ts';
+import { EventEventType } from '../../common/wire/api/generated/messages.ts';
+import { isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
+import type { ChangeBatch, Duty } from '../keeper/duty.ts';
+import { eachBelow, type TermContext } from '../keeper/keeper-calls.ts';
+import { callsOf } from '../keeper/term-writes.ts';
+import { labelOfService } from '../model/dns-label.ts';
+import { namesPrefix, retiredPrefix, vacantPrefix } from '../model/key-kinds.ts';
+import { usageAgeMaxMs } from '../model/usage-record.ts';
+import {
+  formatVacancy,
+  parseRetirement,
+  parseVacancy,
+  type Retirement,
+  type Vacancy,
+  vacanciesMax,
+} from '../model/vacancy.ts';
+import { VacancyCallers } from './vacancy-callers.ts';
+import type { Alarms } from './vacancy-entries.ts';
+import { hostsText } from './vacant-services.ts';
+
+/** The restart of a single instance raises no alarm. */
+const settleMs = 5_000;
+/** The restart of a caller ends none. */
+const quietMs = 60_000;
+/** Each has a series in the metrics, and entries in the journal. */
+const alarmsMax = 1_000;
+const gatherMs = 500;
+/** A new keeper has more urgent work than looking for losses that no keeper has listed. */
+const searchAfterMs = 20_000;
+const sweepMs = 3_600_000;
+const silenceMs = 60_000;
+
+type Vacancies = ReadonlyMap<string, Vacancy>;
+
+export interface VacancyListener {
+  readonly onAlarms: (alarms: Alarms) => void;
+  /** Gets the names of the services whose alarm is on, and none when the term ends. */
+  readonly onVacant?: ((names: readonly string[]) => void) | undefined;
+}
+
+/** All maps are by label. */
+export class ListVacancies implements Duty {
+  readonly name = 'list the services without instances';
+  readonly isFollowUp = true;
+  readonly #context: TermContext;
+  readonly #listener: VacancyListener;
+  readonly #task: Task;
+  readonly #retired: FollowedKeys<Retirement>;
+  readonly #callers: VacancyCallers;
+  /** The directory of names, and the revision at which it was read. */
+  #present = new Map<string, Set<string>>();
+  #loaded = 0;
+  #hasAllNames = false;
+  /** The names of the services that may have lost their last instance since the last run. */
+  readonly #left = new Map<string, string>();
+  /** The revision at which the newest known instance was registered. */
+  readonly #registered = new Map<string, number>();
+  /** Undefined until it is read, and after a write that may have failed. */
+  #stored: Vacancies | undefined;
+  /** On the monotonic clock: since when an alarm has had no callers. */
+  #quietSince = new Map<string, number>();
+  #searchMs: number;
+  #revision = 0;
+  #isDenied = false;
+
+  constructor(context: TermContext, listener: VacancyListener) {
+    const onChange = (): void => this.#task.want(gatherMs);
+    this.#context = context;
+    this.#listener = listener;
+    this.#searchMs = context.clock.monotonicMs() + searchAfterMs;
+    const retry = { minMs: 500, maxMs: 60_000 };
+    this.#task = new Task(context, { name: this.name, retry, isPatient: true, run: () => this.#run() });
+    this.#callers = new VacancyCallers(context, onChange);
+    const prefix = retiredPrefix(context.prefix);
+    this.#retired = followKeys({
+      ...context,
+      silenceMs,
+      deniedPauseMs: silenceMs,
+      prefix,
+      parse: parseRetirement,
+      onChange,
+    });
+  }
+
+  close(): void {
+    void this.#task.stop();
+    this.#retired.close();
+    this.#callers.close();
+    this.#listener.onVacant?.([]);
+  }
+
+  async handle({ changes, events, followsGap, revision }: ChangeBatch): Promise<void> {
+    const below = namesPrefix(this.#context.prefix);
+    if (this.#loaded === 0 || followsGap) await this.#load(below);
+    this.#revision = revision;
+    for (const { kv, type } of events) {
+      const [key, isPut] = [kv!.key.toString(), type === EventEventType.PUT];
+      if (!key.startsWith(below)) continue;
+      if (kv!.modRevision > this.#loaded) this.#setName(key.slice(below.length), isPut);
+      if (!isPut && key !== below) this.#noteLoss(key.slice(below.length));
+    }
+    for (const { after, before, subject } of changes) {
+      if (subject.kind !== 'instance' || (after !== undefined && before !== undefined)) continue;
+      // A deletion tells it too, in case an earlier keeper has missed the registration.
+      const [label, created] = [labelOfService(subject.service), (after ?? before)!.createRevision];
+      this.#registered.set(label, Math.max(created, this.#registered.get(label) ?? 0));
+      if (this.#retired.values.has(label)) this.#task.want();
+      if (after === undefined) this.#noteLoss(subject.service);
+    }
+    if (this.#left.size === 0 || this.#isDenied) return;
+    // Until this call succeeds, the next keeper gets the same changes.
+    await this.#task.runNow();
+    if (this.#left.size > 0 && this.#hasAllNames && !this.#isDenied) throw new Error('a vacancy is not written yet');
+  }
+
+  async #load(below: string): Promise<void> {
+    const names: string[] = [];
+    const visit = ({ key }: { key: Buffer }): number => names.push(key.toString().slice(below.length));
+    this.#loaded = await eachBelow(this.#context.service, { below, keysOnly: true }, visit);
+    const before = this.#present;
+    [this.#present, this.#hasAllNames] = [new Map(), false];
+    for (const name of names) this.#setName(name, true);
+    for (const [name] of before.values()) this.#noteLoss(name!);
+  }
+
+  #setName(name: string, isListed: boolean): void {
+    const label = labelOfService(name);
+    const names = this.#present.get(label) ?? new Set<string>();
+    if (name === '') this.#hasAllNames = isListed;
+    else if (isListed) this.#present.set(label, names.add(name));
+    else if (names.delete(name) && names.size === 0) this.#present.delete(label);
+    if (name === '' || this.#stored?.has(label)) this.#task.want();
+  }
+
+  #noteLoss(name: string): void {
+    const label = labelOfService(name);
+    if (!this.#present.has(label) && this.#left.size < vacanciesMax) this.#left.set(label, name);
+  }
+
+  /** Resolves with the time until the next run. */
+  async #run(): Promise<number | undefined> {
+    if (!this.#hasAllNames) return undefined;
+    try {
+      const againMs = await this.#review();
+      this.#isDenied = false;
+      return againMs;
+    } catch (error) {
+      this.#isDenied = isDenied(error);
+      if (this.#isDenied) this.#registered.clear();
+      throw error;
+    }
+  }
+
+  async #review(): Promise<number | undefined> {
+    const { clock } = this.#context;
+    const wanted = new Map(this.#stored ?? (await this.#read()));
+    const left = [...this.#left];
+    for (const [label, name] of left) wanted.set(label, wanted.get(label) ?? { name, sinceMs: clock.wallMs() });
+    const listed = await this.#write(wanted);
+    for (const [label] of left) this.#left.delete(label);
+    if (this.#retired.revision === 0 || this.#task.isStopped) return undefined;
+    const retired = await this.#endRetirements(listed);
+    if (this.#task.isStopped) return undefined;
+    const isExempt = (label: string): boolean => this.#present.has(label) || retired.has(label);
+    const isSearch = clock.monotonicMs() >= this.#searchMs;
+    const counted = await this.#callers.count({ vacancies: listed, isExempt }, isSearch);
+    if (counted === undefined || this.#task.isStopped) return undefined;
+    if (isSearch) this.#searchMs = Number.POSITIVE_INFINITY;
+    const { isWaiting, vacancies } = this.#decide(listed, counted.callers, retired);
+    const on = [...(await this.#write(vacancies))].filter(([, { alarmMs }]) => alarmMs !== undefined);
+    if (this.#task.isStopped) return undefined;
+    const hostsOf = (label: string): string => hostsText(counted.callers.get(label) ?? new Set());
+    this.#listener.onVacant?.(on.map(([, { name }]) => name));
+    this.#listener.onAlarms({
+      on: new Map(on.map(([label, { name }]) => [label, { name, hosts: hostsOf(label) }])),
+      reasonOf: (label) => {
+        if (this.#present.has(label)) return 'it has an instance again';
+        return retired.has(label) ? 'it was retired' : 'no host asks for it any more';
+      },
+      atMs: clock.wallMs(),
+      revision: this.#revision,
+    });
+    return Math.min(counted.againMs, isWaiting ? settleMs : sweepMs, this.#searchMs - clock.monotonicMs());
+  }
+
+  /** `isWaiting`: an alarm is about to begin or to end. */
+  #decide(listed: Vacancies, callers: ReadonlyMap<string, unknown>, retired: ReadonlySet<string>) {
+    const [nowMs, monotonicMs] = [this.#context.clock.wallMs(), this.#context.clock.monotonicMs()];
+    const vacancies = new Map(listed);
+    for (const label of callers.keys()) if (!listed.has(label)) vacancies.set(label, { name: label, sinceMs: nowMs });
+    const quietSince = new Map<string, number>();
+    let room = alarmsMax - [...listed.values()].filter(({ alarmMs }) => alarmMs !== undefined).length;
+    let isWaiting = false;
+    for (const [label, vacancy] of vacancies) {
+      let alarmMs = retired.has(label) ? undefined : vacancy.alarmMs;
+      if (callers.has(label) && alarmMs === undefined) {
+        // The clock of the last keeper may have been ahead.
+        if (Math.abs(nowMs - vacancy.sinceMs) < settleMs) isWaiting = true;
+        else if (room-- > 0) alarmMs = nowMs;
+      } else if (!callers.has(label) && alarmMs !== undefined) {
+        const sinceMs = this.#quietSince.get(label) ?? monotonicMs;
+        if (monotonicMs - sinceMs < quietMs) quietSince.set(label, sinceMs);
+        else alarmMs = undefined;
+      }
+      vacancies.set(label, { ...vacancy, alarmMs, isRetired: retired.has(label) || undefined });
+      if (alarmMs === undefined && !callers.has(label) && nowMs - vacancy.sinceMs > usageAgeMaxMs)
+        vacancies.delete(label);
+    }
+    this.#quietSince = quietSince;
+    return { vacancies, isWaiting: isWaiting || quietSince.size > 0 };
+  }
+
+  /** Resolves with the labels of the services that stay retired. */
+  async #endRetirements(listed: Vacancies): Promise<ReadonlySet<string>> {
+    const { clock, prefix, term } = this.#context;
+    const isKnown = (label: string): boolean => this.#present.has(label) || listed.has(label) || this.#left.has(label);
+    const retired = new Set(this.#retired.values.keys());
+    const ended = [...this.#retired.values].filter(
+      ([label, { atMs, revision }]) =>
+        (this.#registered.get(label) ?? 0) > revision || (!isKnown(label) && clock.wallMs() - atMs > usageAgeMaxMs),
+    );
+    for (const label of this.#registered.keys())
+      if (!this.#present.has(label) && !retired.has(label)) this.#registered.delete(label);
+    for (const part of callsOf(ended)) {
+      const keyOf = (label: string): string => retiredPrefix(prefix) + label;
+      await term.write(
+        part.map(([label, { revision }]) => onlyIf([isUnchanged(keyOf(label), revision)], remove(keyOf(label)))),
+      );
+    }
+    for (const [label] of ended) retired.delete(label);
+    return retired;
+  }
+
+  async #read(): Promise<Vacancies> {
+    const below = vacantPrefix(this.#context.prefix);
+    const stored = new Map<string, Vacancy>();
+    await eachBelow(this.#context.service, { below }, ({ key, value }) => {
+      const label = key.toString().slice(below.length);
+      stored.set(label, parseVacancy(value, label));
+    });
+    this.#stored = stored;
+    return stored;
+  }
+
+  /** Stores these, without the services that have an instance, and without the oldest that exceed the limit. */
+  async #write(vacancies: Vacancies): Promise<Vacancies> {
+    const { prefix, term } = this.#context;
+    const rank = ({ alarmMs, sinceMs }: Vacancy): number => (alarmMs === undefined ? sinceMs : Number.MAX_SAFE_INTEGER);
+    const vacant = [...vacancies].filter(([label]) => !this.#present.has(label));
+    const [before, after] = [
+      this.#stored!,
+      new Map(vacant.sort(([, a], [, b]) => rank(b) - rank(a)).slice(0, vacanciesMax)),
+    ];
+    const writes = [...new Set([...before.keys(), ...after.keys()])].flatMap((label) => {
+      const [old, next] = [before, after].map((each) => each.get(label)).map((each) => each && formatVacancy(each));
+      if (old === next) return [];
+      return next === undefined ? remove(vacantPrefix(prefix) + label) : put(vacantPrefix(prefix) + label, next);
+    });
+    if (writes.length > 0) this.#stored = undefined;
+    for (const part of callsOf(writes)) await term.write(part);
+    this.#stored = after;
+    // An instance may have come during the write.
+    if (vacant.some(([label]) => this.#present.has(label))) this.#task.want();
+    return after;
+  }
+}
