@@ -247,7 +247,7 @@ export class Responder {
       countResponse(this.#stats, response[3]! & 0x0f);
       return response;
     };
-    const response = forwarder.answer(key.slice(0, -2), key, question, asker);
+    const response = forwarder.answer(key.slice(0, -2), key, question, asker, client.address);
     return response instanceof Promise ? response.then(finish) : finish(response);
   }
 

@@ -14,6 +14,7 @@ import { RecursorCheck } from './recursor-check.ts';
 import { type KeptReply, ReplyCache, type ReplyCacheBounds } from './reply-cache.ts';
 import { Upstream } from './upstream.ts';
 import type { ForeignQuestion, Reply } from './upstream-query.ts';
+import { type Suspect, ZoneLoops } from './zone-loops.ts';
 
 /**
  * Different questions that the recursors are asked at the same time; each needs a socket for each
@@ -48,14 +49,20 @@ export interface ForwarderOptions {
 /** Undefined if there is no answer. */
 export type ForeignResponse = Buffer | undefined;
 
+interface Asking {
+  readonly reply: Promise<Reply | undefined>;
+  readonly suspect: Suspect;
+}
+
 export class Forwarder {
   readonly #clock: Clock;
   readonly #stats: DnsStats;
   readonly #clients: readonly Network[];
   readonly #upstream: Upstream;
   readonly #check: RecursorCheck;
+  readonly #loops: ZoneLoops;
   readonly #cache: ReplyCache;
-  readonly #asking = new Map<string, Promise<Reply | undefined>>();
+  readonly #asking = new Map<string, Asking>();
   /** When the last attempt to answer a question failed; the oldest come first. */
   readonly #failures = new Map<string, number>();
   #waiting = 0;
@@ -65,6 +72,7 @@ export class Forwarder {
     this.#stats = options.stats;
     this.#clients = options.clients;
     this.#check = new RecursorCheck(options);
+    this.#loops = new ZoneLoops(options);
     this.#upstream = new Upstream({ ...options, doubt: (recursor) => this.#check.probe(recursor) });
     this.#cache = new ReplyCache(options.clock, options.staleForMs, options.cacheBounds);
   }
@@ -85,19 +93,27 @@ export class Forwarder {
 
   /**
    * `key` identifies name and type. The response comes at once if it is in the cache. The promise
-   * never rejects.
+   * never rejects. `address` is that of the client.
    */
-  answer(name: Name, key: string, question: ForeignQuestion, asker: Asker): ForeignResponse | Promise<ForeignResponse> {
+  answer(
+    name: Name,
+    key: string,
+    question: ForeignQuestion,
+    asker: Asker,
+    address = '',
+  ): ForeignResponse | Promise<ForeignResponse> {
     const fullKey = `${question.dnssecOk ? 'd' : ' '}${question.checkingDisabled ? 'c' : ' '}${key}`;
     const kept = this.#cache.get(fullKey);
     if (kept?.isStale === false) return this.#fromCache(kept, asker);
-    if (this.#check.recognizes(name) || this.#hasFailed(fullKey, kept === undefined ? failureMs : staleFailureMs)) {
+    const isOurs = this.#check.recognizes(name) || this.#loops.recognizes(name);
+    if (isOurs || this.#hasFailed(fullKey, kept === undefined ? failureMs : staleFailureMs)) {
       return this.#fromCache(kept, asker);
     }
     const asking = this.#asking.get(fullKey) ?? this.#ask(fullKey, name, question);
     if (asking === undefined || this.#waiting >= waitingMax) return this.#fromCache(kept, asker);
     this.#waiting++;
-    return (kept === undefined ? asking : this.#soon(asking)).then((reply) => {
+    asking.suspect.asked(address);
+    return (kept === undefined ? asking.reply : this.#soon(asking.reply)).then((reply) => {
       this.#waiting--;
       // Over TCP there is no way to say that the reply is incomplete.
       if (reply === undefined || (reply.isTruncated && !asker.mayTruncate)) return this.#fromCache(kept, asker);
@@ -127,15 +143,22 @@ export class Forwarder {
     });
   }
 
-  #ask(key: string, name: Name, question: ForeignQuestion): Promise<Reply | undefined> | undefined {
+  #ask(key: string, name: Name, question: ForeignQuestion): Asking | undefined {
     if (this.#asking.size >= questionsMax) return undefined;
     this.#stats.forwarded++;
-    const asking = this.#upstream.ask(question).then((reply) => {
-      this.#asking.delete(key);
-      if (reply === undefined) this.#fail(key);
-      else this.#cache.add(key, { name, type: question.type }, reply);
-      return reply;
+    let end = (_reply: Reply | undefined): void => {};
+    const suspect = this.#loops.watch(name, () => end(undefined));
+    const reply = new Promise<Reply | undefined>((resolve) => {
+      end = resolve;
     });
+    void this.#upstream.ask(question).then((found) => {
+      this.#asking.delete(key);
+      suspect.close();
+      if (found === undefined) this.#fail(key);
+      else this.#cache.add(key, { name, type: question.type }, found);
+      end(found);
+    });
+    const asking = { reply, suspect };
     this.#asking.set(key, asking);
     return asking;
   }

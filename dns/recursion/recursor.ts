@@ -43,6 +43,13 @@ export class Recursor {
     this.#log.warn('the recursor does not reply', { recursor: this.name, problem });
   }
 
+  /** It sends the questions about this name back to us, but not all others. */
+  loopedFor(name: string): void {
+    const message =
+      'forwarding loop: the recursor sends the zone of this name back to us, so names that we lack there fail';
+    this.#log.warn(message, { recursor: this.name, name });
+  }
+
   /** A query that we sent to it has come back to us, or (false) no longer does. */
   looped(isLoop: boolean): void {
     if (isLoop === (this.#state === 'looping')) return;

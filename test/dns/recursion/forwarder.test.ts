@@ -1,5 +1,6 @@
 import test from 'ava';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { labelsOf } from '../../../dns/name.ts';
 import { Rcode } from '../../../dns/protocol.ts';
 import { parseNetwork } from '../../../dns/recursion/client-networks.ts';
 import { type Exchange, GuessedReplies } from '../../../dns/recursion/exchange.ts';
@@ -55,7 +56,7 @@ function forwarding(...behaviors: readonly Behavior[]) {
     clients,
     staleForMs: 3_600_000,
   });
-  const ask = async (name = 'www.example.com', id = 1, mayTruncate = true) => {
+  const ask = async (name = 'www.example.com', id = 1, mayTruncate = true, from = '10.9.9.9') => {
     const start = buildQuery(name, { id, recursionDesired: true });
     const octets = start.subarray(12);
     const question = { octets, type: 1, dnssecOk: false, checkingDisabled: false };
@@ -68,7 +69,7 @@ function forwarding(...behaviors: readonly Behavior[]) {
       mayTruncate,
     };
     const key = octets.toString('latin1').toLowerCase();
-    const response = await forwarder.answer(key.slice(0, -5), key, question, asker);
+    const response = await forwarder.answer(key.slice(0, -5), key, question, asker, from);
     return response === undefined ? undefined : decodeMessage(response);
   };
   const hosts = () => sent.map(({ transport, server }) => `${transport} ${server}`);
@@ -357,4 +358,42 @@ test('the host name of an instance is looked up at the recursors if the system d
   t.deepEqual(await lookUp(async () => []), []);
   behavior = 'silent';
   await t.throwsAsync(lookUp(async () => []));
+});
+
+const nameIn = ({ query }: Sent): string => labelsOf(query.toString('latin1', 12, query.indexOf(0, 12))).join('.');
+
+test('a loop for one zone ends at once and is logged, also if the recursor asks first and only once', async (t) => {
+  for (const isFirst of [false, true]) {
+    const asked = new Set<string>(isFirst ? ['a.corp'] : []);
+    const { ask, clock, log, recursors } = forwarding((sent) => {
+      const name = nameIn(sent);
+      if (!asked.has(name)) clock.after(1, () => void ask(name, 9, true, '10.0.0.1'));
+      asked.add(name);
+      return 'silent';
+    });
+    const outcomes: unknown[] = [];
+    void ask('a.corp', 1, true, isFirst ? '10.0.0.1' : undefined).then((answer) => outcomes.push(answer));
+    await clock.runFor(500);
+    t.deepEqual(outcomes, [undefined]);
+    t.regex(JSON.stringify(log.lines), /forwarding loop.*a\.corp/);
+    t.not(recursors[0]!.state, 'looping');
+  }
+});
+
+test("a recursor's own equal question is answered, and so is one that only another recursor can answer", async (t) => {
+  const slow = forwarding(() => ({ ...found, afterMs: 1_000 }));
+  const both = [slow.ask(), slow.ask('www.example.com', 2, true, '10.0.0.1')];
+  await slow.clock.runFor(1_100);
+  for (const answer of await Promise.all(both)) t.is(answer?.answer.length, 1);
+
+  const mixed = forwarding(
+    (sent) => {
+      mixed.clock.after(1, () => void mixed.ask(nameIn(sent), 9, true, '10.0.0.1'));
+      return 'silent';
+    },
+    () => found,
+  );
+  const answer = mixed.ask();
+  await mixed.clock.runFor(5_000);
+  t.is((await answer)?.answer.length, 1);
 });
