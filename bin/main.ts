@@ -9,6 +9,7 @@ import { realClock } from '../common/runtime/real-clock.ts';
 import { UsageError } from '../common/runtime/role.ts';
 import { systemRandom } from '../common/runtime/system-random.ts';
 import { versionText } from '../common/version-text.ts';
+import { withCommandFirst } from './command-first.ts';
 import { prepareFirstProcess } from './first-process.ts';
 import { overview, syncHelp } from './help.ts';
 import { withoutSecrets } from './hidden-secrets.ts';
@@ -62,7 +63,8 @@ async function dispatchSync([source, ...rest]: readonly string[]): Promise<numbe
   const name = syncNames.find((each) => each === `sync ${source}`);
   if (name !== undefined) return (await import('./run-role.ts')).runRole(name, rest, context);
   if (source === '--help' || source === '-h') return processShell.print(syncHelp());
-  throw new UsageError(`expected a source: ${syncNames.map((each) => `"rollcall ${each}"`).join(' or ')}`);
+  const hint = source?.startsWith('-') ? '; its flags belong after it' : '';
+  throw new UsageError(`expected a source: ${syncNames.map((each) => `"rollcall ${each}"`).join(' or ')}${hint}`);
 }
 
 /** Whether it is `sync consul` with a flag that makes it a client command. */
@@ -83,7 +85,7 @@ function commandOf(argv: readonly string[]): string {
 const libraryPath = usersLibraryPath(process.env.LD_LIBRARY_PATH, join(import.meta.dirname, '../lib'));
 if (libraryPath === undefined) delete process.env.LD_LIBRARY_PATH;
 else process.env.LD_LIBRARY_PATH = libraryPath;
-const argv = rawArguments(process.argv.slice(2));
+const argv = await withCommandFirst(rawArguments(process.argv.slice(2)), [...roleNames, ...ownCommands]);
 const shown = withoutSecrets(argv);
 // On Linux, this overwrites the command line in the process list.
 if (shown !== undefined) process.title = ['rollcall', ...shown].join(' ');

@@ -96,7 +96,7 @@ function matching(words: readonly string[]): readonly Verb[] {
 }
 
 async function dispatch(argv: readonly string[], environment: SessionEnvironment): Promise<number> {
-  const words = parseFlags(globalOptions, argv, 'before-rest').positionals;
+  const words = afterGlobalFlags(argv);
   const globalFlags = argv.slice(0, argv.length - words.length);
   const [word = '', ...remaining] = words;
   const verb = matching([word])[0];
@@ -104,6 +104,15 @@ async function dispatch(argv: readonly string[], environment: SessionEnvironment
   if (word === '' || verb === undefined || command === undefined || !isUnique(word)) throw unknownVerb(word);
   const rest = [...globalFlags, ...remaining];
   return verb.name === command ? run(verb, rest, environment) : dispatchGroup(command, rest, environment);
+}
+
+function afterGlobalFlags(argv: readonly string[]): readonly string[] {
+  try {
+    return parseFlags(globalOptions, argv, 'before-rest').positionals;
+  } catch (error) {
+    if (!(error instanceof UsageError) || !/unknown/.test(error.message)) throw error;
+    throw new UsageError(`${error.message} (the flags of a command belong after its name)`, { cause: error });
+  }
 }
 
 /** Whether the word identifies one verb, or one group of verbs. */

@@ -26,3 +26,14 @@ test("a mode reads the bridge's variables", async (t) => {
     /--cluster-name must be in lower case/,
   );
 });
+
+test('global flags may come before a mode or a role, and other flags get a hint', async (t) => {
+  const start = (line: string) => execute(process.execPath, [rollcallBin, ...line.split(' ')]);
+  for (const line of [
+    '--endpoints a:b:c sync consul --copy-keys',
+    'sync --endpoints=a:b:c consul',
+    '--endpoints a:b:c dns',
+  ])
+    t.regex((await start(line)).stderr, /--endpoints.*a:b:c/, line);
+  t.regex((await start('--consul-addr x sync consul --remove')).stderr, /belong after its name/);
+});
