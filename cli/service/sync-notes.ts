@@ -1,7 +1,9 @@
 // What `explain` adds about syncs: that instances are not being updated, and the problems that may be why
 // some are missing. Pure.
 
+import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { defaultServiceName } from '../../registry/model/kubernetes-name.ts';
 import type { ListedSync } from '../reads/sync-read.ts';
 
 export interface ExplainedService {
@@ -13,10 +15,10 @@ export function syncNotes(syncs: readonly ListedSync[], { instances, service }: 
   const origins = new Set(instances.map(({ origin }) => origin));
   /** By the origin of its instances, by its default name, or by its name in the text. */
   const concerns = (text: string): boolean => {
-    const [, origin, namespace, name] = /^([^:]* ([\w-]+)\/([\w-]+)): /.exec(text) ?? [];
+    const [, origin, namespace = '', name = ''] = /^([^:]* ([\w-]+)\/([\w-]+)): /.exec(text) ?? [];
     return origin === undefined
       ? text.endsWith(` ${service}`)
-      : origins.has(origin) || `${name}-${namespace}` === service;
+      : origins.has(origin) || defaultServiceName({ name, namespace }) === labelOfService(service);
   };
   return syncs.flatMap(({ leader, node, status }) => {
     if (instances.length > 0 && !instances.some((instance) => instance.node === node)) return [];

@@ -11,6 +11,7 @@ import {
   tagCharsMax,
   tagsMax,
 } from '../../registry/model/instance.ts';
+import { defaultServiceName } from '../../registry/model/kubernetes-name.ts';
 import type { Annotations, KubeService } from './objects.ts';
 
 /** The first one that a Service has counts. */
@@ -81,12 +82,12 @@ function annotation(
   return key === undefined ? undefined : { key, value: annotations[key]!.trim() };
 }
 
-function nameOf({ annotations, name, namespace }: KubeService, inquiry: Inquiry): string | undefined {
-  const given = annotation(annotations, 'name');
-  const wanted = given?.value ?? `${name}-${namespace}`;
-  const problem = labelProblem(given?.key ?? 'its name', wanted, serviceOctetsMax);
-  if (problem === undefined) return wanted;
-  inquiry.problems.push(given === undefined ? `${problem}, in the annotation rollcall/name` : problem);
+function nameOf(service: KubeService, inquiry: Inquiry): string | undefined {
+  const given = annotation(service.annotations, 'name');
+  if (given === undefined) return defaultServiceName(service);
+  const problem = labelProblem(given.key, given.value, serviceOctetsMax);
+  if (problem === undefined) return given.value;
+  inquiry.problems.push(problem);
   return inquiry.registered()?.service;
 }
 

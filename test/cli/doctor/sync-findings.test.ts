@@ -1,6 +1,8 @@
 import test from 'ava';
 import { syncFindings } from '../../../cli/doctor/sync-findings.ts';
 import { syncNotes } from '../../../cli/service/sync-notes.ts';
+import { labelProblem } from '../../../registry/model/dns-label.ts';
+import { settingsOf } from '../../../sync/kubernetes/annotations.ts';
 
 test('doctor says which sync is gone and for how long its instances stay, and what the others report', (t) => {
   const status = { term: 1, trouble: 'cannot read', problems: ['a/b: wrong'], problemCount: 12 };
@@ -35,6 +37,14 @@ test('explain says that instances are not updated, and why a Service may be miss
   t.deepEqual(syncNotes([running], { service: 'db-shop', instances: [] }), [
     `prod.sync reports: ${status.problems[1]}`,
   ]);
+  const [namespace, name] = ['n'.repeat(40), 's'.repeat(40)];
+  const long = { ...running, status: { ...status, problems: [`Kubernetes Service ${namespace}/${name}: wrong`] } };
+  const service = settingsOf({ name, namespace, annotations: {}, ports: [] } as never, {
+    problems: [],
+    registered: () => undefined,
+  })!.name;
+  t.regex(labelProblem('it', `${name}-${namespace}`, 62)!, new RegExp(`use "${service}" instead`));
+  t.regex(syncNotes([long], { service, instances: [] })[0]!, /: wrong$/);
   t.regex(syncNotes([running], { service: 'cart', instances: [] })[0]!, /"rollcall doctor" lists them$/);
   t.deepEqual(syncNotes([running], { service: 'cart', instances: [{ node: 'host-a' }] }), []);
 });
