@@ -56,6 +56,14 @@ test('it counts the services, and names the ones with problems', (t) => {
   t.is(say(overviewOf([])), '[unknown] No service is registered yet.');
 });
 
+test('a service that has callers and no instance is down', (t) => {
+  const vacant = { ...service('db', ''), vacantSince: atSixteenFortySix };
+  t.is(
+    say(overviewOf([service('web', 'p'), vacant])),
+    '[bad] 1 of 2 services available. db: has callers, but no instance since 16:46.',
+  );
+});
+
 test('a host that fell silent is one problem, not one of each of its services', (t) => {
   const services = [service('web', 'pg'), service('api', 'pg'), service('db', 'g')];
   const nodes = [{ name: 'host-2', address: '', gone: atSixteenFortySix }];
