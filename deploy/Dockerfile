@@ -22,14 +22,17 @@ FROM node:24-bookworm-slim
 RUN apt-get update \
  && apt-get install -y --no-install-recommends libatomic1 \
  && rm -rf /var/lib/apt/lists/* \
- && useradd --system --uid 10001 --home-dir /var/lib/rollcall --create-home rollcall
+ && useradd --system --uid 10001 --home-dir /var/lib/rollcall --create-home rollcall \
+ && chgrp 0 /var/lib/rollcall \
+ && chmod 770 /var/lib/rollcall
 COPY --from=build /build/package.json /usr/lib/rollcall/package.json
 COPY --from=build /build/node_modules /usr/lib/rollcall/node_modules
 COPY --from=build /build/dist /usr/lib/rollcall/dist
 COPY --from=build /build/bin/rollcall /usr/lib/rollcall/bin/rollcall
 COPY --from=build /build/deploy/package/notices /usr/share/doc/rollcall/notices
 RUN ln -s /usr/lib/rollcall/bin/rollcall /usr/local/bin/rollcall
-USER rollcall
+# A number, so that Kubernetes can verify runAsNonRoot. Any other user in group 0 works too.
+USER 10001
 WORKDIR /var/lib/rollcall
 VOLUME /var/lib/rollcall
 EXPOSE 2379 2380 8500 8600/tcp 8600/udp 23790

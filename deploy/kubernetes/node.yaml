@@ -8,6 +8,7 @@ metadata:
   labels: { app.kubernetes.io/name: rollcall-dns, app.kubernetes.io/instance: "rollcall" }
 spec:
   selector: { app.kubernetes.io/name: rollcall-node }
+  # Names, because a client-side patch can change only the first of two entries with the same port.
   ports:
     - { name: dns, port: 53, targetPort: dns, protocol: UDP }
     - { name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP }
@@ -61,6 +62,8 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/rollcall }
       containers:
+        # The name changes with the DNS port, so that a client-side patch replaces the whole container.
+        # Such a patch merges ports by their number, and would drop dns-tcp.
         - name: host
           args: [host]
           env:

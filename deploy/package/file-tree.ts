@@ -17,7 +17,7 @@ export interface TreeLink {
 
 export interface TreeDirectory {
   readonly mode: number;
-  /** The owner, if it is not root. */
+  /** The owner, if it is not root. The group is always that of root. */
   readonly uid?: number;
 }
 
@@ -95,7 +95,7 @@ export async function tarOf(tree: FileTree, { mtime, prefix = '' }: TarOptions):
     } else if ('content' in entry) {
       archive.entry({ ...common, name, mode: entry.mode }, entry.content);
     } else {
-      const owner = entry.uid ? { uid: entry.uid, gid: entry.uid, uname: '', gname: '' } : {};
+      const owner = entry.uid ? { uid: entry.uid, uname: '' } : {};
       archive.entry({ ...common, ...owner, name: `${name}/`, type: 'directory', mode: entry.mode });
     }
   }

@@ -80,22 +80,25 @@ export async function containerImage(libraries: FileTree, program: FileTree, opt
 
 function baseLayer(libraries: FileTree, program: FileTree): FileTree {
   const isNeeded = (path: string): boolean => !/\/gconv\/|^usr\/share\/(?!doc\/)|\/audit\//.test(`${path}/`);
-  return new FileTree()
-    .add(
-      '',
-      libraries.select((path) => (isNeeded(path) ? path : undefined)),
-    )
-    .file(
-      'etc/passwd',
-      `root:x:0:0:root:/:/sbin/nologin\nrollcall:x:${user}:${user}::/var/lib/rollcall:/sbin/nologin\n`,
-    )
-    .file('etc/group', `root:x:0:\nrollcall:x:${user}:\n`)
-    .file('etc/nsswitch.conf', 'hosts: files dns\n')
-    .file('etc/ssl/certs/ca-certificates.crt', `${rootCertificates.join('\n')}\n`)
-    .directory('tmp', 0o1777)
-    .directory('etc/rollcall/services')
-    .directory('var/lib/rollcall', 0o700, user)
-    .file(node, program.read(node), 0o755);
+  return (
+    new FileTree()
+      .add(
+        '',
+        libraries.select((path) => (isNeeded(path) ? path : undefined)),
+      )
+      .file(
+        'etc/passwd',
+        `root:x:0:0:root:/:/sbin/nologin\nrollcall:x:${user}:${user}::/var/lib/rollcall:/sbin/nologin\n`,
+      )
+      .file('etc/group', `root:x:0:\nrollcall:x:${user}:\n`)
+      .file('etc/nsswitch.conf', 'hosts: files dns\n')
+      .file('etc/ssl/certs/ca-certificates.crt', `${rootCertificates.join('\n')}\n`)
+      .directory('tmp', 0o1777)
+      .directory('etc/rollcall/services')
+      // A platform that chooses the user, such as OpenShift, puts it into group 0.
+      .directory('var/lib/rollcall', 0o770, user)
+      .file(node, program.read(node), 0o755)
+  );
 }
 
 function programLayer(program: FileTree): FileTree {

@@ -65,6 +65,18 @@ withHelm('hosts and CoreDNS get further domains, and hosts their default ACL tok
   t.regex(stdout, /name: acl, mountPath: \/etc\/rollcall\/acl,.*name: acl\s+secret:\s+secretName: "for-dns"/s);
 });
 
+withHelm(
+  'another DNS port renames the container of hosts, and platformUser leaves the ids to the platform',
+  async (t) => {
+    const { stdout } = await template(
+      'host.ports.dns=8653,platformUser=true,coredns.forward=true,core.outside.enabled=true',
+    );
+    t.regex(stdout, /- name: host-8653\n/);
+    // Only the init container of hosts names a user.
+    t.deepEqual(stdout.match(/10001|(runAsUser|runAsGroup|fsGroup): .*/g), ['runAsUser: 0']);
+  },
+);
+
 withHelm('releases share no object, and a long name still gives DNS labels', async (t) => {
   const long = `1.${'a'.repeat(50)}`;
   const values = 'coredns.forward=true,core.outside.enabled=true';

@@ -174,7 +174,7 @@ test('the image copies what exists, checks its health and is not root', (t) => {
     for (const source of line.split(' ').slice(1, -1)) t.true(existsSync(join(root, source)), line);
   }
   const last = text.slice(text.lastIndexOf('FROM '));
-  t.regex(last, /^USER rollcall$/m);
+  t.regex(last, /^USER 10001$/m);
   t.regex(last, /^HEALTHCHECK /m);
   t.is(text.match(/^FROM /gm)!.length, 2);
 });

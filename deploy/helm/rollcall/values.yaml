@@ -16,6 +16,8 @@ extraDomains: []
 clusterDomain: cluster.local
 # Listen on IPv6 too. Set it if pods or nodes have IPv6 as their first address.
 ipv6: false
+# True: the platform chooses the user and group ids of all pods, as OpenShift does. False: they are 10001.
+platformUser: false
 
 core:
   # False: hosts and the sync join a cluster outside Kubernetes, with the tokens in their existingSecret.

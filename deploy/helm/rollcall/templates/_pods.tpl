@@ -15,9 +15,13 @@ metadata:
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
+  {{- if (first .).Values.platformUser }}
+  supplementalGroups: [0]
+  {{- else }}
   runAsUser: 10001
   runAsGroup: 10001
   fsGroup: 10001
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 {{- with (first .).Values.image.pullSecrets }}

@@ -27,6 +27,7 @@ spec:
   clusterIP: {{ quote . }}
   {{- end }}
   selector: { app.kubernetes.io/name: {{ $name }} }
+  # Names, because a client-side patch can change only the first of two entries with the same port.
   ports:
     - { name: dns, port: 53, targetPort: dns, protocol: UDP }
     - { name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP }
@@ -50,7 +51,11 @@ spec:
         - name: owner
           {{- include "rollcall.image" . | nindent 10 }}
           command: [/usr/lib/rollcall/bin/node, -e]
+          {{- if .Values.platformUser }}
+          args: ["fs.chownSync('/var/lib/rollcall', 0, 0); fs.chmodSync('/var/lib/rollcall', 0o770)"]
+          {{- else }}
           args: ["fs.chownSync('/var/lib/rollcall', 10001, 10001)"]
+          {{- end }}
           {{- with $host.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}
@@ -63,7 +68,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/rollcall }
       containers:
-        - name: host
+        # The name changes with the DNS port, so that a client-side patch replaces the whole container.
+        # Such a patch merges ports by their number, and would drop dns-tcp.
+        - name: host{{ if ne (int $host.ports.dns) 8600 }}-{{ $host.ports.dns }}{{ end }}
           args: [host]
           env:
             - name: HOST_IP
