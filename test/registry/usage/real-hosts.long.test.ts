@@ -201,3 +201,45 @@ withConsulPrometheus('Prometheus makes no service used, and the commands say wha
   await cli.refused('service callers --unused soon', /is not a time/);
   await cli.refused('service traffic odl', /has no instance; did you mean old/);
 });
+
+test('a service whose last host stops is an alarm everywhere, until it is retired', async (t) => {
+  const core = await startCore(t);
+  const cli = commands(t, core);
+  const user = await startHost(t, core, '--node=user');
+  const owner = await startHost(t, core, '--node=owner');
+  for (const Name of ['ledger', 'probed'])
+    await owner.api('/v1/agent/service/register', { Name, Port: await startWeb(t, 'ok') });
+  await outputWith(cli, 'service list', /ledger.*probed/s);
+  await owner.running.end('SIGINT');
+  const ask = (name: string, agent: string) =>
+    fetch(`${user.url}/v1/health/service/${name}`, { headers: { 'user-agent': agent } });
+  await ask('probed', 'rollcall-agent');
+  for (const name of ['legder', 'ledger']) await ask(name, 'billing');
+
+  const findings = await outputWith(
+    cli,
+    'doctor',
+    /PROBLEM {2}services: ledger has no instance since .* callers on user/,
+  );
+  t.notRegex(findings, /legder|probed/);
+  await outputWith(cli, 'service history ledger', /no-instance +service ledger .* callers on user/);
+  const metrics = async (): Promise<string> => (await user.api('/metrics')).text();
+  t.regex(await metrics(), /^rollcall_service_without_instance\{service="ledger"\} 1$/m);
+  const page = get(`${user.url}/ui/data/stream`);
+  t.teardown(() => page.destroy());
+  let sent = '';
+  page
+    .on('error', () => {})
+    .on('response', (response) => response.on('error', () => {}).on('data', (chunk) => (sent += chunk)));
+  await eventually('the row', () => /"name":"ledger"[^}]*"vacantSince"/.test(sent));
+  t.is((await user.api('/ui/data/service/ledger')).status, 200);
+
+  await cli.refused('service retire legder', /not known to have had an instance/);
+  await cli.ok('service retire ledger');
+  t.notRegex((await cli.run('doctor')).stdout, /ledger/);
+  await outputWith(cli, 'service history ledger', /no-instance-ended .* it was retired/);
+  await eventually('the end of the row', () => sent.includes('"goneServices":["ledger"]'));
+  t.notRegex(await metrics(), /^rollcall_service_without_instance\{/m);
+  await cli.ok('service retire ledger --undo');
+  t.regex((await cli.run('doctor')).stdout, /ledger has no instance/);
+});
