@@ -193,19 +193,20 @@ test('a wrong annotation is reported once, and its Service follows its pods as i
     warnings.map((text) => /^Kubernetes Service shop\/(\w{1,4})\w*: (\S+)/.exec(text)?.slice(1).join(' ')),
     [
       ...['tag', 'sync', 'name', 'port', 'weight'].map((name) => `web rollcall/${name}`),
-      ...['new rollcall/port', 'xxxx its', 'fine rollcall/weight'],
+      ...['new rollcall/port', 'fine rollcall/weight'],
     ],
   );
   await first.stop();
   world.kube.put('endpointslices', slice('web', ['10.0.0.6']));
   await world.start();
-  t.deepEqual(world.answers, ['fine-shop 10.0.0.5:8080', 'web 10.0.0.6:81']);
+  t.deepEqual(world.answers.slice(0, 2), ['fine-shop 10.0.0.5:8080', 'web 10.0.0.6:81']);
+  t.regex(world.answers[2]!, /^x{53}-[0-9a-f]{8} 10\.0\.0\.4:/);
   t.is(world.instances[1]!.weight, 5);
 
   world.kube.put('services', service('web', right));
   world.kube.delete('services', service('new'));
   await world.run();
-  t.is(world.status?.problemCount, 2);
+  t.is(world.status?.problemCount, 1);
 });
 
 test('two Services with one name are merged, and each keeps its own instances', async (t) => {
