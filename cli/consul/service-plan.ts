@@ -76,12 +76,17 @@ export function nodePlan(theirs: ConsulNode, ours: OurNode, register: Register, 
     const placed = isElsewhere ? { ...service, Address: service.Address || fresh.node.address } : service;
     const made = register(node, serviceBody(theirs, name, placed), wallMs);
     if ('problem' in made) plan.problems.push(`${subject}: ${made.problem}`);
-    else settle(subject, made.instances[0]!, stored, stored !== undefined && isCopy(stored));
+    else settle(subject, stillServing(made.instances[0]!), stored, stored !== undefined && isCopy(stored));
   }
   for (const { id, service } of [...rest.values()].filter(isCopy))
     plan.kept.push(`${service}/${id} on ${name} is no longer in Consul`);
   const stored = [...(ours.node === undefined ? [] : [ours.node]), ...ours.instances];
   return { ...plan, copied: stored.filter(isCopy).map((record) => recordOf(record).mark) };
+}
+
+/** Consul's DNS and the bridge's copy return an instance with a warning, and ours would not. */
+function stillServing(instance: Instance): Instance {
+  return instance.status === 'warning' ? { ...instance, servesWarning: true } : instance;
 }
 
 /** The mark leaves out since when a status holds, which differs with every copy. */

@@ -35,7 +35,8 @@ export async function readBridges(session: Session, syncs: readonly ListedSync[]
     const nodesPrefix = syncListPrefix(node, copiedNodes);
     const isExternal = (name: string): boolean => {
       const parsed = parseNodeValue(rows.get(nodesPrefix + name)!, name);
-      return 'node' in parsed && !parsed.node.checks?.some(({ id }) => id === agentCheck);
+      const { checks = [], external } = 'node' in parsed ? parsed.node : {};
+      return external !== undefined && !checks.some(({ id }) => id === agentCheck);
     };
     bridges.push({
       node,

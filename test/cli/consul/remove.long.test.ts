@@ -174,7 +174,8 @@ test('--copy-services writes what catalog/register does, and keeps hosts and new
   const first = await mode('--copy-services');
   t.is(first.exitCode, 0);
   t.regex(first.stderr, /does not run these checks.*port on rds/s);
-  t.is(await stored(), expected);
+  t.regex(await stored(), /"servesWarning":true/);
+  t.is((await stored()).replace(',"servesWarning":true', ''), expected);
   t.regex((await mode('--copy-services')).stdout, /wrote 0 records\n$/);
 
   await register(both, 'rds', { ...Service, Port: 5433 }, { SkipNodeUpdate: true });
