@@ -34,8 +34,8 @@ export function octetsOf(sources: Sources, address: string, steps = 0): readonly
 }
 
 /**
- * The addresses of `host-a.node`, `web-1.web.instance`, `web.service` or `n1.peer` in the catalog
- * and the member list.
+ * The addresses of `host-a.node`, `web-1.web.instance`, `web.service`, `geo-db.query` or `n1.peer` in
+ * the catalog and the member list.
  */
 function ownAddresses({ bootstrap, registry }: Sources, labels: readonly string[]): readonly string[] {
   const [first = ''] = labels;
@@ -44,6 +44,11 @@ function ownAddresses({ bootstrap, registry }: Sources, labels: readonly string[
     const above = labels.slice(0, -2).join('.');
     const selector = kind === 'instance' ? byId(above) : above === '' ? wholeService : byTagName(above);
     const { serving } = registry.selectHere(service, selector);
+    return serving.slice(0, addressesPerStepMax).map(({ instance }) => instance.address);
+  }
+  if (service !== undefined && kind === 'query') {
+    registry.hasQueryAddress = true;
+    const serving = registry.execute(labels.slice(0, -1).join('.'))?.selection.serving ?? [];
     return serving.slice(0, addressesPerStepMax).map(({ instance }) => instance.address);
   }
   const isMember = labels.length === 2 && (kind === 'peer' || kind === 'client');

@@ -31,6 +31,8 @@ export class RegistryLookup {
   until: Promise<boolean> | undefined;
   /** Something is from the last known state of another datacenter. */
   isStale = false;
+  /** An address has led to a prepared query. Nothing tells the cache when its result changes. */
+  hasQueryAddress = false;
   mayWait: boolean;
   readonly #resolver: Resolver;
   readonly #datacenter: string | undefined;

@@ -113,9 +113,10 @@ function answerOf(sources: Sources, question: Question, owner: Owner): Answer | 
   const answers =
     question.type === RecordType.ANY ? anyRecords(sources, question.name, owner) : owner.records(question.type);
   if (answers === 'unknown') return refusal(Rcode.SERVFAIL, ExtendedError.NOT_READY);
-  if (!isEmpty(answers)) return positive(answers, owner.dependsOn);
+  const dependsOn = sources.registry.hasQueryAddress ? undefined : owner.dependsOn;
+  if (!isEmpty(answers)) return positive(answers, dependsOn);
   // There are 65,536 types, so only the absence of usual ones is cached.
-  return noData(sources, question.name, usualTypes.has(question.type) ? owner.dependsOn : undefined);
+  return noData(sources, question.name, usualTypes.has(question.type) ? dependsOn : undefined);
 }
 
 function errorOf({ cause, datacenter }: Obstacle): ExtendedError {

@@ -26,9 +26,12 @@ export interface Subject {
   readonly selection: Selection;
 }
 
-/** The versions on which answers about these instances depend. */
-export function dependenciesOf({ catalog, bootstrap, hosts }: Sources, selection: Selection): Versioned {
-  return selection.traits.families[0] > 0 ? new Versions(selection, catalog, bootstrap, hosts) : selection;
+/** The versions on which answers about these instances depend. Undefined if they cannot be cached. */
+export function dependenciesOf({ catalog, bootstrap, hosts }: Sources, selection: Selection): Versioned | undefined {
+  if (selection.traits.families[0] === 0) return selection;
+  // The glue of SRV records is made after the decision about caching, and may come from a prepared query.
+  const mayNameQuery = selection.serving.some(({ instance }) => /\.query\./i.test(instance.address));
+  return mayNameQuery ? undefined : new Versions(selection, catalog, bootstrap, hosts);
 }
 
 /** A or AAAA records, for IP addresses and for the addresses of host names. */
