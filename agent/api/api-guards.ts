@@ -13,6 +13,7 @@ import { Refusal } from '../refusal.ts';
 import type { ApiAccess } from './api-access.ts';
 import { callerOf } from './caller.ts';
 import { datacenterIn, type KnownDatacenters, refuseOtherDatacenter } from './other-datacenters.ts';
+import { refuseUnapplied } from './parameters.ts';
 import { refuseNamespaces } from './read-query.ts';
 
 const management: RouteNeeds = () => [toWrite('acl')];
@@ -33,6 +34,8 @@ export function apiGuards(access: ApiAccess, known?: KnownDatacenters): Readonly
     judge(right, context, needs);
     if (known === undefined) return;
     refuseNamespaces(context.query);
+    refuseNamespaces({ ns: context.get('X-Consul-Namespace'), partition: context.get('X-Consul-Partition') });
+    refuseUnapplied(context.method, String(context.routerPath ?? ''), context.query);
     await refuseOtherDatacenter(context.path, datacenterIn(context.query), known);
   };
   return {

@@ -1,6 +1,6 @@
 // The query parameters that all of Consul's read endpoints share: blocking, consistency, and what
 // narrows the answer. A parameter that we do not know is ignored, as in Consul; one that we know
-// but cannot honor is refused, because the answer would be wrong.
+// but cannot honor is refused, because the answer would be wrong (parameters.ts).
 
 import { parseDuration } from '../../common/runtime/units.ts';
 import { Refusal } from '../refusal.ts';
