@@ -77,6 +77,16 @@ withHelm(
   },
 );
 
+withHelm('Prometheus can scrape the hosts with a token', async (t) => {
+  const { stdout } = await template(
+    'host.podMonitor.enabled=true,host.podMonitor.tokenSecret=scraper,host.podMonitor.labels.release=prom',
+  );
+  t.regex(
+    stdout,
+    /kind: PodMonitor\s+metadata:.*?release: prom.*?port: dns-metrics\s+authorization:\s+credentials: \{ name: "scraper", key: token \}/s,
+  );
+});
+
 withHelm('releases share no object, and a long name still gives DNS labels', async (t) => {
   const long = `1.${'a'.repeat(50)}`;
   const values = 'coredns.forward=true,core.outside.enabled=true';

@@ -57,6 +57,13 @@ host:
   existingSecret: ""
   # A Secret whose key "token" has the default ACL token. Pods need it for DNS once ACLs are enabled.
   aclTokenSecret: ""
+  # For the Prometheus Operator.
+  podMonitor:
+    enabled: false
+    # A Secret whose key "token" has an ACL token that may read services. Without it, metrics name no service under ACLs.
+    tokenSecret: ""
+    # Those by which your Prometheus selects its monitors.
+    labels: {}
   ports: { agent: 8500, dns: 8600, metrics: 8601 }
   # A directory on each node. By default /var/lib/NAME-node, where NAME is that of the StatefulSet.
   dataDir: ""
