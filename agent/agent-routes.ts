@@ -7,6 +7,7 @@ import { posix } from 'node:path';
 import type { RouterContext } from '@koa/router';
 import type { Context } from 'koa';
 import type { Logger } from '../common/log.ts';
+import type { Audience } from '../common/metrics/hidden-services.ts';
 import { createKoa } from '../common/port/gateway/create-koa.ts';
 import type { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
 import { Routes } from '../common/port/routes/routes.ts';
@@ -16,7 +17,7 @@ import type { HostAcls } from '../registry/acl/host-acls.ts';
 import { toRead, toWrite } from '../registry/acl/rights.ts';
 import { reads, writes } from '../registry/acl/route-needs.ts';
 import type { ControlOptions } from './api/agent-control.ts';
-import type { ApiAccess } from './api/api-access.ts';
+import { type ApiAccess, tokenIn } from './api/api-access.ts';
 import { apiGuards, takeToken } from './api/api-guards.ts';
 import { addCatalogRoutes, type RegistrySource } from './api/catalog-routes.ts';
 import { addCheckRoutes } from './api/check-routes.ts';
@@ -60,6 +61,7 @@ export interface AgentRoutesOptions extends ControlOptions {
   readonly browsers: BrowserPolicy;
   readonly access: ApiAccess;
   readonly acls?: HostAcls | undefined;
+  readonly audience?: Audience;
   /** Adds the routes that manage what the cluster stores for all hosts. */
   readonly addManagement?: (router: Routes) => void;
   readonly clock: Clock;
@@ -145,7 +147,8 @@ export function agentRequestListener(options: AgentRoutesOptions): AgentRequestL
       return;
     }
     answer.use?.count(request);
-    scheduleHotAnswer(() => answer.send(response));
+    const index = answer.read && options.acls?.indexOf(tokenIn(request.headers), answer.read);
+    scheduleHotAnswer(() => answer.send(response, index));
   };
   return Object.assign(listener, { declarations: [...forwarded.declarations, ...router.declarations] });
 }
@@ -162,7 +165,7 @@ function answerUnknownPath(context: Context): void {
   context.body = '';
 }
 
-function addProcessRoutes(router: Routes, { control, isStarting }: AgentRoutesOptions): void {
+function addProcessRoutes(router: Routes, { audience, control, isStarting }: AgentRoutesOptions): void {
   router.get(
     '/v1/agent/self',
     reads(() => [toRead('agent', control.self().node)]),
@@ -180,12 +183,14 @@ function addProcessRoutes(router: Routes, { control, isStarting }: AgentRoutesOp
   );
   router.get('/metrics', 'public', async (context) => {
     context.type = 'text/plain; version=0.0.4; charset=utf-8';
-    context.body = await control.metricsText();
+    context.body = await control.metricsText(audience?.(context.req));
   });
   router.get('/livez', 'public', (context) => answerText(context, 200, 'ok'));
   for (const path of ['/health', '/readyz']) {
     router.get(path, 'public', (context) => {
-      const reason = control.notReady() ?? (isStarting?.() ? 'other parts of this host are starting' : undefined);
+      const whole = control.notReady() ?? (isStarting?.() ? 'other parts of this host are starting' : undefined);
+      // The details after the colon may name a service or a node.
+      const reason = whole !== undefined && audience?.(context.req) !== undefined ? whole.split(':', 1)[0] : whole;
       context.status = reason === undefined ? 200 : 503;
       context.body = reason === undefined ? { health: 'true', reason: '' } : { health: 'false', reason };
     });

@@ -2,6 +2,7 @@
 // the result to the HTTP API. It decides nothing itself.
 
 import type { HostAddress } from '../common/client/host-address.ts';
+import type { Sight } from '../common/metrics/hidden-services.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { MetricsPage } from '../common/port/operations/metrics-page.ts';
 import type { MaybePromise } from '../common/wire/api/call.ts';
@@ -119,7 +120,7 @@ export class Agent implements AgentControl {
     return this.publisher.notReady();
   }
 
-  metricsText(): MaybePromise<Buffer> {
-    return this.#metricsPage.text();
+  metricsText(sight?: Sight): MaybePromise<Buffer> {
+    return this.#metricsPage.textFor(sight);
   }
 }

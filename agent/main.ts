@@ -80,6 +80,7 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
     name: `agent on ${settings.identity.node}`,
     clientOptions: { sockets, ...(data.memory === undefined ? {} : { memory: data.memory }) },
     enforcesAcls: true,
+    forwardsToConsul: settings.upstream !== undefined,
     start: ({ acls, client, metrics, registry, isStarting, joined }) =>
       serve({
         ...known,
@@ -108,6 +109,7 @@ async function serve(setup: Setup): Promise<RunningRole> {
     }
     const opened = openServices(setup, listeners.find(({ address }) => address.path === undefined) ?? listeners[0]!);
     opened.agent.publisher.onRecords = (records) => setup.registry.setOwn(records);
+    if (setup.acls) closers.add(setup.acls.rules.onReport((report) => opened.agent.publisher.setAcls(report)));
     closers.add(() =>
       opened.stop({ handsOver: expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate }),
     );

@@ -2,6 +2,7 @@
 // and the dashboard.
 
 import type { ClusterClient } from '../common/client/cluster-client.ts';
+import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { BodyReader } from '../common/port/gateway/request-body.ts';
 import { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
 import { isOpenToNetwork } from '../common/port/serve/exposure.ts';
@@ -12,6 +13,7 @@ import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { Declaration } from '../common/runtime/route-declaration.ts';
 import { UnreadSockets } from '../common/wire/unread-output.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
+import { audienceOf } from '../registry/acl/operations-sight.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
 import { addAclRoutes } from './acl/acl-routes.ts';
 import type { Agent } from './agent.ts';
@@ -34,7 +36,7 @@ import { ownChecks, sessionChecks } from './session-checks.ts';
 
 /** How long a stopping agent waits for the cluster to renew its sessions. */
 const renewTimeoutMs = 2000;
-/** The streams of a token that has expired end within this time. */
+/** The streams of a token that has expired end within this time, also after a jump of the clock. */
 const reviewEveryMs = 10_000;
 
 export interface ApiParts extends RoleEnvironment, AgentSettings {
@@ -43,6 +45,7 @@ export interface ApiParts extends RoleEnvironment, AgentSettings {
   readonly acls: HostAcls | undefined;
   readonly client: ClusterClient;
   readonly registry: RegistryReader;
+  readonly metrics: MetricsRegistry;
   readonly listeners: readonly HttpListener[];
   /** See `SharedParts`. */
   readonly isStarting: () => boolean;
@@ -79,6 +82,7 @@ export function openApi(parts: ApiParts): AgentApi {
   const routes = agentRequestListener({
     access,
     acls,
+    audience: parts.metrics.audience,
     addManagement(router) {
       if (acls) addAclRoutes(router, { ...parts, acls, bodies, node, polls: agent.polls, service: client });
       addQueryRoutes(router, {
@@ -134,7 +138,7 @@ export function openApi(parts: ApiParts): AgentApi {
   };
 }
 
-function openAccess({ acls, listeners, log, tokens }: ApiParts): ApiAccess {
+function openAccess({ acls, listeners, log, metrics, tokens }: ApiParts): ApiAccess {
   const isOpenPort = listeners.some(({ address }) => isOpenToNetwork(address));
   if (tokens.current === undefined && isOpenPort) {
     log.warn(
@@ -144,17 +148,21 @@ function openAccess({ acls, listeners, log, tokens }: ApiParts): ApiAccess {
   }
   const access = new ApiAccess({ acls, tokens, isOpenPort });
   tokens.onChange = () => access.tokensChanged();
+  if (acls) metrics.audience = audienceOf(acls, (client) => access.rightsOf(client));
   return access;
 }
 
-function reviewReaders(access: ApiAccess, { acls, clock }: ApiParts): { close(): void } {
+function reviewReaders(access: ApiAccess, { acls, agent, clock }: ApiParts): { close(): void } {
   let timer: Timer | undefined;
   const review = (): void => {
     access.tokensChanged();
     timer?.cancel();
     timer = access.hasAcls ? clock.after(reviewEveryMs, review) : undefined;
   };
-  const forget = acls?.onChange(review);
+  const forget = acls?.onChange(() => {
+    review();
+    agent.polls.allChanged();
+  });
   review();
   return {
     close() {

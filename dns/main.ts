@@ -118,6 +118,7 @@ export async function serve(
       resolver.outdate();
       registry.setDnsLack(lack);
     });
+  const endReports = acls?.rules.onReport((report) => registry.setAcls(report));
   const view = {
     rights,
     zone,
@@ -228,6 +229,7 @@ export async function serve(
   function closeFeeds(): void {
     unfollow();
     rights?.close();
+    endReports?.();
     members.close();
     forwarder?.close();
     hosts.close();

@@ -154,7 +154,14 @@ async function serve(
           context.body = upstreamReport(client);
         });
         router.get('/proxy/status', 'public', (context) => {
-          context.body = { upstreams: client.endpointStatus(), ...servicePorts?.status() };
+          const { registry, ...services } = servicePorts?.status() ?? {};
+          // It names services and nodes, so it is for clients that may read them all.
+          const isShown = parts.metrics.audience(context.req) === undefined;
+          context.body = {
+            upstreams: client.endpointStatus(),
+            registry,
+            ...(isShown ? services : { hiddenByAcls: true }),
+          };
         });
       },
     });

@@ -27,7 +27,7 @@ export interface ServicePorts {
   /** What their clients can do, for the warning at the start. */
   readonly exposed: readonly ExposedPort[];
   /** For /proxy/status. */
-  status(): object;
+  status(): Readonly<Record<string, unknown>>;
   /** Reads the routes file again, and reopens the access log. */
   reload(): Promise<void>;
   /** Accepts no more connections, and gives those that are open `graceMs` to end. */

@@ -19,6 +19,7 @@ import {
 import type { RemoteLinkOptions } from './follow/remote-link.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import type { Probes } from './keeper/probe-queue.ts';
+import type { AclReport } from './model/acl-report.ts';
 import type { Complaint } from './model/proxy-reports.ts';
 import type { DnsLack, OpenTraffic, ReaderState } from './model/reader-record.ts';
 import { openField } from './model/reader-record.ts';
@@ -80,6 +81,7 @@ export class HostRegistry {
   #hasAgent = false;
   #problems: readonly string[] = [];
   #dnsLack: DnsLack | undefined;
+  #acls: AclReport | undefined;
   #leaving: Promise<unknown> | undefined;
 
   /** Throws a UsageError for invalid prefixes. Nothing is read from the cluster or written yet. */
@@ -184,6 +186,12 @@ export class HostRegistry {
     this.#presence.changed();
   }
 
+  /** The same for the ACLs that it enforces. */
+  setAcls(report: AclReport): void {
+    this.#acls = report;
+    if (!this.#hasAgent) this.#presence.changed();
+  }
+
   /** See `ReaderPresence.offerLease`. */
   offerLease(ttlMs: number): ((leaseId: bigint | undefined) => void) | undefined {
     this.#hasAgent = true;
@@ -277,6 +285,7 @@ export class HostRegistry {
       ...(complaints.length > 0 && { complaints }),
       ...openIn(undefined),
       ...(this.#dnsLack && { [this.#dnsLack]: true }),
+      ...(this.#acls && !this.#hasAgent && { acls: this.#acls }),
       ttlSeconds: Math.max(0, ...this.#answering.map(({ ttlSeconds = 0 }) => ttlSeconds)),
       remotes: Array.from(this.datacenters.links, ([name, { clusterId, datacenter }]) => ({
         clusterId,

@@ -10,10 +10,12 @@ import { registerProcessMetrics } from '../common/metrics/process-metrics.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { Closers } from '../common/runtime/closers.ts';
 import { claimHostDirectory } from '../common/runtime/data-format.ts';
+import { realDisk } from '../common/runtime/real-disk.ts';
 import type { RoleEnvironment, RunningRole, StopSignal } from '../common/runtime/role.ts';
 import type { MaybePromise } from '../common/wire/api/call.ts';
-import type { AclValues } from './acl/acl-options.ts';
+import { type AclValues, readDefaultSecrets } from './acl/acl-options.ts';
 import { HostAcls } from './acl/host-acls.ts';
+import { audienceOf } from './acl/operations-sight.ts';
 import { type RegistryValues, withSlash } from './catalog/registry-options.ts';
 import { HostRegistry } from './host-registry.ts';
 import { MemberAnnouncements } from './member-announcements.ts';
@@ -43,7 +45,7 @@ export interface SharedParts {
   /** For our own keys: it refuses those of a newer format. */
   readonly client: ClusterClient;
   readonly registry: HostRegistry;
-  /** Present if a role enforces them. */
+  /** Absent for a proxy that only forwards calls. */
   readonly acls?: HostAcls | undefined;
   readonly metrics: MetricsRegistry;
   /** What the keeper says the member list is. */
@@ -61,6 +63,7 @@ export interface PreparedRole {
   /** False for a role that only forwards calls. */
   readonly usesRegistry?: boolean;
   readonly enforcesAcls?: boolean;
+  readonly forwardsToConsul?: boolean;
   /** It uses `upstream`. A keepalive on the same connection would wait for what it has queued. */
   readonly forwardsCalls?: boolean;
   start(parts: SharedParts): Promise<RunningRole>;
@@ -108,14 +111,29 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
       : own;
     const guarded = withFormatGuard(closers.own(joined)?.over(own) ?? own, { ...options, prefix });
     const { name } = prepared[0]!;
-    if (prepared.some((role) => role.enforcesAcls)) {
-      acls = closers.own(new HostAcls({ ...options, name, service: guarded, datacenter: homeOf(values).datacenter }));
+    const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
+    // A proxy enforces none, but its metrics and its status name services.
+    const enforcesAcls = prepared.some((role) => role.enforcesAcls);
+    if (enforcesAcls || usesRegistry) {
+      acls = closers.own(
+        new HostAcls({
+          ...options,
+          name,
+          service: guarded,
+          datacenter: homeOf(values).datacenter,
+          dataDir: values.dataDir,
+          disk: realDisk,
+          readDefaults: () => readDefaultSecrets(values),
+          reportsUse: enforcesAcls,
+          forwardsToConsul: prepared.some((role) => role.forwardsToConsul),
+        }),
+      );
       await acls.rules.start();
     }
-    const client = acls?.rules.before(guarded) ?? guarded;
+    const client = enforcesAcls ? acls!.rules.before(guarded) : guarded;
     const registry = closers.own(new HostRegistry({ ...options, name, service: client }));
     const metrics = new MetricsRegistry();
-    const usesRegistry = prepared.some((role) => role.usesRegistry ?? true);
+    if (acls) metrics.audience = audienceOf(acls);
     if (usesRegistry) registerRegistryMetrics(metrics, registry.home);
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     registerVacancyMetric(metrics, () => registry.vacant);

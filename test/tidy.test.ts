@@ -68,7 +68,7 @@ const order: Readonly<Record<string, string>> = {
   dns: 'recursion threads',
   proxy: 'routes http|front',
   sync: 'consul|kubernetes',
-  cli: 'format printers reads sites restore coredns concurrency completion check join service consul acl doctor certificates verbs',
+  cli: 'format printers reads sites coredns concurrency completion check join service consul acl restore doctor certificates verbs',
   ui: 'model browser views',
   server:
     'storage raft commands peer mvcc lease watch cluster bootstrap snapshot-file auth apply replica concurrency service audit node options dashboard proxy-mode metrics join',

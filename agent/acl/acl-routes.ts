@@ -27,7 +27,6 @@ import { AclChanges, type AclRequest, absent } from './acl-changes.ts';
 import { expansionOf, policyShape, roleShape, type Shape, tokenShape } from './acl-shapes.ts';
 import { AclStore } from './acl-store.ts';
 
-const pollKey = ':acl';
 /** Consul's agents need these for calls of their own. Ours have the credentials of the cluster for that. */
 const idleTokens =
   /^(?:acl_)?(?:agent|agent_master|agent_recovery|replication|config_file_service_registration)(?:_token)?$/;
@@ -47,7 +46,6 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
   const { acls, bodies, clock, node, polls, service } = options;
   const store = new AclStore({ ...options, rules: acls.rules });
   const changes = new AclChanges(store, options);
-  acls.onChange(() => polls.changed(pollKey));
   const answer =
     (handle: (context: RouterContext) => unknown): Handler =>
     async (context) => {
@@ -56,12 +54,15 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
       if (body === undefined) answerDone(context);
       else context.body = body;
     };
+  const indexNow = (): number => acls.rules.table.revision || 1;
+  const whileKnown = (context: RouterContext): Promise<void> => {
+    const { index, waitMs } = readQuery(context.query);
+    return polls.wait({ key: ':acl', waitMs, isKnown: () => indexNow() === index, signal: clientSignal(context) });
+  };
   const read = (handle: (table: AclTable, context: RouterContext) => unknown): Handler =>
     answer(async (context) => {
-      const { consistency, index, waitMs } = readQuery(context.query);
-      const indexNow = (): number => acls.rules.table.revision || 1;
-      await polls.wait({ key: pollKey, waitMs, isKnown: () => indexNow() === index, signal: clientSignal(context) });
-      const table = consistency === 'stale' ? acls.rules.table : await store.current();
+      await whileKnown(context);
+      const table = readQuery(context.query).consistency === 'stale' ? acls.rules.table : await store.current();
       setIndex(context, indexNow());
       return handle(table, context);
     });
@@ -80,6 +81,12 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     return table
       .all(list)
       .filter((it) => has(it.policies, policy) && has(it.roles, role) && has([], first(query.authmethod)))
+      .filter((it) =>
+        has(
+          it.serviceIdentities.map(({ name }) => name.toLowerCase()),
+          first(query.servicename)?.toLowerCase(),
+        ),
+      )
       .filter((it) => !isExpired(it, clock.wallMs()))
       .map((token) => ({ ...tokenShape(token, table), LastUsed: uses?.get(token.id) }));
   };
@@ -88,11 +95,12 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
   router.get(
     '/v1/acl/token/self',
     reads('per row'),
-    answer((context) => {
+    answer(async (context) => {
+      await whileKnown(context);
       const token = callerOf(context).holder?.token;
       const secret = tokenIn(context.req.headers);
       if (token === undefined || (token.id === anonymousToken.id && !secret)) throw new Refusal(403, unknownToken);
-      setIndex(context, acls.rules.table.revision || 1);
+      setIndex(context, indexNow());
       return { ...tokenShape(token, acls.rules.table), ...(secret && { SecretID: secret }) };
     }),
   );

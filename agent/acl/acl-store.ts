@@ -5,6 +5,7 @@ import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import { lostAdvice } from '../../registry/acl/acl-problems.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
 import type { FollowedAcls } from '../../registry/acl/followed-acls.ts';
@@ -17,6 +18,7 @@ import { Refusal } from '../refusal.ts';
 const catchUpMs = 5000;
 /** Each attempt that fails means that another host's change has succeeded. */
 const attemptsMax = 100;
+const lostText = `nothing was changed: the cluster has lost its ACLs, and all tokens that this host knows stay valid; ${lostAdvice}`;
 
 export interface AclStoreOptions {
   readonly rules: FollowedAcls;
@@ -33,13 +35,9 @@ export class AclStore {
     this.#options = options;
   }
 
-  /** With every change that has been acknowledged. */
-  current(): Promise<AclTable> {
-    return asked(async () => {
-      const { rows } = await readKeys(this.#options.service, [aclModeKey, aclVersionKey]);
-      if (rows[0]?.key !== aclModeKey) throw new Error('it has lost its ACLs; see "rollcall acl status"');
-      return this.#reached(rows[1]?.modRevision ?? 0);
-    });
+  /** With every change that has been acknowledged. If the cluster has lost its ACLs, those in force here. */
+  async current(): Promise<AclTable> {
+    return (await this.#stored()) ?? this.#options.rules.table;
   }
 
   /** `decide` may run several times, and may throw a Refusal. Resolves with a table that has the changes. */
@@ -49,13 +47,23 @@ export class AclStore {
 
   async #change(decide: (table: AclTable) => readonly AclChange[]): Promise<AclTable> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const table = await this.current();
+      const table = await this.#stored();
+      if (table === undefined) throw new Refusal(409, lostText);
       const changes = decide(table);
       if (changes.length === 0) return table;
-      const revision = await writeAcls(this.#options.service, { after: table.revision, changes }).catch(refuse);
+      const write = { after: table.revision, lastMode: table.lastMode, changes };
+      const revision = await writeAcls(this.#options.service, write).catch(refuse);
       if (revision !== undefined) return this.#reached(revision);
     }
     throw new Refusal(429, 'the ACLs are being changed by others; try again');
+  }
+
+  /** Undefined if the cluster has lost them. */
+  #stored(): Promise<AclTable | undefined> {
+    return asked(async () => {
+      const { rows } = await readKeys(this.#options.service, [aclModeKey, aclVersionKey]);
+      return rows[0]?.key === aclModeKey ? this.#reached(rows[1]?.modRevision ?? 0) : undefined;
+    });
   }
 
   async #reached(revision: number): Promise<AclTable> {

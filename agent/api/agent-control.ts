@@ -1,5 +1,6 @@
 // What the routes of the local HTTP API may ask of the agent.
 
+import type { Sight } from '../../common/metrics/hidden-services.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import type { ChangeNote } from '../../registry/model/change-note.ts';
@@ -48,7 +49,7 @@ export interface AgentControl {
   reload(): Promise<void>;
   /** Undefined if everything is registered with the cluster; otherwise one line with the reason. */
   notReady(): string | undefined;
-  metricsText(): MaybePromise<Buffer>;
+  metricsText(sight?: Sight): MaybePromise<Buffer>;
 }
 
 export interface ControlOptions {

@@ -4,10 +4,10 @@
 // Consul's: status 403, and texts that its client libraries look for.
 
 import type { IncomingMessage } from 'node:http';
-import { isLoopback } from '../../common/config/host-port.ts';
 import type { AccessScope } from '../../common/port/serve/access-tokens.ts';
 import type { TokenSource } from '../../common/port/serve/token-source.ts';
 import type { HostAcls } from '../../registry/acl/host-acls.ts';
+import { isFromThisHost, tokenIn, tokenRights } from '../../registry/acl/operations-sight.ts';
 import { labelledKinds, Rights } from '../../registry/acl/rights.ts';
 import { Caller, unknownToken } from './caller.ts';
 
@@ -43,7 +43,7 @@ export class ApiAccess {
 
   /** An open port beside it changes nothing for this connection. */
   cameThroughClosedPort({ socket }: ApiClient): void {
-    if (this.#options.isOpenPort) this.#ofClosedPorts.add(socket);
+    this.#ofClosedPorts.add(socket);
   }
 
   get hasAcls(): boolean {
@@ -74,10 +74,23 @@ export class ApiAccess {
   refusal(right: AccessScope, client: ApiClient, { isTokenOptional = false } = {}): string | undefined {
     const { acls } = this.#options;
     const secret = acls?.rules.mode === 'enforce' ? tokenIn(client.headers) : undefined;
-    if (secret !== undefined && acls!.holderOf(secret) !== undefined) return undefined;
+    if (secret !== undefined && acls!.isCredential(secret)) return undefined;
     const refusal = this.#ownRefusal(right, client);
     const isUnknown = secret !== undefined && !isTokenOptional && this.#options.tokens.current === undefined;
-    return refusal !== undefined && isUnknown ? unknownToken : refusal;
+    return refusal !== undefined && isUnknown && acls!.holderOf(secret) === undefined ? unknownToken : refusal;
+  }
+
+  /**
+   * Those of a client of any port of this process, while ACLs are enforced. It may have come through another
+   * port than ours, so ours being closed proves nothing.
+   */
+  rightsOf(client: ApiClient): Rights | undefined {
+    const { acls, tokens } = this.#options;
+    const secret = tokenIn(client.headers);
+    const scope = secret === undefined ? undefined : tokens.current?.scopeOf(secret);
+    if (scope !== undefined) return localRights[scope];
+    if (acls === undefined || this.refusal('read', client) !== undefined) return undefined;
+    return this.#ofClosedPorts.has(client.socket) ? acls.holderOf(secret)?.rights : tokenRights(acls, client);
   }
 
   /** Calls `review` whenever rights may have changed, until the returned function is called. */
@@ -111,13 +124,4 @@ export class ApiAccess {
   }
 }
 
-/** A closed connection no longer has a remote address, and then nobody knows who it was. */
-function isFromThisHost({ socket }: ApiClient): boolean {
-  return isLoopback(socket.remoteAddress ?? '');
-}
-
-/** In Consul's order. An empty header counts as none. */
-export function tokenIn({ 'x-consul-token': own, authorization = '' }: IncomingMessage['headers']): string | undefined {
-  const named = Array.isArray(own) ? own[0] : own;
-  return named || /^Bearer\s+(\S+)\s*$/i.exec(authorization)?.[1];
-}
+export { tokenIn };

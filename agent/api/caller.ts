@@ -6,6 +6,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { anonymousToken } from '../../registry/acl/acl-records.ts';
 import type { Holder, HostAcls } from '../../registry/acl/host-acls.ts';
 import { type Need, needText, type Rights, toRead } from '../../registry/acl/rights.ts';
+import type { FilteredRead, RightsStamp } from '../../registry/acl/rights-indexes.ts';
 import { idOf, seesEverything } from '../../registry/acl/sight.ts';
 import { Refusal } from '../refusal.ts';
 
@@ -58,6 +59,19 @@ export class Caller {
   executing(queryToken: string): Caller {
     const isOther = this.#options.acls?.isDelegating(queryToken);
     return isOther ? new Caller({ ...this.#options, queryToken, localRights: undefined }) : this;
+  }
+
+  /** The index of an answer that is filtered for this caller. It also increases when its rights change. */
+  indexOf(read: FilteredRead): number {
+    return this.#options.acls?.indexOf(this.#options.secret, read) ?? read.index;
+  }
+
+  /** Undefined if ACLs were never enabled. */
+  get stamp(): RightsStamp | undefined {
+    const { acls, queryToken, secret } = this.#options;
+    const stamp = acls?.stampOf(secret);
+    if (queryToken === undefined || acls?.rules.mode !== 'enforce') return stamp;
+    return stamp && { ...stamp, rights: String(this.holder?.rights.digest) };
   }
 
   /** For what asks the cluster anyway. Rejects with a Refusal. */

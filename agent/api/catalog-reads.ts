@@ -9,6 +9,7 @@ import type { ServiceTopic } from '../../registry/catalog/source.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { shownNodeOf } from '../../registry/model/node.ts';
+import { givenNameOf } from '../../registry/model/service-name.ts';
 import {
   type CatalogCheck,
   type CatalogNode,
@@ -136,8 +137,11 @@ export const catalogReads: readonly CatalogRead[] = [
     wakes: 'node',
     answer: (catalog, name, query) => {
       const { node, entries } = onNode(catalog, name);
-      const checks = node === undefined ? [] : [...nodeChecks(node, node.checks), ...entries.flatMap(checksOf)];
-      return inOrder(checks.filter(({ Node, ServiceName }) => isSeen(query, Node, ServiceName)));
+      if (node === undefined || !isSeen(query, node.name)) return [];
+      return inOrder([
+        ...nodeChecks(node, node.checks),
+        ...entries.flatMap((it) => seenChecks(checksOf(it), it, query)),
+      ]);
     },
   },
   {
@@ -147,7 +151,7 @@ export const catalogReads: readonly CatalogRead[] = [
     answer: (catalog, state, query) => {
       // Consul ignores the case of names, also here.
       const checks = checksIn(catalog, state === 'any' ? state : state.toLowerCase(), query);
-      const seen = checks.filter(({ Node, ServiceName }) => isSeen(query, Node, ServiceName));
+      const seen = checks.filter(({ Node }) => isSeen(query, Node));
       return nearestFirst(seen, ({ Node }) => Node, query);
     },
   },
@@ -173,14 +177,14 @@ export function indexOf(catalog: Catalog, { wakes }: CatalogRead, name: string):
   return Math.max(1, ...wakes.map((part) => catalog.changes.ofPart(part)));
 }
 
-/** Those that the answer is about, as their instances spell them; undefined unless it is about one service. */
+/** Those that the answer is about, as their instances were registered; undefined unless it is about one service. */
 export function serviceNamesIn(catalog: Catalog, { wakes }: CatalogRead, name: string): readonly string[] | undefined {
   if (wakes !== 'service' && wakes !== 'definition') return undefined;
   const members = [
     ...(catalog.service(labelOf(name))?.whole().members() ?? []),
     ...catalog.failed.instances(labelOf(name)),
   ];
-  return [...new Set(members.filter(hasName(name)).map(({ instance }) => instance.service))];
+  return [...new Set(members.filter(hasName(name)).map(({ instance }) => givenNameOf(instance)))];
 }
 
 /**
@@ -241,7 +245,7 @@ function entriesOf(catalog: Catalog, name: string, query: CatalogQuery): readonl
   ];
   const found = sorted(entries).filter(
     ({ member, node }) =>
-      hasTags(member.instance, query) && hasMeta(node, query) && isSeen(query, node.name, member.instance.service),
+      hasTags(member.instance, query) && hasMeta(node, query) && isSeen(query, node.name, givenNameOf(member.instance)),
   );
   return nearestFirst(found, ({ node }) => node.name, query);
 }
@@ -328,7 +332,8 @@ function serviceTags(catalog: Catalog, query: CatalogQuery): Record<string, read
   for (const members of groups) {
     for (const member of members) {
       const { service: name, tags } = member.instance;
-      if (query.sees?.(toRead('service', name)) === false || (!isWhole && !isChosen(member))) continue;
+      if (query.sees?.(toRead('service', givenNameOf(member.instance))) === false || (!isWhole && !isChosen(member)))
+        continue;
       const known = tagsOf.get(name) ?? new Set();
       for (const tag of tags) known.add(tag);
       tagsOf.set(name, known);
@@ -357,12 +362,17 @@ function servicesOnNode(catalog: Catalog, name: string, query: CatalogQuery) {
   const { filter = () => true } = query;
   const { node, entries } = onNode(catalog, name);
   if (node === undefined || !isSeen(query, node.name)) return { node: undefined, services: [] };
-  const seen = entries.filter(({ member }) => isSeen(query, node.name, member.instance.service));
+  const seen = entries.filter(({ member }) => isSeen(query, node.name, givenNameOf(member.instance)));
   return { node, services: seen.map(({ member }) => serviceEntry(member, node)).filter(filter) };
 }
 
 function checksOf({ member, node }: Entry): readonly CatalogCheck[] {
   return serviceChecks(member, node);
+}
+
+/** Asks only if there are any, because a denial marks the answer as filtered. */
+function seenChecks(checks: readonly CatalogCheck[], { member, node }: Entry, query: CatalogQuery) {
+  return checks.length > 0 && isSeen(query, node.name, givenNameOf(member.instance)) ? checks : [];
 }
 
 /** Instances from other systems have no agent that could be alive. */
@@ -379,14 +389,15 @@ function checksOfNode({ member: { instance }, node }: Entry): readonly CatalogCh
 function checksIn(catalog: Catalog, state: string, query: CatalogQuery): readonly CatalogCheck[] {
   const nodes = new Map(recordedNodes(catalog, query).map((node) => [node.name, node]));
   const checks: CatalogCheck[] = [];
+  const hasState = ({ Status }: CatalogCheck): boolean => state === 'any' || Status === state;
   for (const { member, node } of entriesWith(catalog, (instance) => mayHaveCheckIn(instance, state))) {
     if (!hasMeta(node, query)) continue;
     // A node without a record is passing, and has no other checks.
     if (member.instance.node !== '' && !nodes.has(node.name)) nodes.set(node.name, node);
-    checks.push(...serviceChecks(member, node));
+    checks.push(...seenChecks(serviceChecks(member, node).filter(hasState), { member, node }, query));
   }
   for (const node of nodes.values()) checks.push(...nodeChecks(node, node.checks));
-  return inOrder(state === 'any' ? checks : checks.filter(({ Status }) => Status === state));
+  return inOrder(checks.filter(hasState));
 }
 
 /** Nearly all instances are passing, and most clients look for the others. */

@@ -16,7 +16,7 @@ import { agentMember } from './consul-shapes.ts';
 import type { HotAnswers } from './hot-answers.ts';
 import { type LongPoll, unsureWaitMs } from './long-polls.ts';
 import { datacenterIn, otherDatacenter } from './other-datacenters.ts';
-import { type ReadQuery, readOption, readQuery } from './read-query.ts';
+import { first, type ReadQuery, readFilter, readOption, readQuery } from './read-query.ts';
 import { type Asked, type ReadSource, type ReadState, type RegistrySource, sourceOf } from './read-sources.ts';
 import type { ReadUse, ReadUses } from './read-uses.ts';
 import { checkFilter } from './sample-rows.ts';
@@ -75,10 +75,19 @@ export function addCatalogRoutes(
       await source.prepare();
       const use = uses && useOf({ read, name, query }, source, { resolver: registry.resolver, uses });
       use?.count(context.req);
-      const isUnsure = hasForeignIndexes === true && query.index > source.index();
+      const caller = callerOf(context);
+      const isForeign = other !== undefined || !source.hasRevisions;
+      const subject = JSON.stringify([read.path, name, other, source.hasRevisions || query.tags]);
+      const indexNow = (known = 0): number => caller.indexOf({ subject, isForeign, index: source.index(), known });
+      // An agent that has read the registry later may have given the client a greater index.
+      const credible = ({ catalog }: ReadState): number =>
+        Math.min(query.index, Math.max(catalog.revision, caller.stamp?.revision ?? 0));
+      const isUnsure = hasForeignIndexes === true && query.index > indexNow();
+      const keepsIndex = source.hasRevisions && !isUnsure;
       if (query.index > 0) {
+        if (keepsIndex) indexNow(credible(source.state()));
         const waitMs = isUnsure ? Math.min(query.waitMs, unsureWaitMs) : query.waitMs;
-        await waiting.whileKnown(source, { ...query, waitMs }, context);
+        await waiting.whileKnown({ ...source, index: indexNow }, { ...query, waitMs }, context);
         // The answer may now need something else.
         await source.prepare();
       }
@@ -94,20 +103,18 @@ export function addCatalogRoutes(
         context.query.filter,
         pretty,
       ]);
-      let view = callerOf(context).view();
+      let view = caller.view();
       const keyOf = ({ chosen }: ReadState): string => `${view.key} ${chosen?.key ?? ''} ${asked}`;
       const isCached = (state: ReadState): boolean => cacheOf(state.catalog).has(state.catalog.version, keyOf(state));
       if (!isCached(source.state()) && !turns.hasRoom()) {
         await turns.next();
-        view = callerOf(context).view();
+        view = caller.view();
       }
       if (!context.writable) return;
       const state = source.state();
       const { catalog, chosen, lostForMs } = state;
       if (lostForMs > 0 && query.consistency === 'consistent') throw new Refusal(500, 'No cluster leader');
-      // An agent that has read the registry later may have given the client a greater index.
-      const kept = source.hasRevisions && !isUnsure ? Math.min(query.index, catalog.revision) : 0;
-      const index = Math.max(source.index(), kept);
+      const index = Math.max(indexNow(), keepsIndex ? credible(state) : 0);
       const headers = {
         'X-Consul-Index': String(index),
         'X-Consul-KnownLeader': String(lostForMs === 0),
@@ -129,7 +136,7 @@ export function addCatalogRoutes(
         ),
       );
       if (view.hasHidden) filtered.add(answer);
-      if (filtered.has(answer)) callerOf(context).markFiltered(context);
+      if (filtered.has(answer)) caller.markFiltered(context);
       const services = serviceNamesIn(catalog, read, name);
       const isShared = other === undefined && source.hasRevisions && lostForMs === 0 && !filtered.has(answer);
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
@@ -139,7 +146,8 @@ export function addCatalogRoutes(
           answer,
           services,
           use,
-          headers: { ...headers, ...common },
+          read: { subject, index: source.index() },
+          headers: { ...headers, 'X-Consul-Index': String(source.index()), ...common },
           unchangedTest() {
             const [test, untilMs] = [unchangedTest(catalog, read, name), clock.monotonicMs() + hotMsMax];
             return test && (() => clock.monotonicMs() < untilMs && test());
@@ -169,11 +177,16 @@ export function addCatalogRoutes(
     context.body = [datacenter, ...(await registry.otherDatacenters())];
   });
   router.get('/v1/agent/members', reads('per row'), async (context) => {
+    const accepts = readFilter(context.query.filter) ?? (() => true);
+    // Refuses a filter that does not fit, even if there is no member.
+    accepts(agentMember({ name: '', address: '' }, datacenter));
     const catalog = await registry.current('nodes');
     const withAgents = [...catalog.nodes()].filter(({ external }) => external === undefined);
     const all = [...withAgents, ...catalog.failed.nodes().map((node) => ({ ...node, isFailed: true as const }))];
     const visible = callerOf(context).visible(context, all, ({ name }) => toRead('node', name));
-    context.body = visible.map((node) => agentMember(node, datacenter));
+    // As in Consul, only servers are in the WAN pool.
+    const members = first(context.query.wan) ? [] : visible.map((node) => agentMember(node, datacenter));
+    context.body = members.filter((member) => accepts(member));
   });
 }
 

@@ -3,6 +3,7 @@
 // catalog changes in a way that may concern them. Requests that wait go the usual way.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { FilteredRead } from '../../registry/acl/rights-indexes.ts';
 import type { Catalog } from '../../registry/catalog/catalog.ts';
 import { type CachedAnswer, cachedOctetsMax, compressedOctetsMin } from './answer-cache.ts';
 import type { ReadUse } from './read-uses.ts';
@@ -24,18 +25,23 @@ export class HotAnswer {
   /** The names of all services in it; undefined if it may have any. */
   readonly services: readonly string[] | undefined;
   readonly use: ReadUse | undefined;
+  /** Its index is that in the headers. */
+  readonly read: FilteredRead | undefined;
   readonly #headers: Headers;
   readonly #body: Buffer;
 
-  constructor(headers: Headers, body: Buffer, { services, use }: Pick<Sent, 'services' | 'use'> = {}) {
+  constructor(headers: Headers, body: Buffer, { read, services, use }: Pick<Sent, 'read' | 'services' | 'use'> = {}) {
+    this.read = read;
     this.services = services;
     this.use = use;
     this.#headers = { ...headers, 'Content-Length': String(body.length) };
     this.#body = body;
   }
 
-  send(response: ServerResponse): void {
-    response.writeHead(200, this.#headers);
+  /** `index`: that for the rights of this client. */
+  send(response: ServerResponse, index = this.read?.index): void {
+    const isUsual = index === this.read?.index;
+    response.writeHead(200, isUsual ? this.#headers : { ...this.#headers, 'X-Consul-Index': String(index) });
     response.end(this.#body);
   }
 }
@@ -56,6 +62,7 @@ interface Sent {
   readonly headers: Headers;
   readonly services?: readonly string[] | undefined;
   readonly use?: ReadUse | undefined;
+  readonly read?: FilteredRead | undefined;
   /** Makes the test for later versions of the catalog. Without one, any change ends the answer. */
   readonly unchangedTest?: () => (() => boolean) | undefined;
 }
@@ -74,7 +81,7 @@ export class HotAnswers {
   }
 
   /** Keeps what is being sent. */
-  add(url: string, catalog: Catalog, { answer, headers, services, unchangedTest, use }: Sent): void {
+  add(url: string, catalog: Catalog, { answer, headers, read, services, unchangedTest, use }: Sent): void {
     if (isParticular.test(url) || url.length > urlLengthMax) return;
     const known = this.#catalog === catalog ? this.#valid(url) : undefined;
     if (known !== undefined) {
@@ -92,7 +99,7 @@ export class HotAnswers {
     }
     if (isFull()) return;
     this.#octets += answer.plain.length;
-    const plain = new HotAnswer(headers, answer.plain, { services, use });
+    const plain = new HotAnswer(headers, answer.plain, { read, services, use });
     const variants: Variants = {
       source: answer,
       plain,
@@ -106,7 +113,7 @@ export class HotAnswers {
       return;
     }
     void answer.whenCompressed.then((octets) => {
-      variants.gzip = new HotAnswer({ ...headers, 'Content-Encoding': 'gzip' }, octets, { services, use });
+      variants.gzip = new HotAnswer({ ...headers, 'Content-Encoding': 'gzip' }, octets, { read, services, use });
     });
   }
 

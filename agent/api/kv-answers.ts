@@ -12,6 +12,7 @@ import { KvLimitError } from '../kv/kv-store.ts';
 import { TooManySessionsError } from '../kv/session-store.ts';
 import type { AcceptedAge, Aged, StaleReads } from '../kv/stale-reads.ts';
 import { asRefusal, Refusal } from '../refusal.ts';
+import { callerOf } from './caller.ts';
 import type { CatalogPolls } from './catalog-routes.ts';
 import { formatExactJson } from './kv-shapes.ts';
 import { unsureWaitMs } from './long-polls.ts';
@@ -35,17 +36,22 @@ export class KvWaits {
 
   /**
    * Reads, and if the client knows the answer already, waits for a change and reads again.
-   * `modified` are the revisions at which the parts of the answer were written.
+   * `modified` are the revisions at which the parts of the answer were written. `isFiltered`: ACLs may leave
+   * parts out, so the answer changes with the caller's rights.
    */
   async answer<T extends { readonly revision: number }>(
     context: Context,
-    topic: Topic,
+    { isFiltered, ...topic }: Topic & { readonly isFiltered: boolean },
     read: (reading: Reading) => Promise<T>,
     modified: (answer: T) => readonly number[],
   ): Promise<Indexed<T>> {
     const { index: known, waitMs } = readQuery(context.query);
     const changes = this.#changes;
     const accepted = acceptedAge(context);
+    const subject = `kv ${topic.isTree} ${topic.key}`;
+    const withRights = (index: number, credible: number): number =>
+      isFiltered ? callerOf(context).indexOf({ subject, index, known: credible }) : index;
+    const rights = (): string | undefined => (isFiltered ? callerOf(context).stamp?.rights : undefined);
     const look = async (): Promise<Indexed<T> & { readonly isFollowed: boolean }> => {
       const heard = changes.revision;
       const aged = await this.#staleReads.read(read, accepted);
@@ -53,7 +59,8 @@ export class KvWaits {
       // Only a cluster that has lost history answers with less than it has announced.
       if (aged.ageMs === 0 && revision < Math.min(heard, changes.revision)) changes.restart();
       const isFollowed = changes.follow(revision) && revision >= heard;
-      return { ...aged, isFollowed, index: changes.indexOf(topic, revision, modified(aged.answer)) };
+      const index = changes.indexOf(topic, revision, modified(aged.answer));
+      return { ...aged, isFollowed, index: withRights(index, known <= revision ? known : 0) };
     };
     if (known === 0) return look();
     let changedAt = 0;
@@ -64,6 +71,7 @@ export class KvWaits {
     };
     const ends = [changes.subscribe(topic, changed)];
     try {
+      const knownRights = rights();
       let before: Awaited<ReturnType<typeof look>> | undefined = await look();
       if (before.index > known) return before;
       const { revision } = before.answer;
@@ -78,7 +86,7 @@ export class KvWaits {
       await this.#polls.wait({
         key,
         waitMs: isSure ? waitMs : Math.min(waitMs, unsureWaitMs),
-        isKnown: () => changedAt <= revision,
+        isKnown: () => changedAt <= revision && rights() === knownRights,
         signal: accepted.signal,
       });
     } finally {

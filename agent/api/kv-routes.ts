@@ -42,7 +42,8 @@ export function addKvRoutes(router: Routes, { kv, polls, bodies }: KvRoutesOptio
       if (keys !== undefined) return kv.store.names(key, reading);
       return isTree ? kv.store.tree(key, reading) : kv.store.key(key, reading);
     };
-    const topic = { key: dataKey(key), isTree };
+    // A single key is shown or refused. Its index stays its `ModifyIndex`, because clients pass it to `?cas`.
+    const topic = { key: dataKey(key), isTree, isFiltered: isTree };
     const modified = ({ entries }: KvEntries): readonly number[] => entries.map(({ modifyIndex }) => modifyIndex);
     const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, topic, read, modified));
     await callerOf(context).whenKnown();
@@ -141,7 +142,8 @@ function answerNames(context: Context, prefix: string, { entries }: KvEntries): 
     answerNothing(context);
     return;
   }
-  const separator = Buffer.from(one(context, 'separator') ?? '').toString('latin1');
+  // Consul also accepts the spelling of its first releases.
+  const separator = Buffer.from(one(context, 'separator') ?? one(context, 'seperator') ?? '').toString('latin1');
   const names = entries.map(({ key }) => {
     const at = separator === '' ? -1 : key.indexOf(separator, prefix.length);
     return at === -1 ? key : key.slice(0, at + separator.length);

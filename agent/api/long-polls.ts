@@ -97,6 +97,11 @@ export class LongPolls {
     for (const poll of this.#polls.get(key) ?? []) if (!poll.isKnown()) poll.end();
   }
 
+  /** Something has changed that any answer may depend on. */
+  allChanged(): void {
+    for (const key of this.keys()) this.changed(key);
+  }
+
   #add(poll: WaitingPoll): void {
     const others = this.#polls.get(poll.key);
     if (others === undefined) this.#polls.set(poll.key, new Set([poll]));

@@ -48,7 +48,8 @@ export function addSessionRoutes(router: Routes, { kv, polls, bodies, checks }: 
   const waits = new KvWaits(kv, polls);
   const list = async (context: Context, topic: Topic, read: (reading: Reading) => Promise<Sessions>): Promise<void> => {
     const modified = (found: Sessions): readonly number[] => found.sessions.map(({ createIndex }) => createIndex);
-    const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, topic, read, modified));
+    const filtered = { ...topic, isFiltered: true };
+    const { ageMs, answer, index } = await askedKv(kv.node, () => waits.answer(context, filtered, read, modified));
     setIndex(context, index, ageMs);
     await callerOf(context).whenKnown();
     const visible = callerOf(context).visible(context, answer.sessions, ({ node }) => toRead('session', node));

@@ -7,6 +7,7 @@
 
 import { formatDuration } from '../../common/runtime/units.ts';
 import type { Instance, InstanceCheck } from '../../registry/model/instance.ts';
+import { givenNameOf } from '../../registry/model/service-name.ts';
 import { maintenanceType, worstStatus } from '../checks/check-status.ts';
 import { isMapping } from './field-reader.ts';
 import { portsAsFields } from './read-ports.ts';
@@ -61,7 +62,7 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPort
   const deadline = { ...last, name: 'Registered again', ttl: leaseTtl };
   return {
     [mark]: true,
-    service: instance.service,
+    service: givenNameOf(instance),
     id,
     ...(onHostAddress ? {} : { address }),
     ...(port === 0 ? {} : { port }),

@@ -5,7 +5,9 @@
 import type { TxnParts } from '../../common/wire/api/txn.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import type { Revisions } from '../../registry/catalog/selection.ts';
+import type { Instance } from '../../registry/model/instance.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
+import { givenNameOf } from '../../registry/model/service-name.ts';
 import type { Caller } from '../api/caller.ts';
 import { nodeChecks, nodeEntry, serviceChecks, serviceEntry } from '../api/catalog-shapes.ts';
 import { requestSource } from '../api/consul-registration.ts';
@@ -177,10 +179,23 @@ function entryIn({ before, after }: DraftNode, { kind, id, revision, datacenter 
   });
   if (kind === 'Service') {
     const member = members.find(({ instance }) => instance.id === id);
-    return member && serviceEntry(member, node);
+    return member && ofService(member, serviceEntry(member, node));
   }
-  const checks = [...nodeChecks(node, node.checks), ...members.flatMap((member) => serviceChecks(member, node))];
+  const ofServices = members.flatMap((member) => serviceChecks(member, node).map((it) => ofService(member, it)));
+  const checks = [...nodeChecks(node, node.checks), ...ofServices];
   const check = checks.find(({ CheckID }) => CheckID === id);
   // Consul has an empty list in all other answers.
   return check?.ServiceID === '' ? { ...check, ServiceTags: null } : check;
+}
+
+const givenNames = new WeakMap<object, string>();
+
+/** The name by which ACLs know the service of a result; undefined for a node and its checks. */
+export function serviceOfResult(entry: object): string | undefined {
+  return givenNames.get(entry);
+}
+
+function ofService<Entry extends object>({ instance }: { readonly instance: Instance }, entry: Entry): Entry {
+  givenNames.set(entry, givenNameOf(instance));
+  return entry;
 }

@@ -4,20 +4,20 @@
 import { type Need, toWrite } from '../../registry/acl/rights.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { formatNode } from '../../registry/model/node.ts';
+import { givenNameOf } from '../../registry/model/service-name.ts';
 import type { ExternalNode, ExternalRegistration, ExternalRemoval } from './external-node.ts';
+
+const toChange = (instance: Instance): Need => toWrite('service', givenNameOf(instance));
 
 /** As in Consul, also a registration that changes nothing needs the right to what it names. */
 export function namedNeeds(before: ExternalNode, { checks, name, service }: ExternalRegistration): readonly Need[] {
   const node = toWrite('node', before.node?.name ?? name);
   const ofChecks = checks.map(({ serviceId }) => {
     const owner = serviceId === service?.id ? service : before.instances.get(serviceId);
-    return owner === undefined ? node : toWrite('service', owner.service);
+    return owner === undefined ? node : toChange(owner);
   });
   const replaced = service && before.instances.get(service.id);
-  return [
-    ...[service, replaced].flatMap((it) => (it === undefined ? [] : toWrite('service', it.service))),
-    ...ofChecks,
-  ];
+  return [...[service, replaced].flatMap((it) => (it === undefined ? [] : toChange(it))), ...ofChecks];
 }
 
 export function changeNeeds(
@@ -30,10 +30,7 @@ export function changeNeeds(
   const changed = [...before.instances.values()].filter(
     (it) => ownChecks(it) !== ownChecks(after.instances.get(it.id)),
   );
-  return [
-    ...(old === next ? [] : [toWrite('node', before.node?.name ?? name)]),
-    ...changed.map(({ service }) => toWrite('service', service)),
-  ];
+  return [...(old === next ? [] : [toWrite('node', before.node?.name ?? name)]), ...changed.map(toChange)];
 }
 
 /** That of the service whose instance or check is removed, or else that of the node. */
@@ -42,8 +39,5 @@ export function removalNeeds(before: ExternalNode, { checkId, name, serviceId }:
     id === serviceId || checks.some((check) => check.id === checkId && !check.ofNode);
   const owners = [...before.instances.values(), ...before.held].filter(isOwner);
   const isOfNode = owners.length === 0 || before.node?.checks?.some(({ id }) => id === checkId);
-  return [
-    ...(isOfNode ? [toWrite('node', before.node?.name ?? name)] : []),
-    ...owners.map(({ service }) => toWrite('service', service)),
-  ];
+  return [...(isOfNode ? [toWrite('node', before.node?.name ?? name)] : []), ...owners.map(toChange)];
 }

@@ -6,6 +6,7 @@ import { parseAddress } from '../../registry/model/instance-value.ts';
 import { locality } from '../../registry/model/locality.ts';
 import { namedPorts } from '../../registry/model/named-ports.ts';
 import type { Node, ExternalNode as NodeDetails } from '../../registry/model/node.ts';
+import { serviceNames } from '../../registry/model/service-name.ts';
 import { ConsulFields, isUnused, saysNothing } from '../definitions/consul-fields.ts';
 import { translateService } from '../definitions/consul-service.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from '../definitions/field-reader.ts';
@@ -121,7 +122,7 @@ function readExternalService(fields: ConsulFields, reader: FieldReader): Instanc
   if (definition === undefined) return undefined;
   const { id, address, port, protocol, tags, meta, weight, priority } = definition;
   return {
-    service: definition.service.replaceAll('/', '-'),
+    ...serviceNames(definition.service),
     id,
     slot: '',
     address,

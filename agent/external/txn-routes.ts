@@ -17,7 +17,7 @@ import { ConsulFields } from '../definitions/consul-fields.ts';
 import type { ConsulKv } from '../kv/consul-kv.ts';
 import { isReadOperation, type KvOperation, kvVerbs } from '../kv/run-operations.ts';
 import { Refusal } from '../refusal.ts';
-import { type CatalogOperation, catalogKinds } from './catalog-draft.ts';
+import { type CatalogOperation, catalogKinds, serviceOfResult } from './catalog-draft.ts';
 import type { Transactions, TxnOutcome, TxnResult } from './transactions.ts';
 
 /** As in Consul. */
@@ -93,9 +93,8 @@ function keyNeeds(operation: KvOperation | CatalogOperation): readonly Need[] {
 
 function toSee(result: TxnResult): Need {
   if (!('kind' in result)) return toRead('key', keyLabel(result.entry.key));
-  const { entry, kind } = result;
-  const service = { Node: '', Service: entry.Service, Check: entry.ServiceName }[kind];
-  return service ? toRead('service', String(service)) : toRead('node', String(entry.Node));
+  const service = serviceOfResult(result.entry);
+  return service === undefined ? toRead('node', String(result.entry.Node)) : toRead('service', service);
 }
 
 function isRead(operation: KvOperation | CatalogOperation): boolean {

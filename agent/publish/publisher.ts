@@ -3,6 +3,7 @@
 
 import type { HostAddress } from '../../common/client/host-address.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import type { AclReport } from '../../registry/model/acl-report.ts';
 import type { NodeDetails } from '../../registry/model/node.ts';
 import type { RecordChanges } from '../../registry/publish/desired-record.ts';
 import type { Registrar } from '../../registry/publish/registrar.ts';
@@ -36,6 +37,7 @@ export class Publisher {
   onRecords: (records: RecordChanges) => void = () => {};
   readonly #options: PublisherOptions;
   readonly #problems = new Map<ProblemSubject, readonly string[]>();
+  #acls: AclReport | undefined;
   #registrar: Registrar | undefined;
   #phase: 'awaits results' | 'complete' | 'published' = 'awaits results';
   #firstResults: Timer | undefined;
@@ -62,6 +64,12 @@ export class Publisher {
   setProblems(subject: ProblemSubject, problems: readonly string[]): void {
     if (JSON.stringify(this.#problems.get(subject) ?? []) === JSON.stringify(problems)) return;
     this.#problems.set(subject, problems);
+    this.changed();
+  }
+
+  /** The ACLs that this host enforces, for operators. */
+  setAcls(acls: AclReport): void {
+    this.#acls = acls;
     this.changed();
   }
 
@@ -131,7 +139,7 @@ export class Publisher {
       this.#firstResults.cancel();
     }
     const changes = table.takeChanges();
-    const report = { checks: table.nodeReports, problems: this.#allProblems(), details };
+    const report = { checks: table.nodeReports, problems: this.#allProblems(), details, acls: this.#acls };
     const own = hostAddress.current === undefined ? [] : [nodeRecord(node, hostAddress.current, report)];
     const ofNode = own.map(({ key, record }) => [key, record] as const);
     if (this.#phase === 'published') {

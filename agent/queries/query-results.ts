@@ -7,6 +7,7 @@ import type { Random } from '../../common/runtime/random.ts';
 import { toRead } from '../../registry/acl/rights.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { shownNodeOf } from '../../registry/model/node.ts';
+import { givenNameOf } from '../../registry/model/service-name.ts';
 import { type Execution, executionOf } from '../../registry/queries/execution.ts';
 import type { SelectedTier } from '../../registry/resolve/choice.ts';
 import { type Known, settled, type Unavailable } from '../../registry/resolve/resolution.ts';
@@ -44,7 +45,7 @@ export class AskedQuery implements Watched {
     this.#name = name;
     this.#datacenter = datacenterIn(context.query) || registry.resolver.home.datacenter;
     this.#context = context;
-    this.subject = JSON.stringify([this.#datacenter, name]);
+    this.subject = JSON.stringify([this.#datacenter, name, callerOf(context).stamp?.reader]);
   }
 
   /** Resolves when the definitions have been read, if they can be. */
@@ -88,7 +89,11 @@ export class AskedQuery implements Watched {
       isStale,
       place.source.catalog.serviceRevision(label),
     ]);
-    return JSON.stringify([execution.query, places]);
+    return JSON.stringify([
+      execution.query,
+      places,
+      callerOf(this.#context).executing(execution.query.Token).stamp?.rights,
+    ]);
   }
 
   subscribe(listener: () => void): readonly (() => void)[] {
@@ -107,7 +112,9 @@ export class AskedQuery implements Watched {
     const caller = callerOf(context).executing(query.Token);
     const view = caller.view();
     const isSeen = (instance: Instance): boolean =>
-      !isForMesh && view.sees(toRead('service', instance.service)) && view.sees(toRead('node', shownNodeOf(instance)));
+      !isForMesh &&
+      view.sees(toRead('service', givenNameOf(instance))) &&
+      view.sees(toRead('node', shownNodeOf(instance)));
     const resolution = this.#resolver.resolve(
       { ...question, selector: narrowed(question.selector, '', isSeen) },
       false,

@@ -40,7 +40,8 @@ export function addQueryRoutes(router: Routes, options: QueryRoutesOptions): voi
   const orders = seededRandom(options.random.below(2 ** 31));
   const definitions = async (context: RouterContext): Promise<QueryTable> => {
     const known = await store.known();
-    const watched = { subject: '', state: () => String(known.version) };
+    const caller = callerOf(context);
+    const watched = { subject: caller.stamp?.reader ?? '', state: () => `${known.version} ${caller.stamp?.rights}` };
     await waits.whileKnown(context, watched);
     const isCurrent = readQuery(context.query).consistency !== 'stale' && registry.lostForMs === 0;
     const table = isCurrent ? await store.current() : known;

@@ -1,6 +1,7 @@
 // The records that the cluster should have for this agent: one per instance and one for the node.
 // Pure: definitions and check statuses in, keys and values out.
 
+import type { AclReport } from '../../registry/model/acl-report.ts';
 import { consulDetails } from '../../registry/model/consul-details.ts';
 import {
   type CheckStatus,
@@ -15,6 +16,7 @@ import { inheritedLocality, type Locality } from '../../registry/model/locality.
 import { namedPorts } from '../../registry/model/named-ports.ts';
 import type { NodeDetails } from '../../registry/model/node.ts';
 import { formatNode } from '../../registry/model/node.ts';
+import { serviceNames } from '../../registry/model/service-name.ts';
 import type { DesiredRecord, DesiredRecords } from '../../registry/publish/desired-record.ts';
 import { worstStatus } from '../checks/check-status.ts';
 import { holdChecksOf } from '../checks/hold-checks.ts';
@@ -58,12 +60,12 @@ export interface InstanceState {
  * in the name of a service, which a key cannot have; DNS uses the same label either way.
  */
 export function instanceRecord({ definition, address, checks, node, ofNode = {}, since }: InstanceState): KeyedRecord {
-  const service = definition.service.replaceAll('/', '-');
+  const names = serviceNames(definition.service);
   const { id, port, protocol, tags, meta, weight, priority } = definition;
   const status = worstStatus(checks.map((check) => check.status));
   const slot = instanceSlot({ node, id, address, port });
   const instance: Instance = {
-    service,
+    ...names,
     id,
     slot,
     address,
@@ -92,7 +94,7 @@ export function instanceRecord({ definition, address, checks, node, ofNode = {},
   const hasWording = instance.checks.some(({ output }) => output !== '');
   const essence = hasWording ? formatInstance({ ...instance, checks: instance.checks.map(withoutWording) }) : value;
   const shared = definition.enableTagOverride ? { isShared: true as const } : {};
-  return { key: instanceKey(service, slot), record: { subject: `instance ${id}`, value, essence, ...shared } };
+  return { key: instanceKey(names.service, slot), record: { subject: `instance ${id}`, value, essence, ...shared } };
 }
 
 function storedCheck({ summary, ...check }: CheckReport): InstanceCheck {
@@ -124,14 +126,23 @@ export interface NodeReport {
   readonly checks?: readonly CheckReport[];
   readonly problems?: readonly string[];
   readonly details?: NodeDetails | undefined;
+  readonly acls?: AclReport | undefined;
 }
 
 export function nodeRecord(
   name: string,
   address: string,
-  { checks = [], problems = [], details }: NodeReport = {},
+  { acls, checks = [], problems = [], details }: NodeReport = {},
 ): KeyedRecord {
-  const node = { name, address, meta: {}, ...details, checks: checks.map(storedCheck), problems };
+  const node = {
+    name,
+    address,
+    meta: {},
+    ...details,
+    ...(acls && { acls }),
+    checks: checks.map(storedCheck),
+    problems,
+  };
   const essence = formatNode({ ...node, checks: node.checks.map(withoutWording) });
   return { key: nodeKey(name), record: { value: formatNode(node), essence } };
 }

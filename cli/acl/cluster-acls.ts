@@ -1,6 +1,7 @@
 // How the `acl` verbs read and change the ACLs of the cluster, and print what they have done.
 
 import { readAcls } from '../../registry/acl/acl-reads.ts';
+import type { AclMode } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
@@ -13,6 +14,8 @@ const attemptsMax = 5;
 export interface Plan {
   /** Each is one transaction. */
   readonly batches: readonly (readonly AclChange[])[];
+  /** Replaces that of the table. */
+  readonly lastMode?: AclMode | undefined;
 }
 
 export function readTable(session: Session): Promise<AclTable> {
@@ -26,7 +29,7 @@ export async function changeAcls<P extends Plan>(session: Session, planFor: (tab
     const plan = planFor(table);
     let after: number | undefined = table.revision;
     for (const changes of plan.batches) {
-      after = await orExit(writeAcls(session.client, { after, changes }));
+      after = await orExit(writeAcls(session.client, { after, changes, lastMode: plan.lastMode ?? table.lastMode }));
       if (after === undefined) break;
     }
     if (after !== undefined) return plan;

@@ -7,6 +7,7 @@ import { type Denial, parseDenials } from '../../registry/acl/acl-use.ts';
 import { denialsPrefix } from '../../registry/model/key-kinds.ts';
 import { columns } from '../format/columns.ts';
 import { timeText } from '../format/wall-time.ts';
+import { problemText, readAclState } from '../reads/acl-read.ts';
 import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
@@ -21,22 +22,36 @@ interface HostDenial extends Denial {
 export const aclStatus = defineVerb({
   name: 'acl status',
   usage: '',
-  summary: 'shows whether ACLs are enforced, and the latest denials of all hosts',
+  summary: 'shows whether ACLs are enforced, which hosts disagree, and the latest denials',
   details: 'A host reports a new kind of denial within seconds, and its count once a minute.',
   options: noOptions,
   async run({ args, session }) {
     checkUsage(session, args);
-    const [table, denials] = await Promise.all([readTable(session), readDenials(session)]);
+    // `readTable` fails for a user that may not read the ACLs, while the state would be empty.
+    const [table, denials, { problems, reporters }] = await Promise.all([
+      readTable(session),
+      readDenials(session),
+      readAclState(session),
+    ]);
     const mode = table.mode ?? 'off';
     const counts = Object.fromEntries(aclLists.map((list) => [list, table.all(list).length]));
     const unreadable = aclLists.flatMap((list) => table.unreadable(list).map((id) => aclKey(list, id)));
     const lines = [
       modeTexts[mode],
+      ...problems.map((it) => `problem: ${printableLine(problemText(it))}`),
+      ...new Set(problems.map(({ advice }) => `what to do: ${advice}`)),
       aclLists.map((list) => `${list}: ${counts[list]}`).join(', '),
       ...unreadable.map((key) => `unreadable, so the tokens that depend on it have no rights: ${printableLine(key)}`),
       denialsText(table, denials),
     ];
-    printOutcome(session, lines.join('\n'), { mode, ...counts, unreadable, denials });
+    printOutcome(session, lines.join('\n'), {
+      mode,
+      ...counts,
+      unreadable,
+      denials,
+      hosts: reporters,
+      problems: problems.map(problemText),
+    });
     return 0;
   },
 });

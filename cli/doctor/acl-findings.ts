@@ -9,7 +9,7 @@ import type { LeaseRecord } from '../../registry/model/lease-record.ts';
 import type { ReaderRecord } from '../../registry/model/reader-record.ts';
 import { missedRules, missedRulesAdvice } from '../consul/exported-rights.ts';
 import { listed } from '../format/columns.ts';
-import type { AclState } from '../reads/acl-read.ts';
+import { type AclState, problemText } from '../reads/acl-read.ts';
 import { hostReleases, oldHostRelease } from '../releases.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
@@ -26,9 +26,11 @@ export interface AclFacts extends AclState {
 
 export function aclFindings(facts: AclFacts): Finding[] {
   const { hasAuthentication, hasBridge, table } = facts;
-  if ((table.mode ?? 'off') === 'off') return hasBridge ? unusedTokenFindings(table) : [];
+  const problems = facts.problems.map((it) => problem(subject, problemText(it), it.advice));
+  if ((table.mode ?? 'off') === 'off')
+    return hasBridge && problems.length === 0 ? unusedTokenFindings(table) : problems;
   const findings = [
-    modeFinding(table),
+    ...(problems.length === 0 ? [modeFinding(table)] : problems),
     ...oldHostFindings(facts),
     ...dataDirFindings(facts),
     ...defaultTokenFindings(facts),

@@ -1,12 +1,19 @@
 // Reads what the cluster knows about its ACLs, and about the processes that must enforce them.
 
+import { isDenied } from '../../common/client/is-denied.ts';
 import { AuthStatusRequest } from '../../common/wire/api/generated/messages.ts';
+import { type AclProblem, type AclReporter, aclProblems } from '../../registry/acl/acl-problems.ts';
 import { AclTable, aclRowOf } from '../../registry/acl/acl-table.ts';
 import { aclPrefix, nodesPrefix, readersPrefix } from '../../registry/model/key-kinds.ts';
+import { parseNodeValue } from '../../registry/model/node.ts';
 import type { ReaderRecord } from '../../registry/model/reader-record.ts';
 import { parseReaderRecord } from '../../registry/model/reader-record.ts';
+import { listed } from '../format/columns.ts';
 import type { Session } from '../session.ts';
-import { readRowsIfAllowed } from './registry-read.ts';
+import { readRows, readRowsIfAllowed } from './registry-read.ts';
+
+/** After a change of the mode, hosts need a moment to report it. */
+const settling = { pauseMs: 500, readsMax: 4 } as const;
 
 export interface AclState {
   /** Empty if this user may not read the ACLs. */
@@ -14,23 +21,50 @@ export interface AclState {
   /** The nodes whose record has a lease, so that a process keeps it alive. */
   readonly liveNodes: readonly string[];
   readonly readers: readonly ReaderRecord[];
-  /** Undefined if the cluster does not say, as etcd 3.4. */
+  /** The processes that say what they enforce. */
+  readonly reporters: readonly AclReporter[];
+  /** Empty if this user may not read the ACLs. */
+  readonly problems: readonly AclProblem[];
+  /** Undefined while ACLs are off, and if the cluster does not say, as etcd 3.4. */
   readonly hasAuthentication: boolean | undefined;
 }
 
-/** While ACLs are off, only `table` is read. */
 export async function readAclState(session: Session): Promise<AclState> {
-  const table = new AclTable((await readRowsIfAllowed(session, aclPrefix)).map(aclRowOf));
-  if ((table.mode ?? 'off') === 'off') return { table, liveNodes: [], readers: [], hasAuthentication: undefined };
-  const nodes = await readRowsIfAllowed(session, nodesPrefix());
-  const readers = await readRowsIfAllowed(session, readersPrefix());
+  for (let reads = 1; ; reads++) {
+    const state = await readOnce(session);
+    if (reads === settling.readsMax || !state.problems.some(({ mayPass }) => mayPass)) return state;
+    await new Promise<void>((resolve) => session.clock.after(settling.pauseMs, resolve));
+  }
+}
+
+export function problemText({ names, text }: AclProblem): string {
+  return names.length === 0 ? text : `${text}: ${listed(names)}`;
+}
+
+async function readOnce(session: Session): Promise<AclState> {
+  const stored = await readRows(session, aclPrefix).catch((error: Error) =>
+    isDenied(error.cause) ? undefined : Promise.reject(error),
+  );
+  const table = new AclTable(stored?.rows.map(aclRowOf));
+  const nodes = (await readRowsIfAllowed(session, nodesPrefix()))
+    .filter(({ lease }) => lease !== 0n)
+    .map(({ key, value }) => ({ name: key.toString().slice(nodesPrefix().length), value }));
+  const readers = (await readRowsIfAllowed(session, readersPrefix())).flatMap(
+    ({ value }) => parseReaderRecord(value) ?? [],
+  );
+  const agents = nodes
+    .map(({ name, value }) => parseNodeValue(value, name))
+    .flatMap((it) => ('node' in it ? it.node : []));
+  const reporters = [...agents, ...readers].flatMap(({ acls, name }) => (acls === undefined ? [] : { name, ...acls }));
   const ask = async (): Promise<boolean> =>
     (await session.client.authStatus(AuthStatusRequest.create(), session.call())).enabled;
   return {
     table,
-    liveNodes: nodes.filter(({ lease }) => lease !== 0n).map(({ key }) => key.toString().slice(nodesPrefix().length)),
-    readers: readers.flatMap(({ value }) => parseReaderRecord(value) ?? []),
+    liveNodes: nodes.map(({ name }) => name),
+    readers,
+    reporters,
+    problems: stored === undefined ? [] : aclProblems(table, reporters),
     // etcd 3.4 lacks this call.
-    hasAuthentication: await ask().catch(() => undefined),
+    hasAuthentication: (table.mode ?? 'off') === 'off' ? undefined : await ask().catch(() => undefined),
   };
 }

@@ -15,6 +15,7 @@ import { createLineReader } from '../line-reader.ts';
 import { unsupported } from '../printers/printer.ts';
 import { isTerminal } from '../secret-prompt.ts';
 import type { Session } from '../session.ts';
+import { type ModePlan, planMode, withMode } from './acl-mode.ts';
 import { BackupKeys } from './backup-keys.ts';
 import { ClusterKeys } from './cluster-keys.ts';
 import { KeyBudget } from './key-budget.ts';
@@ -50,10 +51,17 @@ export async function restoreOnline(session: Session, request: OnlineRestore): P
   const file = await openFileAccess(request.file);
   try {
     const comparison = await compare(session, file, prefix);
-    print(session, planLines(comparison.plan, request.dryRun));
+    const { backup, plan } = comparison;
+    const acls: ModePlan = backup.hasAcls
+      ? await planMode(session, plan, backup.aclMode, prefix)
+      : { hasWrites: false };
+    if (acls.warning !== undefined) session.out.complain(acls.warning);
+    print(session, planLines(plan, request.dryRun));
+    if (acls.mode !== undefined) print(session, [`Mode of the ACLs to bring back: ${acls.mode}`]);
     if (request.dryRun) return 0;
-    if (!request.yes) await confirm(session, comparison.plan);
-    await write(session, comparison);
+    if (!request.yes) await confirm(session, plan);
+    const writeKeys = (): Promise<void> => write(session, comparison);
+    await (acls.hasWrites ? withMode(session, acls, writeKeys) : writeKeys());
     return 0;
   } finally {
     await file.close();

@@ -29,7 +29,7 @@ export function* planLines(plan: RestorePlan, isDryRun: boolean): Generator<stri
 
 /** For a backup with ACLs. Without it, a new cluster could stay open unnoticed. */
 export function aclWarning(prefix: string): string {
-  const mode = 'a restore turns ACLs neither on nor off; see "rollcall acl status"';
+  const mode = 'a restore does not change a mode that the cluster has; see "rollcall acl status"';
   return prefix.startsWith(aclPrefix)
     ? `Warning: this brings back tokens and rights that were removed after the backup; ${mode}`
     : `Warning: the ACLs of the backup are left out, unless you give --prefix ${aclPrefix}; ${mode}`;

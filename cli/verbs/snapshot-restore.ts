@@ -4,6 +4,7 @@
 
 import type { RestoreReport } from '../../common/snapshot/restore.ts';
 import { badArgs, orExit } from '../exit-error.ts';
+import { offlineWarning } from '../restore/acl-mode.ts';
 import { restoreOnline } from '../restore/online-restore.ts';
 import { defineVerb, flag, integerFlag, textFlag } from '../verb.ts';
 
@@ -54,7 +55,8 @@ export const snapshotRestore = defineVerb({
     if (bumpRevision > 0 !== values.markCompacted) throw badArgs('--mark-compacted required if --revision-bump > 0');
     const report = await orExit(session.restoreSnapshot({ file, ...values }));
     // To stderr, where etcdutl writes its log.
-    for (const warning of report.warnings) session.out.complain(`Warning: ${warning}`);
+    const ofAcls = (await orExit(offlineWarning(file))) ?? [];
+    for (const warning of report.warnings.concat(ofAcls)) session.out.complain(`Warning: ${warning}`);
     session.out.complain(summary(report));
     return 0;
   },

@@ -2,6 +2,7 @@
 // 0.0.4 (prometheus.io/docs/instrumenting/exposition_formats). Each role registers its own metrics.
 
 import { assert } from '../runtime/assert.ts';
+import type { Audience } from './hidden-services.ts';
 
 export interface MetricOptions {
   /**
@@ -129,6 +130,8 @@ export class Family<T> {
 }
 
 export class MetricsRegistry {
+  /** Who may learn the names in the label `service`, on every port that serves these metrics. */
+  audience: Audience = () => undefined;
   /** Functions that print the metrics, in the order of registration. */
   readonly #printers = new Map<string, () => string>();
 

@@ -1,6 +1,8 @@
 // The tokens that count for clients without one.
 
 import { defineOptions, type OptionValues } from '../../common/config/option.ts';
+import { readTokenFile } from '../../common/consul/consul-options.ts';
+import type { DefaultSecrets } from './host-acls.ts';
 
 const file = { kind: 'string', default: '', placeholder: 'FILE', section: 'ACLs' } as const;
 
@@ -16,3 +18,11 @@ export const aclOptions = defineOptions({
 });
 
 export type AclValues = OptionValues<typeof aclOptions>;
+
+/** Throws a UsageError if a file has no token. */
+export function readDefaultSecrets(values: Partial<AclValues>): DefaultSecrets {
+  return {
+    default: readTokenFile('--acl-default-token-file', values.aclDefaultTokenFile ?? ''),
+    dns: readTokenFile('--acl-dns-token-file', values.aclDnsTokenFile ?? ''),
+  };
+}

@@ -4,11 +4,11 @@
 
 import { hash } from 'node:crypto';
 import { anonymousAccessor } from '../../common/consul/consul-api.ts';
+import type { AclMode } from '../model/acl-report.ts';
 import { aclPrefix } from '../model/key-kinds.ts';
 import { labelledKinds, levels, type Rule, singleKinds } from './rights.ts';
 
-export const aclModes = ['off', 'log-only', 'enforce'] as const;
-export type AclMode = (typeof aclModes)[number];
+export type { AclMode };
 
 interface Described {
   /** A UUID; the accessor of a token. */

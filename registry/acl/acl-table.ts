@@ -1,11 +1,11 @@
 // The ACLs in memory: records by their ids, tokens by their digests, and the rights of each token. Pure.
 
+import { aclModes } from '../model/acl-report.ts';
 import { aclModeKey, aclPrefix, aclVersionKey } from '../model/key-kinds.ts';
 import {
   type AclList,
   type AclMode,
   type AclRecords,
-  aclModes,
   anonymousToken,
   type Links,
   managementPolicy,
@@ -33,8 +33,11 @@ const cachedRightsMax = 20_000;
 export class AclTable {
   /** Undefined if none is stored. One that cannot be read counts as `enforce`. */
   mode: AclMode | undefined;
+  modeRevision = 0;
   /** The revision of the last change, which the next one must compare. */
   revision = 0;
+  /** The mode at the last change. Releases up to 0.3.0 note none. */
+  #notedMode: AclMode | undefined;
   readonly #lists: Lists = { policies: new Map(), roles: new Map(), tokens: new Map() };
   readonly #byDigest = new Map<string, Stored<Token>>();
   /** Tokens with the same links share their rights. */
@@ -49,9 +52,28 @@ export class AclTable {
   /** `row` is undefined for a deletion. */
   apply(key: string, row: AclRow | undefined): void {
     const [list = '', id = ''] = key.slice(aclPrefix.length).split('/');
-    if (key === aclModeKey) this.mode = row && (aclModes.find((mode) => mode === row.value) ?? 'enforce');
-    else if (key === aclVersionKey) this.revision = row?.modRevision ?? 0;
+    const [mode, revision] = [aclModes.find((each) => each === row?.value), row?.modRevision ?? 0];
+    if (key === aclModeKey) [this.mode, this.modeRevision] = [row && (mode ?? 'enforce'), revision];
+    else if (key === aclVersionKey) [this.#notedMode, this.revision] = [mode, revision];
     else if (Object.hasOwn(this.#lists, list)) this.#set(list as AclList, id, row);
+  }
+
+  /**
+   * The mode, or else the one that the other keys show to be lost. Every change puts the version, so records
+   * without one are the rest of a loss. Undefined for ACLs that were prepared, and never enabled.
+   */
+  get lastMode(): AclMode | undefined {
+    const { policies, roles, tokens } = this.#lists;
+    const hasRecords = policies.size > 1 || roles.size > 0 || tokens.size > 1;
+    return this.mode ?? this.#notedMode ?? (hasRecords && this.revision === 0 ? 'enforce' : undefined);
+  }
+
+  /** No later than this revision, the records that give the token its rights have last changed. */
+  revisionOf(token: Stored<Token>): number {
+    const roles = token.roles.map((id) => this.get('roles', id));
+    const policies = [token, ...roles].flatMap((it) => it?.policies ?? []).map((id) => this.get('policies', id));
+    // A deleted record has left no revision of its own.
+    return [token, ...roles, ...policies].reduce((last, it) => Math.max(last, it?.modRevision ?? this.revision), 0);
   }
 
   get<L extends AclList>(list: L, id: string): Stored<AclRecords[L]> | undefined {
@@ -91,7 +113,8 @@ export class AclTable {
 
   /** The rows that give this table, for its saved copy. */
   rows(): readonly AclRow[] {
-    const rows: AclRow[] = this.mode === undefined ? [] : [{ key: aclModeKey, value: this.mode, ...builtIn }];
+    const rows: AclRow[] = [{ ...builtIn, key: aclVersionKey, value: '', modRevision: this.revision }];
+    if (this.mode) rows.push({ ...builtIn, key: aclModeKey, value: this.mode, modRevision: this.modeRevision });
     for (const [list, records] of Object.entries(this.#lists)) {
       for (const [id, stored] of records) {
         const { createRevision, modRevision, ...record } = stored ?? builtIn;

@@ -16,17 +16,21 @@ export type AclChange =
   | { readonly list: AclList; readonly remove: string }
   | { readonly mode: AclMode };
 
-/**
- * At most 60 changes, which happen together. `after`: the `revision` of the table. Resolves with the next
- * one, or with undefined if that table was outdated. Rejects with the error of the cluster.
- */
-export async function writeAcls(
-  service: Service,
-  { after, changes }: { readonly after: number; readonly changes: readonly AclChange[] },
-): Promise<number | undefined> {
+export interface AclWrite {
+  /** The `revision` of the table. */
+  readonly after: number;
+  /** Its `lastMode`. */
+  readonly lastMode: AclMode | undefined;
+  /** At most 60, which happen together. */
+  readonly changes: readonly AclChange[];
+}
+
+/** Resolves with the next revision, or with undefined if the table was outdated. Rejects with the error of the cluster. */
+export async function writeAcls(service: Service, { after, changes, lastMode }: AclWrite): Promise<number | undefined> {
+  const noted = changes.findLast((change) => 'mode' in change)?.mode ?? lastMode ?? '';
   const request = TxnRequest.create({
     compare: [isUnchanged(aclVersionKey, after)],
-    success: [put(aclVersionKey, Buffer.alloc(0)), ...changes.flatMap(operationsOf)],
+    success: [put(aclVersionKey, Buffer.from(noted)), ...changes.flatMap(operationsOf)],
   });
   const { header, succeeded } = await service.txn(request, outgoingCall({ timeoutMs }));
   return succeeded ? header!.revision : undefined;

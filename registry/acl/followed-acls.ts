@@ -10,10 +10,12 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
+import type { AclReport } from '../model/acl-report.ts';
 import { aclModeKey, aclPrefix } from '../model/key-kinds.ts';
+import { lostAdvice } from './acl-problems.ts';
 import { type AclMode, modeTexts } from './acl-records.ts';
 import { AclTable, aclRowOf } from './acl-table.ts';
-import type { SavedAcls } from './saved-acls.ts';
+import type { DefaultToken, SavedAcls } from './saved-acls.ts';
 
 /** The other calls on the connection show whether the member is alive, so an idle host need not ask often. */
 const silenceMs = 300_000;
@@ -25,6 +27,10 @@ export interface FollowedAclsOptions extends RoleEnvironment {
   readonly saved: SavedAcls | undefined;
   /** The settings show that ACLs are in use. */
   readonly isExpected: boolean;
+  /** They show that this cluster has some, so a cluster without any has lost them. */
+  readonly isRequired: boolean;
+  /** The digest of the secret for clients that have none. */
+  readonly defaultDigest: () => string;
 }
 
 interface Attempt {
@@ -47,6 +53,8 @@ export class FollowedAcls {
   #mirror: ReturnType<typeof createMirror> | undefined;
   #attempt: Attempt | undefined;
   #wasOn = false;
+  #trouble: AclReport['trouble'];
+  #defaultToken: DefaultToken | undefined;
   #logged: string | undefined;
 
   constructor(options: FollowedAclsOptions) {
@@ -58,12 +66,22 @@ export class FollowedAcls {
     return this.knowledge === 'missing' ? 'enforce' : (this.table.mode ?? 'off');
   }
 
+  get report(): AclReport {
+    return { mode: this.mode, ...(this.#trouble && { trouble: this.#trouble }) };
+  }
+
+  /** See `DefaultToken`. */
+  get defaultSinceRevision(): number {
+    return this.#defaultToken?.sinceRevision ?? 0;
+  }
+
   /** Resolves when the saved ACLs are in force. */
   async start(): Promise<void> {
     const saved = await this.#options.saved?.read();
     this.#wasOn = saved !== undefined;
     if (saved === 'unreadable') this.knowledge = 'missing';
-    else if (saved !== undefined) [this.table, this.knowledge] = [saved, 'known'];
+    else if (saved !== undefined)
+      [this.table, this.#defaultToken, this.knowledge] = [saved.table, saved.defaultToken, 'known'];
     // This marks only the end of the attempt. `knowledge` says whether it has succeeded.
     this.firstAttempt = atMost(
       this.#options.clock,
@@ -96,6 +114,24 @@ export class FollowedAcls {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Calls `listener` now, and whenever the report changes. Returns a function that ends it. */
+  onReport(listener: (report: AclReport) => void): () => void {
+    let told: string | undefined;
+    const tell = (): void => {
+      const text = JSON.stringify(this.report);
+      if (text !== told) listener(this.report);
+      told = text;
+    };
+    tell();
+    return this.onChange(tell);
+  }
+
+  /** The next process cannot know which indexes this one gives from now on, so it must take a new revision. */
+  defaultChanged(): void {
+    this.#defaultToken = { digest: '', sinceRevision: this.defaultSinceRevision };
+    this.#save();
+  }
+
   async close(): Promise<void> {
     this.#mirror?.close();
     this.#attempt?.end(new Error('the process is stopping'));
@@ -122,7 +158,12 @@ export class FollowedAcls {
       taskName: 'read the ACLs',
       log: silentLogger,
       prefix: aclPrefix,
-      onSnapshot: (kvs) => {
+      onSnapshot: (kvs, revision) => {
+        const digest = this.#options.defaultDigest();
+        const last = this.#defaultToken ?? { digest, sinceRevision: 0 };
+        // A restore may have set the revision back.
+        const isSame = last.digest === digest && last.sinceRevision <= revision + 1;
+        this.#defaultToken = isSame ? last : { digest, sinceRevision: revision + 1 };
         this.#stored = new AclTable(kvs.map(aclRowOf));
         this.#take();
       },
@@ -141,17 +182,31 @@ export class FollowedAcls {
   }
 
   #take(): void {
-    const { saved } = this.#options;
-    if (this.#stored.mode === undefined && this.#wasOn) {
-      const advice = 'restore them, or run "rollcall acl enable" or "rollcall acl disable"';
-      this.#log('error', `the cluster has lost its ACLs, so the last ones stay in force; ${advice}`);
+    if (this.#stored.mode === undefined && !this.#wasOn) this.#takeRemains();
+    const isLost = this.#stored.mode === undefined && this.#wasOn;
+    this.#trouble = isLost ? 'lost' : undefined;
+    if (isLost) {
+      this.#log('error', `the cluster has lost its ACLs, so the last ones stay in force; ${lostAdvice}`);
     } else {
       [this.table, this.knowledge] = [this.#stored, 'known'];
       this.#wasOn = this.mode !== 'off';
       if (this.#wasOn || this.#logged !== undefined) this.#log('info', modeTexts[this.mode]);
-      saved?.save(this.table);
     }
+    this.#save();
     this.#changed();
+  }
+
+  /** A process that has no last ACLs enforces what is left of them, if anything shows that they were on. */
+  #takeRemains(): void {
+    const { lastMode, revision } = this.#stored;
+    const mode = lastMode ?? (this.#options.isRequired && revision === 0 ? 'enforce' : 'off');
+    if (mode === 'off') return;
+    this.table = Object.assign(new AclTable(this.#stored.rows()), { mode, modeRevision: revision });
+    [this.knowledge, this.#wasOn] = ['known', true];
+  }
+
+  #save(): void {
+    if (this.knowledge === 'known') this.#options.saved?.save({ table: this.table, defaultToken: this.#defaultToken });
   }
 
   #failed(error: Error): void {
@@ -163,6 +218,9 @@ export class FollowedAcls {
     const outcome = this.mode === 'off' ? 'so this process enforces none' : 'so this process gets no changes of them';
     this.#log('warn', `its user may not read the ACLs in ${aclPrefix}, ${outcome}`);
     this.#attempt?.end(this.knowledge === 'missing' ? error : undefined);
+    if (this.#trouble === 'denied') return;
+    this.#trouble = 'denied';
+    this.#changed();
   }
 
   #changed(): void {

@@ -1,32 +1,46 @@
 // The ACLs for the roles of one process: whose token a secret is, which token counts where a client has
 // none, and what becomes of a denial in each mode. rights.ts decides; followed-acls.ts has the rules.
 
-import { readTokenFile } from '../../common/consul/consul-options.ts';
-import { realDisk } from '../../common/runtime/real-disk.ts';
+import { hiddenSecret } from '../../common/consul/consul-api.ts';
+import type { Timer } from '../../common/runtime/clock.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { isUuid } from '../../common/runtime/uuid.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import type { AclValues } from './acl-options.ts';
 import { anonymousToken, digestOf, isQueryMark, type Token } from './acl-records.ts';
 import { isExpired, type Stored } from './acl-table.ts';
 import { FollowedAcls } from './followed-acls.ts';
 import { type Need, needText, type Rights } from './rights.ts';
-import { SavedAcls } from './saved-acls.ts';
+import { type FilteredRead, RightsIndexes, type RightsStamp } from './rights-indexes.ts';
+import { SavedAcls, type SavedAclsOptions } from './saved-acls.ts';
 import { UseReports } from './use-reports.ts';
 
 /** Their digests need not be computed for each request. */
 const cachedSecretsMax = 20_000;
+/** Timers have 31 bits. */
+const waitMsMax = 86_400_000;
 
 /** `dns` falls back to `default`, and that to the anonymous token. */
 export type DefaultUse = 'default' | 'dns';
+export type DefaultSecrets = Readonly<Partial<Record<DefaultUse, string | undefined>>>;
 
 export interface Holder {
   readonly token: Stored<Token>;
   readonly rights: Rights;
+  /** See `AclTable.revisionOf`. */
+  readonly revision: number;
 }
 
 export interface HostAclsOptions extends RoleEnvironment {
   readonly service: Service;
-  readonly values: Partial<AclValues> & { readonly dataDir: string };
+  /** Empty if nothing is saved. */
+  readonly dataDir: string;
+  readonly disk: SavedAclsOptions['disk'];
+  /** Called at the start and at each reload. It may throw. */
+  readonly readDefaults: () => DefaultSecrets;
+  /** The default token is also sent to a Consul, so it does not show that this cluster has ACLs. */
+  readonly forwardsToConsul?: boolean;
+  /** False for a process whose user may not write the use of tokens. */
+  readonly reportsUse?: boolean;
   readonly datacenter: string;
   /** Who this process is, for operators: `dns on host-a`. */
   readonly name: string;
@@ -38,19 +52,24 @@ export class HostAcls {
   readonly #reports: UseReports;
   readonly #holders = new Map<string, Holder>();
   readonly #listeners = new Set<() => void>();
-  #defaults: Readonly<Record<DefaultUse, string | undefined>>;
+  readonly #indexes = new RightsIndexes();
+  #defaults: DefaultSecrets;
+  /** For the first of the tokens in use that expires. */
+  #expiry: { readonly atMs: number; readonly timer: Timer } | undefined;
 
-  /** Throws a UsageError if a file has no token. */
   constructor(options: HostAclsOptions) {
-    const { dataDir } = options.values;
     const [role, node] = options.name.split(' on ');
     this.#options = options;
-    this.#defaults = this.#readDefaults();
+    this.#defaults = options.readDefaults();
     this.#reports = new UseReports({ ...options, reporter: `${node}~${role}` });
+    if (options.reportsUse === false) this.#reports.close();
+    const isExpected = this.secretFor('dns') !== undefined;
     this.rules = new FollowedAcls({
       ...options,
-      saved: dataDir === '' ? undefined : new SavedAcls({ ...options, dataDir, disk: realDisk }),
-      isExpected: this.secretFor('dns') !== undefined,
+      saved: options.dataDir === '' ? undefined : new SavedAcls(options),
+      isExpected,
+      isRequired: isExpected && options.forwardsToConsul !== true,
+      defaultDigest: () => digestOf(this.secretFor('default') ?? ''),
     });
     this.rules.onChange(() => this.#changed());
   }
@@ -62,15 +81,13 @@ export class HostAcls {
 
   /** Until the process ends or reloads. An empty secret removes it. */
   setDefault(use: DefaultUse, secret: string): void {
-    this.#defaults = { ...this.#defaults, [use]: secret || undefined };
-    this.#changed();
+    this.#setDefaults({ ...this.#defaults, [use]: secret || undefined });
   }
 
-  /** Reads the files of the default tokens again. Throws a UsageError, and then changes nothing. */
+  /** Reads the default tokens again. If that throws, it changes nothing. */
   reload(): void {
-    const { dns = this.#defaults.dns, default: general = this.#defaults.default } = this.#readDefaults();
-    this.#defaults = { dns, default: general };
-    this.#changed();
+    const { dns = this.#defaults.dns, default: general = this.#defaults.default } = this.#options.readDefaults();
+    this.#setDefaults({ dns, default: general });
   }
 
   /** Undefined if the secret is that of no token, or of one that has expired. Counts as a use. */
@@ -83,11 +100,34 @@ export class HostAcls {
 
   /** The same for the `Token` of a prepared query. */
   holderWith(digest: string): Holder | undefined {
-    const { clock, datacenter } = this.#options;
+    const { clock } = this.#options;
     const token = this.rules.table.tokenWith(digest);
     if (token === undefined || isExpired(token, clock.wallMs())) return undefined;
     this.#reports.used(token.id, clock.wallMs());
-    return { token, rights: this.rules.table.rightsOf(token, datacenter) };
+    return this.#holding(token);
+  }
+
+  /** Whether the secret proves anything. That of the anonymous token is public. */
+  isCredential(secret: string): boolean {
+    return (this.holderOf(secret)?.token.id ?? anonymousToken.id) !== anonymousToken.id;
+  }
+
+  /** What a client with this secret, or with none, may see. Undefined if ACLs were never enabled. */
+  stampOf(secret: string | undefined): RightsStamp | undefined {
+    const { defaultSinceRevision, mode, table } = this.rules;
+    if (table.mode === undefined) return undefined;
+    const holder = this.#valid(secret ?? this.secretFor('default'), this.#options.clock.wallMs());
+    const reader = secret === undefined ? '' : (holder?.token.id ?? '?');
+    if (mode !== 'enforce') return { reader, rights: mode, revision: table.modeRevision };
+    const since = secret === undefined ? defaultSinceRevision : 0;
+    const revision = Math.max(table.modeRevision, holder?.revision ?? 0, since);
+    return { reader, rights: `${holder?.rights.digest} ${since}`, revision };
+  }
+
+  /** The index of an answer for such a client. Compare it again after each `onChange`. */
+  indexOf(secret: string | undefined, read: FilteredRead): number {
+    const stamp = this.stampOf(secret);
+    return stamp === undefined ? read.index : this.#indexes.indexOf(stamp, read);
   }
 
   /** Whether a prepared query with this `Token` is executed with it. One that was never imported is not. */
@@ -112,13 +152,14 @@ export class HostAcls {
     return wasEnforced;
   }
 
-  /** Called when a decision may have changed, except by the expiry of a token. Returns a function that ends it. */
+  /** Called when a decision may have changed. Returns a function that ends it. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
   async close(): Promise<void> {
+    this.#expiry?.timer.cancel();
     this.#reports.close();
     await this.rules.close();
   }
@@ -130,24 +171,44 @@ export class HostAcls {
 
   #lookUp(secret: string): Holder | undefined {
     const { table } = this.rules;
+    // Lists of tokens show these, so they are no secrets, even if an import or a write to the store made them one.
+    if (secret === hiddenSecret || (isUuid(secret) && table.get('tokens', secret) !== undefined)) return undefined;
     const token = secret === '' ? table.get('tokens', anonymousToken.id) : table.tokenWith(digestOf(secret));
     if (token === undefined) return undefined;
     if (this.#holders.size >= cachedSecretsMax) this.#holders.clear();
-    const holder = { token, rights: table.rightsOf(token, this.#options.datacenter) };
+    const holder = this.#holding(token);
     this.#holders.set(secret, holder);
     return holder;
   }
 
-  #readDefaults(): Readonly<Record<DefaultUse, string | undefined>> {
-    const { aclDefaultTokenFile = '', aclDnsTokenFile = '' } = this.#options.values;
-    return {
-      default: readTokenFile('--acl-default-token-file', aclDefaultTokenFile),
-      dns: readTokenFile('--acl-dns-token-file', aclDnsTokenFile),
-    };
+  #holding(token: Stored<Token>): Holder {
+    const [{ clock, datacenter }, { table }] = [this.#options, this.rules];
+    const { expiresMs: atMs = Number.POSITIVE_INFINITY } = token;
+    if (atMs > clock.wallMs() && atMs < (this.#expiry?.atMs ?? Number.POSITIVE_INFINITY)) {
+      this.#expiry?.timer.cancel();
+      this.#expiry = {
+        atMs,
+        timer: clock.after(Math.min(atMs - clock.wallMs() + 1, waitMsMax), () => this.#changed()),
+      };
+    }
+    return { token, rights: table.rightsOf(token, datacenter), revision: table.revisionOf(token) };
+  }
+
+  #setDefaults(secrets: DefaultSecrets): void {
+    const isOther = secrets.default !== this.#defaults.default && this.rules.mode !== 'off';
+    this.#defaults = secrets;
+    if (isOther) {
+      this.rules.defaultChanged();
+      // Clients now get their last index plus one. No key may get that revision, or they would take it for known.
+      this.#reports.touch();
+    }
+    this.#changed();
   }
 
   #changed(): void {
     this.#holders.clear();
+    this.#expiry?.timer.cancel();
+    this.#expiry = undefined;
     for (const listener of this.#listeners) listener();
   }
 }

@@ -3,8 +3,14 @@
 // Among rules with the same kind and label, `deny` beats `write`, then `list`, then `read`. An exact rule
 // decides, or else the longest prefix. Without a rule, the answer is no.
 //
+// The catalog and DNS take `DB` for `db`, and `a/b` for `a-b`. So a rule that forbids something for a service
+// also forbids it for these other spellings. Only the spelling of a rule allows anything. Consul compares bytes.
+//
 // Worked example: `key_prefix "app/"` write, `key_prefix "app/secret/"` deny, `key "app/secret/a"` read.
 // `app/x` may be written, `app/secret/a` read, `app/secret/b` neither, and the tree `app/` not deleted.
+
+import { hash } from 'node:crypto';
+import { labelOfService, labelStart } from '../model/dns-label.ts';
 
 export const labelledKinds = ['agent', 'event', 'key', 'node', 'query', 'service', 'session'] as const;
 /** Their label is empty. */
@@ -61,20 +67,41 @@ export class Rights {
   readonly readsAllServices: boolean;
   readonly readsAllNodes: boolean;
   readonly #kinds = new Map<Kind, RulesOfKind>();
+  /** The rules for services by their DNS labels. */
+  readonly #lookalikes = noRules();
+  #deniesService = false;
+  #digest: string | undefined;
 
   constructor(grants: Iterable<Grant>) {
     for (const grant of grants) {
-      const rules = this.#kinds.get(grant.kind) ?? { exact: new Map(), prefixes: new Map(), lengths: [] };
+      const rules = this.#kinds.get(grant.kind) ?? noRules();
       this.#kinds.set(grant.kind, rules);
-      const byLabel = grant.isPrefix ? rules.prefixes : rules.exact;
-      const other = byLabel.get(grant.label);
-      if (other === undefined || rank(grant.level) > rank(other.level)) byLabel.set(grant.label, grant);
+      addRule(rules, grant.label, grant);
+      if (grant.kind !== 'service') continue;
+      const label = grant.isPrefix ? labelStart(grant.label) : labelOfService(grant.label);
+      if (label !== '' || grant.label === '') addRule(this.#lookalikes, label, grant);
+      this.#deniesService ||= grant.level === 'deny';
     }
-    for (const rules of this.#kinds.values()) {
+    for (const rules of [...this.#kinds.values(), this.#lookalikes]) {
       rules.lengths = [...new Set(Array.from(rules.prefixes.keys(), ({ length }) => length))].sort((a, b) => b - a);
     }
     this.readsAllServices = this.decide(toReadAll('service')).isAllowed;
     this.readsAllNodes = this.decide(toReadAll('node')).isAllowed;
+  }
+
+  /** Equal for rights that decide the same, whichever policies they are from. */
+  get digest(): string {
+    const rules = (): Rule[] =>
+      [...this.#kinds.values()].flatMap((it) => [...it.exact.values(), ...it.prefixes.values()]);
+    this.#digest ??= hash(
+      'sha256',
+      JSON.stringify(
+        rules()
+          .map((it) => [it.kind, it.level, it.isPrefix, it.label].join())
+          .sort(),
+      ),
+    );
+    return this.#digest;
   }
 
   decide(need: Need): Decision {
@@ -94,11 +121,27 @@ export class Rights {
     const { isTree, kind, label } = need;
     const rules = this.#kinds.get(kind);
     if (rules === undefined) return undefined;
-    if (!isTree) return rules.exact.get(label) ?? longestPrefix(rules, label);
+    if (!isTree) {
+      const own = rules.exact.get(label) ?? longestPrefix(rules, label);
+      return own !== undefined && kind === 'service' && allows(own, need) ? this.#unlessLookalike(own, need) : own;
+    }
     const above = longestPrefix(rules, label);
     if (above === undefined || !allows(above, need)) return above;
     const below = [...rules.exact.values(), ...rules.prefixes.values()];
     return below.find((rule) => rule.label.startsWith(label) && !allows(rule, need)) ?? above;
+  }
+
+  /** `own` allows the name as it is spelled. */
+  #unlessLookalike(own: Grant, need: Need): Grant | undefined {
+    if (need.level === 'read' && !this.#deniesService) return own;
+    const [name, label] = [need.label, labelOfService(need.label)];
+    const other = this.#lookalikes.exact.get(label) ?? longestPrefix(this.#lookalikes, labelStart(name));
+    // A rule that fits the spelling too has already lost against `own`.
+    const isNew = other !== undefined && !(other.isPrefix ? name.startsWith(other.label) : name === other.label);
+    if (isNew && !allows(other, need)) return other;
+    // The prefix `team-` fits the name `team-`, whose instances would be those of `team` in DNS.
+    const isOutside = need.level === 'write' && own.isPrefix && labelStart(own.label).startsWith(`${label}-`);
+    return isOutside ? this.#ruleFor({ ...need, label }) : own;
   }
 }
 
@@ -107,6 +150,16 @@ export function needText({ isTree, kind, label, level }: Need): string {
   const permission = `'${kind}:${level}'`;
   if (isTree) return `${permission} on ${label === '' ? 'all' : `all below ${JSON.stringify(label)}`}`;
   return singleKinds.some((each) => each === kind) ? permission : `${permission} on ${JSON.stringify(label)}`;
+}
+
+function noRules(): RulesOfKind {
+  return { exact: new Map(), prefixes: new Map(), lengths: [] };
+}
+
+function addRule({ exact, prefixes }: RulesOfKind, label: string, grant: Grant): void {
+  const byLabel = grant.isPrefix ? prefixes : exact;
+  const other = byLabel.get(label);
+  if (other === undefined || rank(grant.level) > rank(other.level)) byLabel.set(label, grant);
 }
 
 function rank(level: Level): number {

@@ -17,11 +17,29 @@ export interface SavedAclsOptions extends RoleEnvironment {
   readonly disk: Pick<Disk, 'read' | 'replace' | 'remove' | 'makeDirectory'>;
 }
 
+export interface Saved {
+  readonly table: AclTable;
+  /** Absent in the files of 0.3.0. */
+  readonly defaultToken?: DefaultToken | undefined;
+}
+
+/** The token of clients that have none. */
+export interface DefaultToken {
+  readonly digest: string;
+  /** Greater than the indexes that these clients got with another token. */
+  readonly sinceRevision: number;
+}
+
+interface SavedFile extends Omit<Saved, 'table'> {
+  readonly format: number;
+  readonly rows: readonly AclRow[];
+}
+
 export class SavedAcls {
   readonly #options: SavedAclsOptions;
   readonly #path: string;
   #hasFile = false;
-  #unsaved: AclTable | undefined;
+  #unsaved: Saved | undefined;
   readonly #task: Task;
 
   constructor(options: SavedAclsOptions) {
@@ -32,13 +50,13 @@ export class SavedAcls {
   }
 
   /** Undefined if ACLs were off. */
-  async read(): Promise<AclTable | 'unreadable' | undefined> {
+  async read(): Promise<Saved | 'unreadable' | undefined> {
     try {
-      const saved = JSON.parse(String(await this.#options.disk.read(this.#path))) as { format: number; rows: AclRow[] };
+      const saved = JSON.parse(String(await this.#options.disk.read(this.#path))) as SavedFile;
       const table = new AclTable(saved.rows);
       if (saved.format !== format || table.mode === undefined) throw new Error('its format is unknown');
       this.#hasFile = true;
-      return table;
+      return { table, defaultToken: saved.defaultToken };
     } catch (error) {
       if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
       this.#hasFile = true;
@@ -49,8 +67,8 @@ export class SavedAcls {
   }
 
   /** The table may change until it is saved. */
-  save(table: AclTable): void {
-    this.#unsaved = table;
+  save(saved: Saved): void {
+    this.#unsaved = saved;
     this.#task.want();
   }
 
@@ -59,19 +77,19 @@ export class SavedAcls {
   }
 
   async #write(): Promise<void> {
-    const table = this.#unsaved;
+    const saved = this.#unsaved;
     this.#unsaved = undefined;
-    if (table === undefined) return;
-    await this.#replace(table).catch((error: unknown) => {
-      this.#unsaved ??= table;
+    if (saved === undefined) return;
+    await this.#replace(saved).catch((error: unknown) => {
+      this.#unsaved ??= saved;
       throw error;
     });
   }
 
-  async #replace(table: AclTable): Promise<void> {
+  async #replace({ defaultToken, table }: Saved): Promise<void> {
     const { dataDir, disk } = this.#options;
     const isOn = (table.mode ?? 'off') !== 'off';
-    const text = isOn ? JSON.stringify({ format, rows: table.rows() }) : '';
+    const text = isOn ? JSON.stringify({ format, rows: table.rows(), defaultToken }) : '';
     if (isOn) {
       this.#hasFile = true;
       await disk.makeDirectory(dataDir);

@@ -3,6 +3,7 @@
 
 import type { Instance } from '../model/instance.ts';
 import { shownNodeOf } from '../model/node.ts';
+import { givenNameOf } from '../model/service-name.ts';
 import { narrowed, type Selector } from '../resolve/selector.ts';
 import { type Need, type Rights, toRead } from './rights.ts';
 
@@ -25,7 +26,7 @@ export function seesNothing(rights: Rights): boolean {
 
 /** What the rights lack to see the instance. */
 export function lackFor(rights: Rights, instance: Instance): Need | undefined {
-  const needs = [toRead('service', instance.service), toRead('node', shownNodeOf(instance))];
+  const needs = [toRead('service', givenNameOf(instance)), toRead('node', shownNodeOf(instance))];
   return needs.find((need) => !rights.decide(need).isAllowed);
 }
 

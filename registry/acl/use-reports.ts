@@ -68,6 +68,12 @@ export class UseReports {
     this.#task.want(count === 1 && this.#log(denial) ? soonMs : laterMs);
   }
 
+  /** Writes at once, which moves the cluster to its next revision. */
+  touch(): void {
+    this.#counted++;
+    this.#task.want();
+  }
+
   close(): void {
     void this.#task.stop();
   }

@@ -8,6 +8,8 @@ export type TaggedAddresses = Readonly<Record<string, { readonly address: string
 export const taggedAddressesMax = 16;
 
 export interface ConsulDetails {
+  /** The name of its service as it was registered, if that has a slash. Read it with `givenNameOf`. */
+  readonly givenName?: string;
   /** RFC 2782 weight in status warning; absent if 1. */
   readonly warningWeight?: number;
   /** Further addresses. */
@@ -24,6 +26,7 @@ export interface ConsulDetails {
 export function consulDetails(from: ConsulDetails): ConsulDetails {
   const { warningWeight, taggedAddresses, enableTagOverride, replacedTags, onHostAddress } = from;
   return {
+    ...(from.givenName === undefined ? {} : { givenName: from.givenName }),
     ...(warningWeight === undefined || warningWeight === 1 ? {} : { warningWeight }),
     ...(taggedAddresses === undefined ? {} : { taggedAddresses }),
     ...(enableTagOverride === undefined ? {} : { enableTagOverride }),
@@ -35,6 +38,7 @@ export function consulDetails(from: ConsulDetails): ConsulDetails {
 export function parseConsulDetails(fields: Readonly<Record<string, unknown>>): ConsulDetails {
   const { warningWeight, taggedAddresses, enableTagOverride, replacedTags, onHostAddress } = fields;
   return consulDetails({
+    ...(typeof fields.givenName === 'string' ? { givenName: fields.givenName } : {}),
     ...(isUint16(warningWeight) ? { warningWeight } : {}),
     ...(isTaggedAddresses(taggedAddresses) ? { taggedAddresses } : {}),
     ...(enableTagOverride === true ? { enableTagOverride } : {}),

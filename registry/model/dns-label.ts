@@ -19,10 +19,18 @@ const strictLabel = /^[A-Za-z0-9](?:[A-Za-z0-9_-]{0,61}[A-Za-z0-9])?$/;
 export function dnsLabel(name: string, octetsMax: number = labelOctetsMax): string {
   const lower = name.toLowerCase();
   if (lower.length <= octetsMax && usableAsIs.test(lower)) return lower;
-  const clean = lower.replace(/[^a-z0-9_-]+/g, '-').replace(/^-+|(?<!-)-+$/g, '');
+  const clean = labelStart(name).replace(/(?<!-)-+$/, '');
   if (clean === '') return `x-${fnv1a(name)}`;
   if (clean.length <= octetsMax) return clean;
   return `${clean.slice(0, octetsMax - 9)}-${fnv1a(lower)}`;
+}
+
+/** What the labels of names begin with, if the names begin with `text` and go on: `Team/` -> `team-`. */
+export function labelStart(text: string): string {
+  return text
+    .toLowerCase()
+    .replace(/[^a-z0-9_-]+/g, '-')
+    .replace(/^-+/, '');
 }
 
 /** The label under which a catalog has all services whose names look the same in DNS. */

@@ -79,7 +79,7 @@ function declare(
 
 export const nodesPrefix = declare('nodes/NODE', 'JSON', ['agent'], 'lease', {
   restore: 'registration',
-  content: 'a host: its `address`, `meta`, checks and `problems`',
+  content: 'a host: its `address`, `meta`, checks, `problems`, and the `acls` that it enforces',
 });
 export const notesPrefix = declare('registry/notes/NODE', 'JSON', ['agent', 'sync', 'operator'], 'node', {
   content: 'who made the change in the same revision, and why; commands use `cli-HOSTNAME` as their node',
@@ -127,8 +127,8 @@ export const aclModeKey = declare('acl/mode', 'text', ['acl', 'operator'], 'data
   restore: 'never',
   content: '`off`, `log-only` or `enforce`',
 })();
-export const aclVersionKey = declare('acl/version', 'empty', ['acl', 'operator'], 'state', {
-  content: 'every change of the ACLs puts it, and compares it',
+export const aclVersionKey = declare('acl/version', 'text', ['acl', 'operator'], 'state', {
+  content: 'every change of the ACLs puts it, and compares it; it repeats the mode, so that a loss of that is noticed',
 })();
 export const queriesPrefix = declare('routing/queries/ID', 'JSON', ['queries', 'operator'], 'data', {
   content: 'a [prepared query](queries.md)',

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { type AclReport, aclReportField } from './acl-report.ts';
 import { defaultDatacenter } from './datacenter-record.ts';
 import { quoted } from './dns-label.ts';
 import { type Instance, type InstanceCheck, instanceBytesMax } from './instance.ts';
@@ -29,6 +30,8 @@ export interface Node extends Locality {
   readonly datacenter?: string;
   /** The URL of the Consul to which its agent passes keys, sessions and events. */
   readonly consulForward?: string;
+  /** What its agent enforces. */
+  readonly acls?: AclReport;
   /** Its own address, if `address` is that for clients in other datacenters. Never stored. */
   readonly lanAddress?: string;
 }
@@ -61,7 +64,8 @@ export function formatNode(node: Node): string {
   const { name, address, meta, checks = [], problems = [], external, datacenter } = node;
   const lists = { ...(checks.length === 0 ? {} : { checks }), ...problemsField(problems) };
   const place = { ...locality(node), ...datacenterField(datacenter) };
-  return JSON.stringify({ name, address, meta, ...lists, external, ...place, consulForward: node.consulForward });
+  const { acls, consulForward } = node;
+  return JSON.stringify({ name, address, meta, ...lists, external, ...place, consulForward, acls });
 }
 
 function datacenterField(value: unknown): Pick<Node, 'datacenter'> {
@@ -101,9 +105,8 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
     return { problem: `value is not valid JSON: ${messageOf(error)}` };
   }
   // The other fields follow the rules for instances; the port only satisfies the parser.
-  const { address, meta, checks, external, problems, zone, wanAddress, datacenter, consulForward } = fields as Readonly<
-    Record<string, unknown>
-  >;
+  const { acls, address, meta, checks, external, problems, zone, wanAddress, datacenter, consulForward } =
+    fields as Readonly<Record<string, unknown>>;
   const like = JSON.stringify({ address, meta, checks, zone, wanAddress, port: 1 });
   const parsed = parseInstanceValue(like, { service: 'node', id: name });
   if ('problem' in parsed) return parsed;
@@ -119,6 +122,7 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
       ...locality(instance),
       ...datacenterField(datacenter),
       ...(typeof consulForward === 'string' ? { consulForward } : {}),
+      ...aclReportField(acls),
     },
   };
 }

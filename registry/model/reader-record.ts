@@ -1,6 +1,7 @@
 // The record with which a DNS responder or proxy says how far it has followed the registry.
 // presence/reader-presence.ts decides when it is written.
 
+import { type AclReport, aclReportField } from './acl-report.ts';
 import { defaultPrefix, readersPrefix } from './key-kinds.ts';
 import type { Complaint } from './proxy-reports.ts';
 import type { Fields } from './stored-json.ts';
@@ -49,6 +50,8 @@ export interface ReaderState extends ReadPosition {
   readonly lacksToken?: true;
   /** The token of DNS may read no instance. */
   readonly lacksRights?: true;
+  /** What it enforces, unless the record of its node says so. */
+  readonly acls?: AclReport;
   /** The instances that fail for its proxy. `parseReaderRecord` leaves them out. */
   readonly complaints?: readonly Complaint[];
   /** Its tasks that keep failing (task-problems.ts), unless the record of its node has them. */
@@ -100,6 +103,7 @@ export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
     ...(lacksDataDir === true && { lacksDataDir }),
     ...(lacksToken === true && { lacksToken }),
     ...(lacksRights === true && { lacksRights }),
+    ...aclReportField(fields.acls),
     ...(Array.isArray(problems) && { problems: problems.map(String) }),
   };
   return { ...record, remotes: remotes.flatMap(read), ...lacks };

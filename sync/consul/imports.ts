@@ -6,6 +6,7 @@ import { checksMax, type InstanceCheck, nameCharsMax } from '../../registry/mode
 import { segmentProblem } from '../../registry/model/key-layout.ts';
 import { parseNamedPorts } from '../../registry/model/named-ports.ts';
 import { formatNode, parseNodeValue } from '../../registry/model/node.ts';
+import { serviceNames } from '../../registry/model/service-name.ts';
 import { isMaintenance } from '../../registry/model/verdict.ts';
 import type { SourceInstance } from '../source.ts';
 import { type ConsulCheck, type ConsulEntry, type ConsulNode, healthOf, statusOf } from './consul-rows.ts';
@@ -22,7 +23,7 @@ export function importedInstance(entry: ConsulEntry): SourceInstance {
     ([name, { Address, Port }]) => [name, { address: Address, port: Port }] as const,
   );
   return {
-    service: service.Service.replaceAll('/', '-'),
+    ...serviceNames(service.Service),
     id: service.ID,
     sourceNode: node.Node,
     address: service.Address || node.Address,

@@ -138,9 +138,11 @@ export class BusySite {
       void registered.catch(() => {}); // a full disk is reported to the client, and the service is registered
       uses.used('accessor', clock.wallMs());
       uses.denied({ need: 'read web', token: 'accessor', via: 'DNS', wasEnforced: true });
-      acls.save(
-        new AclTable([aclRowOf(KeyValue.create({ key: Buffer.from(aclModeKey), value: Buffer.from('enforce') }))]),
-      );
+      acls.save({
+        table: new AclTable([
+          aclRowOf(KeyValue.create({ key: Buffer.from(aclModeKey), value: Buffer.from('enforce') })),
+        ]),
+      });
       etcd.put(`${looksPrefix()}1`, JSON.stringify({ service: 'web', periodMs: 2_000 }));
       const instance = { service: 'web', slot: 'w', id: 'w', node } as never;
       requests = clock.every(1_000, () => traffic.count(instance, { isFirst: true, fault: undefined, latencyMs: 1 }));

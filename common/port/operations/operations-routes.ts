@@ -78,7 +78,7 @@ export function addMetricsRoutes(router: Routes, operations: Operations): void {
   router.all('/metrics', 'public', (context) => {
     return getOnly(context, async () => {
       context.set('Content-Type', 'text/plain; version=0.0.4; charset=utf-8');
-      context.body = await operations.metricsPage.text();
+      context.body = await operations.metricsPage.textFor(operations.options.metrics.audience(context.req));
     });
   });
 }

@@ -2,8 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { type AclFacts, aclFindings } from '../../../cli/doctor/acl-findings.ts';
+import { aclProblems } from '../../../registry/acl/acl-problems.ts';
 import { aclKey } from '../../../registry/acl/acl-records.ts';
 import { AclTable } from '../../../registry/acl/acl-table.ts';
+import { aclVersionKey } from '../../../registry/model/key-kinds.ts';
 import type { LeaseRecord } from '../../../registry/model/lease-record.ts';
 import type { ReaderRecord } from '../../../registry/model/reader-record.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
@@ -18,6 +20,8 @@ function lines(rows: readonly Row[], more: Partial<AclFacts> = {}): string[] {
     table,
     liveNodes: [],
     readers: [],
+    reporters: [],
+    problems: more.reporters === undefined ? [] : aclProblems(table, more.reporters),
     leases: [],
     queries: [],
     exported: [],
@@ -49,6 +53,23 @@ test('ACLs that are off are mentioned only if tokens wait during a move from Con
   for (const rows of [[token], [token, modeRow('off')]]) {
     t.regex(lines(rows, { hasBridge: true }).join(), /^warning: tokens are stored, but ACLs are off/);
   }
+});
+
+test('hosts that disagree with the cluster are a problem, and so is a cluster that has lost its ACLs', (t) => {
+  const open = { name: 'new', mode: 'off' } as const;
+  const blind = { name: 'dns on b', mode: 'off', trouble: 'denied' } as const;
+  t.deepEqual(lines([], { reporters: [open, blind] }), []);
+  t.deepEqual(lines([], { reporters: [open, { name: 'old', mode: 'enforce', trouble: 'lost' }] }), [
+    'problem: the cluster has lost its ACLs',
+    'problem: these keep the last ones that they knew: old',
+    'problem: these enforce none, and allow every request: new',
+  ]);
+  t.deepEqual(lines([tokenRow('restored')], { reporters: [] }), ['problem: the cluster has lost its ACLs']);
+  t.deepEqual(lines([tokenRow('prepared'), [aclVersionKey, '']], { reporters: [open] }), []);
+  t.deepEqual(lines([modeRow('enforce')], { reporters: [blind, { name: 'a', mode: 'enforce' }] }), [
+    'problem: these get no changes of the ACLs, because their users may not read them: dns on b',
+    'problem: in the cluster, ACLs are enforced, but on these, ACLs are off: dns on b',
+  ]);
 });
 
 test('a rule for a node must also cover the name under which the bridge exports it', (t) => {

@@ -2,6 +2,8 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import test from 'ava';
+import { offlineWarning } from '../../../cli/restore/acl-mode.ts';
+import { aclVersionKey } from '../../../registry/model/key-kinds.ts';
 import { rollcallEndpoint } from '../../harness/endpoints.ts';
 import { holderRows, modeRow } from '../../registry/acl/records.ts';
 import { runToEnd } from '../verb-run.ts';
@@ -80,7 +82,7 @@ test('flags of the other kind of restore, and a prefix that is never restored, a
   }
 });
 
-test('ACLs come back only with their own prefix, and their mode never', async (t) => {
+test('ACLs come back only with their own prefix, and a mode that the cluster has stays', async (t) => {
   const cluster = new BackedUpCluster(t, await rollcallEndpoint(t));
   const [old, newer] = [Object.fromEntries(holderRows('old')), Object.fromEntries(holderRows('newer'))];
   const enforced = Object.fromEntries([modeRow('enforce')]);
@@ -97,5 +99,36 @@ test('ACLs come back only with their own prefix, and their mode never', async (t
   t.regex((await cluster.restore('--prefix=/rollcall/acl/mode')).stderr, /never restored/);
 
   t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /brings back tokens/);
-  t.deepEqual(await cluster.keys(), { ...old, ...enforced, other: '1' });
+  t.deepEqual(await cluster.keys(), { ...old, ...enforced, [aclVersionKey]: 'enforce', other: '1' });
+});
+
+test('an offline restore says what becomes of the ACLs', async (t) => {
+  const cluster = new BackedUpCluster(t, await rollcallEndpoint(t));
+  const warningWith = async (keys: Record<string, string>) => {
+    await cluster.put(keys);
+    await cluster.save();
+    return (await offlineWarning(cluster.file)) ?? '';
+  };
+  t.is(await warningWith({ other: '1' }), '');
+  t.regex(await warningWith({ '/rollcall/nodes/a': '10.0.0.1' }), /from before ACLs were enabled/);
+  t.regex(await warningWith(Object.fromEntries([modeRow('off')])), /ACLs are off; all hosts will follow/);
+});
+
+test('a missing mode comes back with the records, unless hosts enforce a stricter one', async (t) => {
+  const cluster = new BackedUpCluster(t, await rollcallEndpoint(t));
+  const [records, logged] = [Object.fromEntries(holderRows('old')), Object.fromEntries([modeRow('log-only')])];
+  await cluster.put({ ...records, ...logged });
+  await cluster.save();
+  const lose = () => cluster.deleteTree('/rollcall/acl/');
+
+  await lose();
+  t.regex((await cluster.restore()).stderr, /has no mode of the ACLs.*repeat this command with --prefix/);
+  t.deepEqual(await cluster.keys(), { [aclVersionKey]: 'log-only' });
+  t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stdout, /^Mode of the ACLs to bring back: log-only$/m);
+  t.deepEqual(await cluster.keys(), { ...records, ...logged, [aclVersionKey]: 'log-only' });
+
+  await lose();
+  await cluster.put({ [aclVersionKey]: 'enforce' });
+  t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /has no mode of the ACLs.*rollcall acl enable/);
+  t.deepEqual(await cluster.keys(), { ...records, [aclVersionKey]: 'enforce' });
 });

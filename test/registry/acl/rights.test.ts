@@ -27,6 +27,27 @@ test('among rules with one label, deny beats write, and write beats read', (t) =
   t.false(rightsOf('read node *', 'deny node db').readsAllNodes);
 });
 
+test('a rule forbids every spelling of a service that DNS takes for the same, and allows only its own', (t) => {
+  const allowed = (rights: Rights, need: typeof toRead, names: string) =>
+    names.split(' ').filter((name) => rights.decide(need('service', name)).isAllowed);
+  const most = rightsOf(
+    'write service *',
+    'deny service db',
+    'deny service secret/*',
+    'write service secret/open',
+    'read service a.b',
+  );
+  t.deepEqual(allowed(most, toRead, 'DB db- .db db2 secret-x Secret.x secret secret/open a-b'), [
+    'db2',
+    'secret',
+    'secret/open',
+    'a-b',
+  ]);
+  t.deepEqual(allowed(most, toWrite, 'a-b A/B a-c'), ['a-c']);
+  const few = rightsOf('deny service *', 'write service team/*', 'write service Web', 'write service é*');
+  t.deepEqual(allowed(few, toWrite, 'team/x team-x team/ team/. Web web été'), ['team/x', 'Web', 'été']);
+});
+
 test('a token has no rights while one of its policies cannot be read, and the others once that is deleted', (t) => {
   const token = tokenRow('secret', { id: 'a', policies: ['all', 'limit'] });
   const table = tableOf(policyRow('all', 'read key *'), [aclKey('policies', 'limit'), '{"newer":1}'], token);
