@@ -73,7 +73,7 @@ test('a service from a file is registered, follows its check, and goes at once o
   await holds(etcd, ['web/web-1 passing']);
   t.regex(agent.stderr, /broken\.yaml:2: port: expected a whole number from 1 to 65535, got \\"none\\"/);
   t.deepEqual(JSON.parse((await etcd.keys('/rollcall/nodes/'))['/rollcall/nodes/host-a']!), {
-    ...{ name: 'host-a', address: '10.0.0.9', meta: {} },
+    ...{ name: 'host-a', address: '10.0.0.9', meta: {}, acls: { mode: 'off' } },
     // For `rollcall doctor`.
     problems: ['broken.yaml:2: port: expected a whole number from 1 to 65535, got "none"'],
   });
