@@ -1,13 +1,15 @@
 // Reads what both registries have of one host: the services of its agents, and the bridge's copies.
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
-import { exportedNodeName } from '../../registry/model/consul-bridge.ts';
+import { exportedNodeName, isExportOf, unmarked } from '../../registry/model/consul-bridge.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { givenNameOf } from '../../registry/model/service-name.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import type { HostService, HostSides } from './host-services.ts';
 import { type Bridge, fromConsul } from './mode.ts';
 import { refusal } from './refusal.ts';
+import { readIdentity } from './stored-identity.ts';
 
 /** Consul's leader registers it for each server. No agent has it. */
 const serverService = 'consul';
@@ -23,6 +25,7 @@ interface CatalogService {
   /** Empty if it is that of the node. */
   readonly Address: string;
   readonly Port: number;
+  readonly Meta: Readonly<Record<string, string>> | null;
 }
 
 /** Throws an ExitError if one of the registries does not know the host. */
@@ -37,20 +40,37 @@ export async function readHost({ consul, node, session }: Bridge, host: string):
   const inConsul = await fromConsul(consulServices(consul, host));
   if (inConsul === undefined) throw refusal(session, `Consul has no node "${host}", or the token may not read it`);
   const imported = instances.filter((instance) => instance.node === node && isHost(instance.sourceNode));
+  const { ids = [unmarked] } = (await readIdentity(session, node)) ?? {};
+  const isOwn = ({ Meta }: CatalogService): boolean => isExportOf(Meta, node, ids);
+  const exported = [exportedNodeName(name), exportedNodeName(name, ids[0])].map((it) =>
+    consulServices(consul, it, isOwn),
+  );
   return {
     rollcall: { own: own.map(serviceOf), copies: imported.map(serviceOf) },
-    consul: { own: inConsul, copies: (await fromConsul(consulServices(consul, exportedNodeName(name)))) ?? [] },
+    consul: { own: inConsul, copies: (await fromConsul(Promise.all(exported))).flatMap((it) => it ?? []) },
   };
 }
 
-function serviceOf({ address, id, isTwinInMaintenance, port, service, status }: Instance): HostService {
+function serviceOf(instance: Instance): HostService {
+  const { address, id, isTwinInMaintenance, port, status } = instance;
   // Consul's maintenance ends with its agent, and the instance would then be returned.
   const isPassing = status === 'passing' || isTwinInMaintenance === true;
-  return { id, service, address, port, isPassing, isDrained: status === 'draining' && !isPassing };
+  return {
+    id,
+    service: givenNameOf(instance),
+    address,
+    port,
+    isPassing,
+    isDrained: status === 'draining' && !isPassing,
+  };
 }
 
 /** Undefined if there is no such node. */
-async function consulServices(consul: ConsulApi, node: string): Promise<readonly HostService[] | undefined> {
+async function consulServices(
+  consul: ConsulApi,
+  node: string,
+  isWanted = ({ ID }: CatalogService): boolean => ID !== serverService,
+): Promise<readonly HostService[] | undefined> {
   const read = async (path: string): Promise<unknown> => {
     const { value, isFiltered } = await consul.request({ path: `${path}/${encodeURIComponent(node)}?consistent` });
     if (isFiltered) throw new Error(`the token may not read the node ${node} with all its services`);
@@ -65,7 +85,7 @@ async function consulServices(consul: ConsulApi, node: string): Promise<readonly
   // A check of the node has an empty id.
   const failing = new Set(checks.filter(({ Status }) => Status !== 'passing').map(({ ServiceID }) => ServiceID));
   return Object.values(listed.Services ?? {})
-    .filter(({ ID }) => ID !== serverService)
+    .filter(isWanted)
     .map(({ Address, ID, Port, Service }) => ({
       id: ID,
       service: Service,

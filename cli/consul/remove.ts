@@ -8,8 +8,9 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import { isAbsent, remove } from '../../common/wire/api/txn.ts';
 import { endLeases } from '../../registry/etcd-roles/change-access.ts';
 import { forgetNode } from '../../registry/forget-node.ts';
-import { exportMeta, isBridgeSource, isExportOf } from '../../registry/model/consul-bridge.ts';
+import { exportMeta, identityKey, isBridgeSource, isExportOf, unmarked } from '../../registry/model/consul-bridge.ts';
 import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts';
+import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
 import { readRegistry } from '../reads/registry-read.ts';
 import { warnOfHolds } from '../service/node-forget.ts';
@@ -20,6 +21,7 @@ import { type Bridge, defineMode } from './mode.ts';
 import { counted } from './name-list.ts';
 import { refuseLosses } from './only-in-consul.ts';
 import { refusal } from './refusal.ts';
+import { readIdentity, retireIdentity } from './stored-identity.ts';
 import { doubtAboutLists } from './whole-lists.ts';
 
 export const removeBridge = defineMode({
@@ -36,15 +38,20 @@ export const removeBridge = defineMode({
   },
   async run(bridge, values) {
     if (!values.remove) throw usageError('--remove takes no value');
-    await cleanRollcall(bridge, values.force);
-    const problems = await cleanConsul(bridge).catch((error: unknown) => [messageOf(error)]);
-    if (problems.length === 0) return 0;
+    const { node, session } = bridge;
+    const ids = await cleanRollcall(bridge, values.force);
+    const problems = await cleanConsul(bridge, ids).catch((error: unknown) => [messageOf(error)]);
+    if (problems.length === 0) {
+      await changeWithNote(session, [remove(identityKey(node))], '', [isAbsent(syncLeaderKey(node))]);
+      return 0;
+    }
     const message = `Rollcall is clean, but Consul may still have nodes with the meta rollcall-sync=${bridge.node}; unless it is gone for good, correct the above and run this again with --force`;
     throw refusal(bridge.session, message, problems);
   },
 });
 
-async function cleanRollcall(bridge: Bridge, isForced: boolean): Promise<void> {
+/** Resolves with the ids of this cluster's exports. They stay stored, in case Consul cannot be cleaned now. */
+async function cleanRollcall(bridge: Bridge, isForced: boolean): Promise<readonly string[]> {
   const { node, session } = bridge;
   const { isRunning, status } = await readBridgeState(bridge);
   const { instances } = await readRegistry(session);
@@ -62,22 +69,30 @@ async function cleanRollcall(bridge: Bridge, isForced: boolean): Promise<void> {
     instances.map(({ instance }) => instance),
     isForced,
   );
+  const identity = await readIdentity(session, node);
   await orExit(endLeases(session.client, node, () => session.call()));
+  const all = prefixRange(syncPrefix(node));
   // Deleting the key of a copy that was elected meanwhile would let a second one in.
   const request = TxnRequest.create({
     compare: [isAbsent(syncLeaderKey(node))],
-    success: [remove(prefixRange(syncPrefix(node)))],
+    success: [
+      remove({ key: all.key, rangeEnd: Buffer.from(identityKey(node)) }),
+      remove({ key: Buffer.from(`${identityKey(node)}\0`), rangeEnd: all.rangeEnd }),
+    ],
   });
   if (!(await orExit(session.client.txn(request, session.call()))).succeeded) throw refusal(session, running);
+  await retireIdentity(session, node);
   await orExit(forgetNode(session.client, node, () => session.call()));
   session.out.write(`removed ${counted(own.length, 'instance')} of ${node} from Rollcall\n`);
   await warnOfHolds(session, node);
+  // Only a bridge of 0.3.0 exports without an identity.
+  return identity?.ids ?? (status?.reportsDrains ? [] : [unmarked]);
 }
 
 /** Resolves with what it could not do. Rejects if Consul cannot be reached. */
-async function cleanConsul({ consul, node, session }: Bridge): Promise<readonly string[]> {
+async function cleanConsul({ consul, node, session }: Bridge, ids: readonly string[]): Promise<readonly string[]> {
   const doubt = await doubtAboutLists(consul);
-  const { names, isFiltered } = await exportedNodes(consul, node);
+  const { names, isFiltered } = await exportedNodes(consul, node, ids);
   const problems: string[] = [];
   for (const name of names) {
     try {
@@ -93,9 +108,13 @@ async function cleanConsul({ consul, node, session }: Bridge): Promise<readonly 
   return problems;
 }
 
-async function exportedNodes(consul: ConsulApi, node: string): Promise<{ names: string[]; isFiltered: boolean }> {
+async function exportedNodes(
+  consul: ConsulApi,
+  node: string,
+  ids: readonly string[],
+): Promise<{ names: string[]; isFiltered: boolean }> {
   const query = Object.entries(exportMeta(node)).map(([key, value]) => `node-meta=${key}:${value}`);
   const { value, isFiltered } = await consul.request({ path: `catalog/nodes?consistent&${query.join('&')}` });
   const nodes = (value ?? []) as readonly { readonly Node: string; readonly Meta: Record<string, string> | null }[];
-  return { names: nodes.filter(({ Meta }) => isExportOf(Meta, node)).map(({ Node }) => Node), isFiltered };
+  return { names: nodes.filter(({ Meta }) => isExportOf(Meta, node, ids)).map(({ Node }) => Node), isFiltered };
 }

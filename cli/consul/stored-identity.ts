@@ -16,5 +16,5 @@ export async function retireIdentity(session: Session, node: string): Promise<vo
   const identity = await readIdentity(session, node);
   if (identity === undefined) return;
   const value = JSON.stringify({ ...identity, isRetired: true });
-  await changeWithNote(session, [put(identityKey(node), value)], 'rollcall node forget');
+  await changeWithNote(session, [put(identityKey(node), value)], '');
 }

@@ -27,7 +27,8 @@ export const serversService = 'consul';
 /** Every node with an agent has this check in Consul. A node without it is external. */
 export const agentCheck = 'serfHealth';
 
-export const exportedNodeName = (node: string): string => `${node}-rollcall`;
+/** With the id of a bridge's identity: the name for when another cluster has the usual one. */
+export const exportedNodeName = (node: string, id?: string): string => `${node}-rollcall${id ? `-${id}` : ''}`;
 
 /** In the place of an id, for the exports of 0.3.0. */
 export const unmarked = 'unmarked';
@@ -89,6 +90,6 @@ export function exporterOf(meta: Meta, syncNode: string): string | undefined {
   return isExported(meta) && meta?.['rollcall-sync'] === syncNode ? (meta[idMetaKey] ?? unmarked) : undefined;
 }
 
-export function isExportOf(meta: Meta, syncNode: string, ids: readonly string[] = [unmarked]): boolean {
+export function isExportOf(meta: Meta, syncNode: string, ids: readonly string[]): boolean {
   return ids.some((id) => id === exporterOf(meta, syncNode));
 }

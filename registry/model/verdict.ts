@@ -6,6 +6,7 @@
 // ok, `checks` is broken since 14:05 with the evidence "http: 500", and `answered` is broken too.
 
 import { formatDuration } from '../../common/runtime/units.ts';
+import { agentCheck } from './consul-bridge.ts';
 import { type Hold, type Instance, type InstanceCheck, isServing } from './instance.ts';
 import { checkAdvice, maintenanceAdvice } from './verdict-advice.ts';
 
@@ -199,7 +200,7 @@ export function isInMaintenance({ checks, status }: Pick<Instance, 'checks' | 's
 export function isStoppedInConsul({ checks, sourceNode }: Pick<Instance, 'checks' | 'sourceNode'>): boolean {
   if (sourceNode === undefined) return false;
   const failing = checks.filter(({ status }) => status === 'critical');
-  return failing.some(isMaintenance) && !failing.some(({ id }) => id === 'serfHealth');
+  return failing.some(isMaintenance) && !failing.some(({ id }) => id === agentCheck);
 }
 
 /** Whether it is critical only because of checks without a result: most likely, they are new. */

@@ -14,6 +14,7 @@ import {
 } from '../../registry/model/consul-bridge.ts';
 import { processOf } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import { givenNameOf, serviceNames } from '../../registry/model/service-name.ts';
 import { copiedNodes, syncListPrefix } from '../../registry/model/sync-records.ts';
 import {
   type Feed,
@@ -216,19 +217,17 @@ export class ConsulFeed implements Feed {
 
   /** Undefined while the service is not known well enough. */
   #reporterFor(name: string): ReturnType<typeof drainReporter> | undefined {
-    const names = [name, ...[...this.#theirs.names()].filter((it) => it !== name && it.replaceAll('/', '-') === name)];
-    const views = names.map((it) => this.#entries(it));
-    const plan = views[0] && this.#exportPlan(this.#crossing(name, views[0]).exports, views[0]);
-    // A write that is on its way may yet make Consul return the instance.
-    const isExported =
-      this.#exporter === undefined ||
-      (plan !== undefined && this.#theirs.isFresh(name) && !this.#exporter.isWriting(name));
-    if (views.includes(undefined) || !isExported) return undefined;
-    return drainReporter({
-      ours: this.#ours.instances(name),
-      theirs: views.flatMap((it) => it!),
-      stale: plan?.stale ?? [],
-    });
+    const names = new Set([name, ...[...this.#names()].filter((it) => serviceNames(it).service === name)]);
+    const [theirs, stale]: [ConsulEntry[], ConsulEntry[]] = [[], []];
+    for (const each of names) {
+      const [entries, plan] = [this.#entries(each), this.#plan(each)];
+      // A write that is on its way may yet make Consul return the instance.
+      const isExporting = this.#exporter !== undefined && (plan === undefined || this.#exporter.isWriting(each));
+      if (entries === undefined || isExporting) return undefined;
+      theirs.push(...entries);
+      stale.push(...(plan?.stale ?? []));
+    }
+    return drainReporter({ ours: this.#ours.stored(name), theirs, stale });
   }
 
   #stateChanged(): void {
@@ -256,8 +255,7 @@ export class ConsulFeed implements Feed {
 
   #crossing(name: string, theirs: readonly ConsulEntry[]): Crossing {
     const crossing = crossingOf({ theirs, ours: this.#ours.instances(name) }, this.#ours.handedOver);
-    // We have `a/b` as `a-b`, and export it under that name.
-    return name.includes('/') ? { ...crossing, exports: [] } : crossing;
+    return { ...crossing, exports: crossing.exports.filter((it) => givenNameOf(it).toLowerCase() === name) };
   }
 
   #plan(name: string): ExportPlan | undefined {

@@ -2,7 +2,7 @@
 // then whether Consul returns the process. It cannot take an original out, because Consul's agent would
 // undo that. Pure.
 
-import { type DrainReport, isExported, type Listing } from '../../registry/model/consul-bridge.ts';
+import { agentCheck, type DrainReport, isExported, type Listing } from '../../registry/model/consul-bridge.ts';
 import { covers, type DrainMark, processOf } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { type ConsulEntry, healthOf, processOfEntry } from './consul-rows.ts';
@@ -46,6 +46,6 @@ function placeOfEntry({ Node, Service }: ConsulEntry): string {
 }
 
 function listingOf({ Checks, Node, Service }: ConsulEntry): Listing {
-  const hasAgent = Checks.some(({ CheckID }) => CheckID === 'serfHealth');
+  const hasAgent = Checks.some(({ CheckID }) => CheckID === agentCheck);
   return { node: Node.Node, id: Service.ID, by: isExported(Service.Meta) ? 'bridge' : hasAgent ? 'agent' : 'catalog' };
 }

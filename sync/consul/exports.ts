@@ -13,6 +13,7 @@ import { nameMark, quoted } from '../../registry/model/dns-label.ts';
 import type { CheckStatus, Instance } from '../../registry/model/instance.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { type Node, nodeNameOf } from '../../registry/model/node.ts';
+import { givenNameOf } from '../../registry/model/service-name.ts';
 import { type ConsulEntry, type ConsulNode, healthOf } from './consul-rows.ts';
 
 /** Consul's limits. */
@@ -94,7 +95,7 @@ export function exportPlan(
       const occupant = stored.get(nameOf(node, each));
       if (wanted.has(nameOf(node, each))) return false;
       if (occupant !== undefined) return isOwn(occupant);
-      return (context.theirService(node, each) ?? instance.service.toLowerCase()) === instance.service.toLowerCase();
+      return [undefined, givenNameOf(instance).toLowerCase()].includes(context.theirService(node, each));
     });
     if (id === undefined) {
       problems.add(`cannot export ${quoted(instance.id)}: its id is taken on Consul's node ${quoted(node)}`);
@@ -125,7 +126,7 @@ export function exportPlan(
 
 /** Two clusters may have hosts of the same name. The one that comes second adds its id. */
 function nodeFor(host: string, { ids, syncNode, theirNode }: ExportContext): { node?: string; problem?: string } {
-  const [usual, other] = [exportedNodeName(host), `${exportedNodeName(host)}-${ids[0]}`];
+  const [usual, other] = [exportedNodeName(host), exportedNodeName(host, ids[0])];
   const isOwn = (name: string): boolean => isExportOf(theirNode(name)?.Meta, syncNode, ids);
   const occupant = theirNode(usual);
   // It does not go back, or both clusters could claim the name again and again.
@@ -158,7 +159,7 @@ function registrationOf(
   { id, node }: { readonly id: string; readonly node: string },
   { ids, ourNode, syncNode }: ExportContext,
 ): Registration {
-  const { address, checks, meta, port, service, status, tags, warningWeight = 1, weight } = instance;
+  const { address, checks, meta, port, status, tags, warningWeight = 1, weight } = instance;
   const record = ourNode(instance.node);
   const marks = exportMeta(syncNode, ids[0]);
   const failure = checks.find((check) => check.status !== 'passing')?.output ?? '';
@@ -168,7 +169,7 @@ function registrationOf(
     NodeMeta: acceptedMeta(record?.meta ?? {}, marks),
     Service: {
       ID: id,
-      Service: service,
+      Service: givenNameOf(instance),
       Address: address,
       Port: port,
       Tags: tags,

@@ -17,6 +17,7 @@ import type { DrainMark } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { nodeNameOf } from '../../registry/model/node.ts';
+import { givenNameOf, serviceNames } from '../../registry/model/service-name.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
 
 const callTimeoutMs = 5_000;
@@ -78,8 +79,17 @@ export class OurSide {
     return [...this.#seen.values()].flatMap(({ names }) => names);
   }
 
+  /** By its name in Consul. A record of 0.3.0 has lost the slash of `a/b`, so it counts for both spellings. */
   instances(name: string): readonly Instance[] {
-    const own = name.replaceAll('/', '-');
+    return this.stored(name).filter(
+      (instance) =>
+        givenNameOf(instance).toLowerCase() === name || (instance.givenName === undefined && name.includes('/')),
+    );
+  }
+
+  /** Those that have the same keys as this service of Consul. */
+  stored(name: string): readonly Instance[] {
+    const { service: own } = serviceNames(name);
     const members = this.#registry.catalog.service(labelOfService(own))?.whole().members() ?? [];
     return Array.from(members, ({ instance }) => instance).filter(({ service }) => service.toLowerCase() === own);
   }
@@ -138,7 +148,7 @@ export class OurSide {
     }
     for (const entry of catalog.services()) {
       if (this.#seen.has(entry.label)) continue;
-      const names = [...new Set(Array.from(entry.whole().members(), (it) => it.instance.service.toLowerCase()))];
+      const names = [...new Set(Array.from(entry.whole().members(), (it) => givenNameOf(it.instance).toLowerCase()))];
       this.#seen.set(entry.label, { entry, names, revision: entry.revision });
       changed.push(...names);
     }
