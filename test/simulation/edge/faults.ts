@@ -118,6 +118,10 @@ export class EdgeFaults {
         invariants.syncs?.sources.setDown(true);
         this.#later(() => invariants.syncs?.sources.setDown(false));
       },
+      'loss of the ACLs': () => {
+        invariants.acls.lose(this.#random.below(2) === 0 ? 'all' : 'mode');
+        this.#later(() => void invariants.acls.operator.restore());
+      },
       'backup or restore of Consul': () => invariants.syncs?.sources.backUpOrRestore(),
       'backup or restore': () => (core.hasBackup ? this.#restore() : core.backUp()),
     };

@@ -6,6 +6,7 @@ import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import type { RegistryChange } from '../../../registry/model/registry-change.ts';
 import { Breach, demand } from '../journal.ts';
+import type { AclInvariants } from './acl-invariants.ts';
 import { type Known, stateOf, textOf } from './answer.ts';
 import { DrainModel } from './drain-model.ts';
 import { HoldModel } from './hold-model.ts';
@@ -28,11 +29,13 @@ export interface Checked {
   /** All candidates for the keeper. */
   readonly machines: readonly Machine[];
   readonly sources: Sources | undefined;
+  readonly acls: AclInvariants;
 }
 
 export class EdgeInvariants {
   readonly subjects: readonly Subject[];
   readonly drains: DrainModel;
+  readonly acls: AclInvariants;
   readonly syncs: SyncInvariants | undefined;
   readonly #holds: HoldModel;
   readonly #site: Site;
@@ -48,7 +51,8 @@ export class EdgeInvariants {
   /** A reader cannot know which instances will be held. */
   readonly #doubt: Trouble;
 
-  constructor(site: Site, { hosts, readers, machines, sources }: Checked) {
+  constructor(site: Site, { acls, hosts, readers, machines, sources }: Checked) {
+    this.acls = acls;
     this.subjects = hosts.flatMap((host) =>
       host.offers.flatMap((offer) => offer.ports.map((port) => new Subject(host, offer, port))),
     );
@@ -132,6 +136,7 @@ export class EdgeInvariants {
     for (const reader of this.#readers) {
       if (this.#isSettled(reader)) reader.syncedMs = timeline.nowMs;
       this.checkReader(reader, true);
+      this.acls.check(reader, this.#isSettled(reader));
     }
   }
 
@@ -206,6 +211,8 @@ export class EdgeInvariants {
       else if (answer.kind !== 'pending') for (const subject of subjects) this.#checkAnswer(reader, subject, answer);
     }
     this.syncs?.checkReader(reader, isAtRest);
+    const filtered = reader.clientsWithToken().ask();
+    if (isAtRest) reader.clientsWithToken().check(filtered);
   }
 
   #checkError(reader: SimReader, service: string, why: string): void {

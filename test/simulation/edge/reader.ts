@@ -1,11 +1,13 @@
 // A reader of the registry, as in the DNS responder and the proxy, with its clients: some ask now
-// and then, and one for each service waits in a blocking query.
+// and then, and one for each service waits in a blocking query. One more waits with an ACL token.
 
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { HostAcls } from '../../../registry/acl/host-acls.ts';
 import type { Catalog } from '../../../registry/catalog/catalog.ts';
 import { registryDefaults } from '../../../registry/catalog/registry-options.ts';
 import type { CopyMedium } from '../../../registry/follow/registry-copy.ts';
 import { HostRegistry } from '../../../registry/host-registry.ts';
+import { secret } from './acl-operator.ts';
 import { type Life, Machine, type Site } from './machine.ts';
 import { Watcher } from './watcher.ts';
 
@@ -15,6 +17,8 @@ const nothingKnown = Number.NEGATIVE_INFINITY;
 
 export class SimReader extends Machine {
   readonly follow: 'all' | 'used';
+  readonly hasDefaultToken: boolean;
+  acls: HostAcls | undefined;
   /** Its latest process has had time to read the registry, or its copy. */
   hasStarted = false;
   /** That process has read the registry as it was at this time, or later. */
@@ -27,8 +31,9 @@ export class SimReader extends Machine {
   /** By service. */
   readonly #watchers = new Map<string, Watcher>();
 
-  constructor(name: string, site: Site, follow: 'all' | 'used') {
+  constructor(name: string, site: Site, follow: 'all' | 'used', hasDefaultToken: boolean) {
     super(name, site);
+    this.hasDefaultToken = hasDefaultToken;
     this.follow = follow;
   }
 
@@ -52,6 +57,17 @@ export class SimReader extends Machine {
     return watcher;
   }
 
+  /** The same for the clients of `web` that have a token. */
+  clientsWithToken(): Watcher {
+    const [{ resolver }, acls] = [this.#registry!, this.acls!];
+    const query = { service: 'web', datacenter: resolver.home.datacenter };
+    const watcher =
+      this.#watchers.get(secret) ??
+      new Watcher({ name: this.name, timeline: this.site.timeline, resolver, query, acls });
+    this.#watchers.set(secret, watcher);
+    return watcher;
+  }
+
   protected async open(life: Life) {
     const { clock } = life;
     const { random, timeline } = this.site;
@@ -59,11 +75,18 @@ export class SimReader extends Machine {
     this.syncedMs = timeline.nowMs;
     this.#watchers.clear();
     const values = { ...registryDefaults, follow: this.follow, dataDir: '/data', endpoints: this.endpoints };
+    const service = this.connect(life);
+    const defaults = this.hasDefaultToken ? { default: secret } : {};
+    const place = { name: `dns on ${this.name}`, datacenter: 'dc1', dataDir: '/data' };
+    const acls = new HostAcls({ ...life, ...place, service, readDefaults: () => defaults, reportsUse: false });
+    this.acls = undefined;
+    await acls.rules.start();
+    this.acls = acls;
     const registry = new HostRegistry({
       ...life,
       name: this.name,
       probes: this.probes(life),
-      service: this.connect(life),
+      service: acls.rules.before(service),
       values: { ...values, discoverySrv: '' },
       access: () => {
         throw new Error('only the border host reaches the other site');
@@ -85,7 +108,8 @@ export class SimReader extends Machine {
         this.hasStarted = true;
       }),
     );
-    return () => registry.close();
+    acls.rules.onReport((report) => registry.setAcls(report));
+    return () => Promise.all([registry.close(), acls.close()]);
   }
 
   /** Also notes how old the copy is, and that a process uses it. */

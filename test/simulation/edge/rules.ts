@@ -13,6 +13,7 @@ export const rules = {
   converges: 'a sync converges',
   own: 'a sync changes only what is its own',
   ports: 'a named port leads to the same instances',
+  closed: 'ACLs never fall open',
   watch: 'a blocking query gets every change',
   failed: 'a dead host is listed as failed until it returns',
   keeper: 'there is a keeper',

@@ -10,6 +10,7 @@ import { rollcallLayout } from '../../../registry/model/key-layout.ts';
 import { call } from '../caller.ts';
 import { demand, Journal } from '../journal.ts';
 import { SimulationFailure } from '../simulation.ts';
+import { AclInvariants } from './acl-invariants.ts';
 import { BorderHost, siteRules } from './border-host.ts';
 import { EdgeCore } from './core.ts';
 import { EdgeFaults } from './faults.ts';
@@ -86,6 +87,7 @@ interface Fleet {
   readonly hosts: readonly SimHost[];
   readonly readers: readonly SimReader[];
   readonly sources: Sources | undefined;
+  readonly acls: AclInvariants;
   readonly streams: { readonly faults: Random; readonly changes: Random };
 }
 
@@ -133,12 +135,17 @@ class EdgeRun {
     ];
     await this.#runUntil(() => fleets.every(({ site }) => site.core.isWhole));
     if (border !== undefined) await this.#outcomeOf(this.#addSecondSite());
+    for (const { acls } of fleets) {
+      acls.operator.start();
+      await this.#outcomeOf(acls.operator.enable());
+    }
     for (const machine of fleets.flatMap(machinesOf)) machine.start();
     await this.#runFor(startMs);
     const { changeEveryMs, changes, faultEveryMs } = this.#world;
     const running = fleets.map((fleet) => {
       const invariants = new EdgeInvariants(fleet.site, { ...fleet, machines: machinesOf(fleet) });
       this.#watch(invariants, fleet);
+      fleet.acls.keepChanging(this.#stream());
       return {
         ...fleet,
         invariants,
@@ -166,10 +173,11 @@ class EdgeRun {
     for (const [index, { site }] of fleets.entries()) this.#onExpiry.set(site, () => faults[index]!.expired());
     if (border !== undefined) this.#cutBetweenSites(border, timeline.nowMs + faultsMs);
     await this.#runFor(faultsMs);
-    for (const { workload } of running) workload.stop();
+    for (const { acls, workload } of running) for (const each of [acls, workload]) each.stop();
     for (const each of faults) each.stop();
     await this.#runFor(healMs);
     for (const { workload } of running) await this.#outcomeOf(workload.undoDrains());
+    for (const { acls } of running) await this.#outcomeOf(acls.checkRestored());
     await this.#checkIdle();
     for (const { invariants } of running) await this.#outcomeOf(invariants.checkAgreement());
     if (border !== undefined) await this.#checkBorder(border);
@@ -199,7 +207,8 @@ class EdgeRun {
     return {
       site,
       hosts,
-      readers: follows.map((follow, at) => new SimReader(`reader-${base + at + 1}`, site, follow)),
+      readers: follows.map((follow, at) => new SimReader(`reader-${base + at + 1}`, site, follow, at !== 1)),
+      acls: new AclInvariants(site),
       sources: hasSyncs ? new Sources(site, this.#stream(), (error) => this.fail(error)) : undefined,
       streams: { faults: this.#stream(), changes: this.#stream() },
     };

@@ -123,7 +123,7 @@ export class SyncInvariants {
   checkAgreement(): void {
     const { keys } = this.#site.core.store;
     const entries = this.sources.consul.entries();
-    const { ids } = parseIdentity(keys.get(identityKey(bridgeNode))?.value) ?? {};
+    const { ids = [] } = parseIdentity(keys.get(identityKey(bridgeNode))?.value) ?? {};
     const originals = entries.flatMap(({ Node, Service }) =>
       isExported(Service.Meta) ? [] : `${Service.Service} ${Node.Node}/${Service.ID}`.toLowerCase(),
     );

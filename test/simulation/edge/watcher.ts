@@ -1,11 +1,14 @@
 // The clients of one service at one process. Some ask now and then. One waits in a blocking query:
 // it takes another answer only if it is notified and the index is greater than that of its own.
 
+import type { HostAcls } from '../../../registry/acl/host-acls.ts';
+import { seenWith } from '../../../registry/acl/sight.ts';
 import type { Query } from '../../../registry/resolve/resolution.ts';
 import type { Resolver } from '../../../registry/resolve/resolver.ts';
 import { atPort, wholeService } from '../../../registry/resolve/selector.ts';
 import { demand } from '../journal.ts';
 import type { Timeline } from '../timeline.ts';
+import { secret } from './acl-operator.ts';
 import { type Answer, answerOf, isSame, type Known, textOf } from './answer.ts';
 import { metricsPort, readMs, rules } from './rules.ts';
 
@@ -15,6 +18,8 @@ export interface WatcherParts {
   readonly timeline: Timeline;
   readonly resolver: Resolver;
   readonly query: Query;
+  /** If given, the clients have a token. */
+  readonly acls?: HostAcls;
 }
 
 export class Watcher {
@@ -31,13 +36,14 @@ export class Watcher {
 
   constructor(parts: WatcherParts) {
     this.#parts = parts;
-    parts.resolver.subscribe(parts.query, () => this.#take(answerOf(parts.resolver, parts.query)));
+    parts.resolver.subscribe(parts.query, () => this.#take(this.#answer()));
+    parts.acls?.onChange(() => this.#take(this.#answer()));
   }
 
   /** Also checks that each changed answer has a greater index. */
   ask(): Answer {
-    const { query, resolver, timeline } = this.#parts;
-    const answer = answerOf(resolver, query);
+    const { timeline } = this.#parts;
+    const answer = this.#answer();
     if (answer.kind === 'pending') {
       this.#pendingSinceMs ??= timeline.nowMs;
       const isLate = timeline.nowMs - this.#pendingSinceMs > readMs;
@@ -45,7 +51,7 @@ export class Watcher {
     }
     this.#pendingSinceMs = undefined;
     if (answer.kind === 'error') return answer;
-    this.#checkPort(answer);
+    if (this.#parts.acls === undefined) this.#checkPort(answer);
     for (const slot of answer.returned) this.returned.add(slot);
     const latest = this.#latest ?? answer;
     this.#latest = answer;
@@ -60,6 +66,17 @@ export class Watcher {
     if (this.#own === undefined || this.#isWaiting) this.#take(current);
     const own = this.#own!;
     demand(isSame(own, current), () => this.#broken(`still has ${show(own)}, not ${show(current)}`));
+  }
+
+  #answer(): Answer {
+    const { acls, query, resolver } = this.#parts;
+    if (acls === undefined) return answerOf(resolver, query);
+    const rights = acls.holderOf(secret)?.rights;
+    if (rights === undefined) return { kind: 'error', why: 'the token is unknown' };
+    const answer = answerOf(resolver, { ...query, selector: seenWith(wholeService, rights) });
+    return 'index' in answer
+      ? { ...answer, index: acls.indexOf(secret, { subject: query.service, index: answer.index }) }
+      : answer;
   }
 
   /** The instances with a port `metrics` have it with one number. */
