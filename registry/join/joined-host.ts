@@ -4,6 +4,7 @@
 import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { RoleClientValues } from '../../common/client/role-client.ts';
+import type { RightsAnswer } from '../../common/join/join-routes.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
@@ -59,7 +60,7 @@ export class JoinedHost implements JoinedAccess {
       ...options,
       ask: (services) =>
         this.whyNotConnect() === undefined
-          ? identity.askForRights(services)
+          ? this.#askForRights(services)
           : Promise.reject(new Error(this.whyNotConnect())),
       tokenId: () => identity.state.tokenId,
     });
@@ -111,6 +112,14 @@ export class JoinedHost implements JoinedAccess {
     this.#upkeep.close();
     this.rights.close();
     return this.#identity.close();
+  }
+
+  /** A late request of the last process may have given this host an earlier token again. A renewal corrects that. */
+  async #askForRights(services: readonly string[]): Promise<RightsAnswer> {
+    const answer = await this.#identity.askForRights(services);
+    if (!answer.refused.some((service) => allowsService(this.#identity.state, service))) return answer;
+    await this.#upkeep.renew();
+    return this.#identity.askForRights(services);
   }
 
   /** An operator may have granted more than the token allows, so only the cluster can tell. */
