@@ -1,7 +1,7 @@
 // Reads what both registries have of one host: the services of its agents, and the bridge's copies.
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
-import { exportedNodeName, isExportOf, unmarked } from '../../registry/model/consul-bridge.ts';
+import { exportedNodeName, exporterOf, unmarked } from '../../registry/model/consul-bridge.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { givenNameOf } from '../../registry/model/service-name.ts';
 import { recordedNodes } from '../reads/node-read.ts';
@@ -41,7 +41,7 @@ export async function readHost({ consul, node, session }: Bridge, host: string):
   if (inConsul === undefined) throw refusal(session, `Consul has no node "${host}", or the token may not read it`);
   const imported = instances.filter((instance) => instance.node === node && isHost(instance.sourceNode));
   const { ids = [unmarked] } = (await readIdentity(session, node)) ?? {};
-  const isOwn = ({ Meta }: CatalogService): boolean => isExportOf(Meta, node, ids);
+  const isOwn = ({ Meta }: CatalogService): boolean => ids.includes(exporterOf(Meta, node) ?? ids[0]!);
   const exported = [exportedNodeName(name), exportedNodeName(name, ids[0])].map((it) =>
     consulServices(consul, it, isOwn),
   );

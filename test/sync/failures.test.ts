@@ -3,6 +3,7 @@
 import test from 'ava';
 import { KubernetesError } from '../../common/kubernetes/api-client.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
+import { syncLeaderKey } from '../../registry/model/sync-records.ts';
 import fc from '../harness/fast-check.ts';
 import { isQuick } from '../harness/tools.ts';
 import { ModelKubernetes } from './model-kubernetes.ts';
@@ -272,4 +273,25 @@ test('after a 429, the sync waits as long as it is asked to, and resumes its wat
   await world.run(21);
   t.deepEqual(requests, ['watch', 'watch']);
   t.deepEqual(world.answers, ['web-shop 10.0.0.2:8080']);
+});
+
+test('a copy that loses its term lists nothing again, unless another has led meanwhile', async (t) => {
+  const world = twoServices();
+  const copy = await world.start();
+  let lists = 0;
+  world.kube.fails = (path) => {
+    if (/endpointslices.*limit=(?!1$)/.test(path)) lists++;
+  };
+  const leader = syncLeaderKey('prod.sync');
+  world.etcd.delete(leader);
+  world.add('web', ['10.0.0.2']);
+  await world.run(10);
+  t.deepEqual([world.answers, lists], [['db-shop 10.0.1.1:8080', 'web-shop 10.0.0.2:8080'], 0]);
+  t.notRegex(JSON.stringify(copy.log), /taken over/);
+
+  world.etcd.delete(leader);
+  world.etcd.put(leader, '{"name":"rival"}');
+  world.etcd.delete(leader);
+  await world.run(10);
+  t.is(lists, 1);
 });

@@ -2,6 +2,7 @@
 
 import test from 'ava';
 import { KubernetesError } from '../../common/kubernetes/api-client.ts';
+import { drainedKey, keyOfDrained } from '../../registry/model/drained-instances.ts';
 import { service, slice, synced } from './objects.ts';
 import { SyncWorld } from './sync-world.ts';
 
@@ -245,4 +246,22 @@ test('a renamed port empties no service, whether the Service or its slices chang
   await world.run(6);
   t.deepEqual(world.answers, []);
   t.deepEqual(world.status?.problems, ['Kubernetes Service shop/web: no ready endpoint has its port "never"']);
+});
+
+test('a drained pod has its mark before it gets another name or port, and a pod in its place has none', async (t) => {
+  const world = new SyncWorld();
+  world.add('web', ['10.0.0.1']);
+  await world.start();
+  const markOf = (): string => drainedKey(world.instances[0]!.service, world.instances[0]!.slot);
+  world.etcd.put(markOf(), '{"since":5}');
+  for (const annotations of [{ 'rollcall/port': '9090' }, { 'rollcall/name': 'shop' }]) {
+    const before = markOf();
+    world.add('web', ['10.0.0.1'], { ...synced, ...annotations });
+    await world.run();
+    t.not(markOf(), before);
+    t.true(world.etcd.rows.get(markOf())!.modRevision < world.etcd.rows.get(keyOfDrained(markOf())!)!.createRevision);
+  }
+  world.add('web', ['10.0.1.1'], { ...synced, 'rollcall/name': 'shop' });
+  await world.run();
+  t.false(world.etcd.rows.has(markOf()));
 });

@@ -120,3 +120,42 @@ test('only the readers of the drained service count for the spread, and a few ne
   const spreadOf = (service: string) => confirmationSpreadMs(etcd.service, [{ service, slot: '1' }], outgoingCall());
   t.deepEqual([await spreadOf('db'), await spreadOf('web')], [0, 50]);
 });
+
+const [own, copy] = ['host-a~web-1~x', 'consul.sync~HOST-A:web-1~y'];
+const record = (fields: object = {}) => JSON.stringify({ localId: 'web-1', address: '10.0.0.1', port: 80, ...fields });
+
+test('a mark covers the twin of its instance, and so do the mark of a node and a maintenance in Consul', async (t) => {
+  const { clock, etcd, statuses, start, close } = reading();
+  const imported = (fields: object = {}) =>
+    etcd.put(`/rollcall/services/web/${copy}`, record({ sourceNode: 'HOST-A', ...fields }));
+  etcd.put(`/rollcall/services/web/${own}`, record());
+  imported();
+  await start();
+  for (const key of [`drained/web/${own}`, `drained/web/${copy}`, 'drained-nodes/host-a']) {
+    etcd.put(`/rollcall/registry/${key}`, '{"since":5}');
+    await clock.runFor(10);
+    t.deepEqual(statuses(), ['draining', 'draining'], key);
+    etcd.delete(`/rollcall/registry/${key}`);
+    await clock.runFor(10);
+    t.deepEqual(statuses(), ['passing', 'passing'], key);
+  }
+  imported({ status: 'critical', checks: [{ id: '_node_maintenance', status: 'critical', output: '' }] });
+  await clock.runFor(10);
+  t.deepEqual(statuses().sort(), ['critical', 'draining']);
+  etcd.delete(`/rollcall/services/web/${copy}`);
+  await clock.runFor(10);
+  t.deepEqual(statuses(), ['passing']);
+  await close();
+});
+
+test('a mark covers neither a namesake on its host, nor an instance that its value claims', async (t) => {
+  const { clock, etcd, statuses, start, close } = reading();
+  etcd.put(`/rollcall/services/web/${own}`, record());
+  etcd.put('/rollcall/services/web/consul.sync~host-c:web-1~y', record({ sourceNode: 'host-c' }));
+  await start();
+  etcd.put('/rollcall/registry/drained/web/host-a~web-1~another', '{"since":5}');
+  etcd.put('/rollcall/registry/drained/web/host-b~web-1~x', '{"since":5,"process":"host-c/web-1"}');
+  await clock.runFor(10);
+  t.deepEqual(statuses(), ['passing', 'passing']);
+  await close();
+});

@@ -2,7 +2,14 @@
 
 import { DurableMap } from '../../../agent/store/durable-map.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
-import { DeleteRangeRequest, type Event, RequestOp } from '../../../common/wire/api/generated/messages.ts';
+import {
+  DeleteRangeRequest,
+  type Event,
+  type KeyValue,
+  RequestOp,
+} from '../../../common/wire/api/generated/messages.ts';
+import { AclTable } from '../../../registry/acl/acl-table.ts';
+import { RightsIndexes } from '../../../registry/acl/rights-indexes.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import { DrainMarks } from '../../../registry/catalog/drain-marks.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
@@ -19,12 +26,15 @@ import { ReturnedAgents } from '../../../registry/keeper/returned-agents.ts';
 import { ServingRules } from '../../../registry/keeper/serving-rules.ts';
 import { drainedPrefix } from '../../../registry/model/drained-instances.ts';
 import { type Instance, isServing } from '../../../registry/model/instance.ts';
-import { PublishedKeys } from '../../../registry/publish/published-keys.ts';
+import { PublishedKeys, type Put } from '../../../registry/publish/published-keys.ts';
 import { Registrar } from '../../../registry/publish/registrar.ts';
+import { Exporter } from '../../../sync/consul/exporter.ts';
+import { OwnIdentity } from '../../../sync/consul/own-identity.ts';
 import type { Inside, Method, Mutation } from '../../harness/mutation.ts';
 import { SimDisk } from './disk.ts';
 import { rules } from './rules.ts';
 import type { EdgeWorld } from './simulation.ts';
+import { otherCluster } from './sources.ts';
 
 export interface EdgeMutation extends Mutation {
   readonly breaks: string;
@@ -35,6 +45,7 @@ export interface EdgeMutation extends Mutation {
 }
 
 const waitedForEverMs = 1e9;
+const withSyncs: EdgeWorld = { hasSyncs: true, hosts: 1 };
 const nothing = (): Method => () => {};
 
 export const edgeMutations: readonly EdgeMutation[] = [
@@ -221,5 +232,91 @@ export const edgeMutations: readonly EdgeMutation[] = [
         keys.forget([...keys.all.keys()].filter((key) => key.includes('/nodes/')));
         return false;
       },
+  },
+  {
+    title: 'a mark covers only its own key',
+    breaks: rules.drainFollows,
+    faults: [],
+    world: withSyncs,
+    target: DrainMarks,
+    member: 'change',
+    mutate: (original) =>
+      function (this: Inside, ...args: never[]) {
+        const [kv, isSet] = args as unknown as [KeyValue, boolean];
+        const value = Buffer.from(`{"since":1,"process":"${/vm-\d/i.exec(String(kv.key))?.[0].toLowerCase()}/nobody"}`);
+        return original.call(this, { ...kv, value } as never, isSet as never);
+      },
+  },
+  {
+    title: 'a new key inherits no mark',
+    breaks: rules.drainFollows,
+    faults: [],
+    world: withSyncs,
+    target: PublishedKeys,
+    member: 'put',
+    mutate: (original) =>
+      function (this: Inside, ...args: never[]) {
+        const put = args[0] as unknown as Put;
+        return original.call(this, { ...put, record: { ...put.record, subject: put.key } } as never);
+      },
+  },
+  {
+    title: "readers ignore Consul's maintenance",
+    breaks: rules.twin,
+    faults: [],
+    world: withSyncs,
+    target: DrainMarks,
+    member: 'see',
+    mutate: nothing,
+  },
+  {
+    title: 'the bridge takes the id of another cluster for its own',
+    breaks: rules.own,
+    faults: [],
+    world: withSyncs,
+    target: OwnIdentity,
+    member: 'ids',
+    mutate: (original) =>
+      function (this: Inside) {
+        return (original.call(this) as string[] | undefined)?.concat(otherCluster);
+      },
+  },
+  {
+    title: 'the bridge leaves a service out',
+    breaks: rules.converges,
+    faults: [],
+    world: withSyncs,
+    target: Exporter,
+    member: 'review',
+    mutate: (original) =>
+      function (this: Inside, ...args: never[]) {
+        return String(args[0]) === 'canary' ? undefined : original.apply(this, args);
+      },
+  },
+  {
+    title: 'a reader takes the loss of the mode for "off"',
+    breaks: rules.closed,
+    faults: ['loss of the ACLs', 'damaged file'],
+    world: { faultEveryMs: 2_000 },
+    target: AclTable,
+    member: 'lastMode',
+    mutate: () => () => 'off',
+  },
+  {
+    title: 'the index ignores rights',
+    breaks: rules.watch,
+    faults: [],
+    target: RightsIndexes,
+    member: 'indexOf',
+    mutate: () => (_stamp, read) => (read as { index: number }).index,
+  },
+  {
+    title: 'a new reader does not count the leases',
+    breaks: rules.live,
+    faults: ['start of a reader at an expiry'],
+    world: { changes: ['crash', 'maintenance'], hosts: 3 },
+    target: SilentInstances,
+    member: 'hasUnseenExpiries',
+    mutate: () => () => false,
   },
 ];

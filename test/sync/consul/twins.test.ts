@@ -33,15 +33,15 @@ test('a twin crosses only if it serves and the other fails by accident', (t) => 
   t.is(crosses(ours('critical'), theirs(['ttl'])), 'nothing');
   t.is(crosses(ours('critical'), theirs([])), 'import');
   t.is(crosses(ours('passing'), theirs(['serfHealth'])), 'export');
-  t.is(crosses(ours('draining'), theirs([])), 'nothing');
-  t.is(crosses(ours('passing'), theirs(['_node_maintenance'])), 'nothing');
+  t.is(crosses(ours('draining'), theirs([])), 'import');
+  t.is(crosses(ours('passing'), theirs(['_node_maintenance'])), 'import');
   t.is(crosses(ours('passing'), theirs(['_node_maintenance', 'serfHealth'])), 'export');
 });
 
 test('a hand-over copies twins, but undoes no drain', (t) => {
   t.is(crosses(ours('passing'), theirs([]), ['host-a']), 'import and export');
   t.is(crosses(ours('passing'), theirs([]), ['host-b']), 'nothing');
-  t.is(crosses(ours('draining'), theirs([]), ['host-a']), 'export');
+  t.is(crosses(ours('draining'), theirs([]), ['host-a']), 'import and export');
 });
 
 test('copies are not copied back', (t) => {

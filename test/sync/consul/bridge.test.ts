@@ -1,0 +1,194 @@
+// Bridges between a model of Consul and models of the registry, in simulated time.
+
+import test from 'ava';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
+import { silentLogger } from '../../../common/log.ts';
+import { seededRandom } from '../../../common/runtime/random.ts';
+import { exportMeta, identityKey, parseIdentity } from '../../../registry/model/consul-bridge.ts';
+import { drainedKey } from '../../../registry/model/drained-instances.ts';
+import { instanceSlot } from '../../../registry/model/instance-slot.ts';
+import { instanceKey } from '../../../registry/model/key-layout.ts';
+import { serviceNames } from '../../../registry/model/service-name.ts';
+import { parseSyncStatus, syncStatusKey } from '../../../registry/model/sync-records.ts';
+import { bridgeProgress, concernedBridges } from '../../../registry/presence/bridge-progress.ts';
+import { healthOf } from '../../../sync/consul/consul-rows.ts';
+import { ConsulSource } from '../../../sync/consul/consul-source.ts';
+import { SyncCopy } from '../../../sync/sync-copy.ts';
+import { ModelEtcd } from '../../harness/model-etcd.ts';
+import { SimulatedClock } from '../../harness/simulated-clock.ts';
+import { ModelConsul } from './model-consul.ts';
+
+const node = 'consul.sync';
+
+function world() {
+  const clock = new SimulatedClock();
+  const consul = new ModelConsul(clock);
+  let seed = 1;
+  const run = (seconds = 3) => clock.runFor(1000 * seconds);
+  const cluster = () => {
+    const etcd = new ModelEtcd(clock);
+    const access = { service: etcd.service, call: () => outgoingCall({ timeoutMs: 1_000 }) };
+    return {
+      etcd,
+      async bridge(...adopts: string[]) {
+        const environment = { clock, random: seededRandom(seed++), log: silentLogger };
+        const source = new ConsulSource({ ...environment, api: consul.client(clock), exports: true, adopts });
+        const settings = { node, name: 'bridge', keepForSeconds: 3_600, prepareRights: async () => {} };
+        const copy = new SyncCopy({ ...environment, ...settings, service: etcd.service, source });
+        await run();
+        return { stop: () => clock.outcome(copy.stop()) };
+      },
+      register(name: string, id: string, port: number, host = 'b') {
+        const names = serviceNames(name);
+        const slot = instanceSlot({ node: host, id, address: '10.0.0.1', port });
+        etcd.put(
+          instanceKey(names.service, slot),
+          JSON.stringify({ ...names, localId: id, address: '10.0.0.1', port }),
+        );
+        return { service: names.service, slot };
+      },
+      problems: () => parseSyncStatus(etcd.rows.get(syncStatusKey(node))?.value)!.problems,
+      id: () => parseIdentity(etcd.rows.get(identityKey(node))?.value)!.ids[0]!,
+      async drain(instance: { service: string; slot: string }) {
+        etcd.put(drainedKey(instance.service, instance.slot), `{"since":${clock.wallMs()}}`);
+        await run();
+        return bridgeProgress(access, await concernedBridges(access, [instance]), [instance]);
+      },
+    };
+  };
+  /** `NODE SERVICE:PORT` of each export that Consul's clients get. */
+  const exported = () =>
+    consul
+      .entries()
+      .filter((entry) => entry.Service.Meta?.['rollcall-sync'] === node && healthOf(entry) === 'passing')
+      .map(({ Node, Service }) => `${Node.Node} ${Service.Service}:${Service.Port}`)
+      .sort();
+  return { cluster, consul, exported, run };
+}
+
+test('instances whose names are unique only here are all exported, and then nothing is written', async (t) => {
+  const { cluster, consul, exported, run } = world();
+  const ours = cluster();
+  ours.register('api', 'canary', 1);
+  await ours.bridge();
+  ours.register('shop', 'Canary', 2);
+  ours.register('shop', 'canary', 3);
+  ours.register('team/db', 'db', 4);
+  ours.register('team-db', 'db', 5);
+  for (const [at, key] of ['web/a', 'web/A', 'Web/a'].entries())
+    ours.etcd.put(`/rollcall/services/${key}`, `10.0.0.2:${6 + at}`);
+  await run();
+  const ofAddress = ['Web:8', 'web:6', 'web:7'].map((it) => `10.0.0.2-rollcall ${it}`);
+  const ofHost = ['api:1', 'shop:2', 'shop:3', 'team-db:5', 'team/db:4'].map((it) => `b-rollcall ${it}`);
+  t.deepEqual(exported(), [...ofAddress, ...ofHost]);
+  t.is(consul.entries('api')[0]!.Service.ID, 'canary');
+  const { writes } = consul;
+  await run(120);
+  t.deepEqual([consul.writes, ours.problems()], [writes, []]);
+});
+
+test('two clusters export hosts of the same name, and leave each other alone', async (t) => {
+  const { cluster, consul, exported, run } = world();
+  const [first, second] = [cluster(), cluster()];
+  first.register('api', 'api', 1);
+  second.register('api', 'api', 2);
+  await first.bridge();
+  await second.bridge();
+  const { writes } = consul;
+  await run(120);
+  t.deepEqual(exported(), ['b-rollcall api:1', `b-rollcall-${second.id()} api:2`]);
+  t.deepEqual([consul.writes, first.problems()], [writes, []]);
+  t.regex(second.problems().join(), new RegExp(`from another bridge.*--adopt-exports ${first.id()}`));
+});
+
+test('the exports of 0.3.0 belong to the cluster that has their host', async (t) => {
+  const { cluster, consul, exported } = world();
+  for (const host of ['b', 'gone']) {
+    const Service = { ID: 'api', Service: 'api', Address: '10.0.0.1', Port: 9, Meta: exportMeta(node) };
+    consul.register({ Node: `${host}-rollcall`, Address: '10.0.0.1', NodeMeta: exportMeta(node), Service });
+  }
+  await cluster().bridge();
+  t.deepEqual(exported(), ['b-rollcall api:9', 'gone-rollcall api:9']);
+  const ours = cluster();
+  ours.register('api', 'api', 1);
+  await ours.bridge();
+  t.deepEqual(exported(), ['b-rollcall api:1']);
+});
+
+test('a cluster that has lost its identity gets it back from its bridge, or from an operator', async (t) => {
+  const { cluster, exported, run } = world();
+  const ours = cluster();
+  ours.register('api', 'api', 1);
+  const bridge = await ours.bridge();
+  const id = ours.id();
+  ours.etcd.delete(identityKey(node));
+  await run();
+  t.is(ours.id(), id);
+  await bridge.stop();
+  const restored = cluster();
+  restored.register('api', 'api', 2);
+  await restored.bridge(id);
+  t.deepEqual(exported(), ['b-rollcall api:2']);
+});
+
+test('a write that somebody keeps undoing is slowed down and reported, but one that flaps is not', async (t) => {
+  const { cluster, consul, exported, run } = world();
+  const ours = cluster();
+  const { service, slot } = ours.register('api', 'api', 1);
+  await ours.bridge();
+  for (let flap = 0; flap < 10; flap++) {
+    await ours.drain({ service, slot });
+    ours.etcd.delete(drainedKey(service, slot));
+    await run(1);
+  }
+  t.deepEqual(ours.problems(), []);
+  const { writes } = consul;
+  for (let round = 0; round < 300; round++) {
+    consul.deregister('b-rollcall', 'api');
+    await run(0.1);
+  }
+  t.true(consul.writes - writes < 30);
+  t.regex(ours.problems().join(), /has to write "api" on the node "b-rollcall" again and again/);
+  await run(200);
+  t.deepEqual([ours.problems(), exported()], [[], ['b-rollcall api:1']]);
+});
+
+test('a restore of Consul is noticed at once', async (t) => {
+  const { cluster, consul, exported, run } = world();
+  const ours = cluster();
+  const { service, slot } = ours.register('old', 'old', 1);
+  await ours.bridge();
+  const restore = consul.snapshot();
+  ours.etcd.delete(instanceKey(service, slot));
+  ours.register('new', 'new', 2);
+  await run();
+  restore();
+  await run(1);
+  t.deepEqual(exported(), ['b-rollcall new:2']);
+});
+
+test('a drain learns whether Consul still returns the process, under whatever name', async (t) => {
+  const { cluster, consul, exported, run } = world();
+  const ours = cluster();
+  const original = (ID: string, Port: number, ...Checks: { CheckID: string; Status: string }[]) =>
+    consul.register({ Node: 'B', Address: '10.0.0.1', Service: { ID, Service: 'web', Port }, Checks });
+  original('twin', 2, { CheckID: 'serfHealth', Status: 'passing' });
+  original('alias', 3);
+  const [moved, twin, aliased] = [
+    ours.register('web', 'moved', 1),
+    ours.register('web', 'twin', 2),
+    ours.register('web', 'other', 3),
+  ];
+  const bridge = await ours.bridge();
+  t.deepEqual(await ours.drain(moved), { missing: [], listings: [] });
+  t.deepEqual(exported(), ['b-rollcall web:3']);
+  t.like(await ours.drain(twin), { missing: [], listings: [{ node: 'B', id: 'twin', by: 'agent' }] });
+  t.like(await ours.drain(aliased), { listings: [{ id: 'alias', by: 'catalog' }] });
+  original('twin', 2, { CheckID: '_service_maintenance:twin', Status: 'critical' });
+  t.deepEqual(await ours.drain(twin), { missing: [], listings: [] });
+
+  await bridge.stop();
+  t.deepEqual((await ours.drain(moved)).missing, [node]);
+  await run(4_000);
+  t.deepEqual((await ours.drain(moved)).missing, [node], 'its exports outlast its lease');
+});
