@@ -20,6 +20,7 @@ import { drainedPrefix, processOfSlot } from '../model/drained-instances.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { parseInstance, servicePrefix } from '../model/key-layout.ts';
 import { leaseRecordKey } from '../model/lease-record.ts';
+import { isSyncNode } from '../model/node-name.ts';
 import type { LabelRecord } from '../model/service-labels.ts';
 import { readSlots, type SlotQuestion, type SlotState, type SlotStates, slotsPerCall } from './slot-reads.ts';
 
@@ -222,7 +223,8 @@ export class FollowedService {
       return;
     }
     const parsed = holdsExpired && kv.lease !== 0n ? parseInstance(kv.key, kv.value, prefix) : undefined;
-    if (parsed !== undefined && 'instance' in parsed) {
+    // The lease of a sync has no record, so its instances are never held.
+    if (parsed !== undefined && 'instance' in parsed && !isSyncNode(parsed.instance.node)) {
       const record = Buffer.from(leaseRecordKey(parsed.instance.node, kv.lease, prefix));
       const deletion = { revision, record, isUnseen, hasNoHistory: isUnseen, spent: 0 };
       if (this.#mayAwait(slot, isUnseen)) this.#await(slot, { deletion });
