@@ -34,6 +34,7 @@ export interface PublisherOptions extends RoleEnvironment {
   readonly keepForSeconds: number;
   /** The revision of the latest election. */
   readonly term: () => number;
+  readonly isInOffice: () => boolean;
   readonly inherited: SyncInheritance;
   readonly counters: WriteCounters;
   /** Asks for the right to write these services, where that is possible. Never rejects. */
@@ -61,7 +62,7 @@ export class Publisher {
   #removed = 0;
 
   constructor({ inherited, ...options }: PublisherOptions) {
-    const { counters, keepForSeconds, log, node, source } = options;
+    const { counters, isInOffice, keepForSeconds, log, node, service, source } = options;
     const { byOrigin, leaseId, leaseIds, publications, status } = inherited;
     const lists = new ListedRecords(inherited.listed);
     this.#options = options;
@@ -91,7 +92,7 @@ export class Publisher {
         if (changes.size > 0) this.#registrar.change(changes);
       },
     };
-    this.#feed = source.follow(listener, { service: options.service, node, counters, lastStatus: status });
+    this.#feed = source.follow(listener, { service, isInOffice, node, counters, lastStatus: status });
     this.#registrar.setDesired(new Map([...this.#wanted.records(), ...lists.records(), this.#status()]));
     this.#endReports = options.tasks?.onChange(() => this.#report());
   }
@@ -116,6 +117,7 @@ export class Publisher {
 
   /** This copy has succeeded itself. */
   elected(): void {
+    this.#feed.resumed?.();
     this.#report();
   }
 

@@ -43,6 +43,8 @@ export interface Feed {
   origins(): Iterable<string>;
   /** `registered` returns one of the origin's instances in the registry, if there is one. */
   read(origin: string, registered: () => Instance | undefined): Reading;
+  /** This copy has succeeded itself. */
+  resumed?(): void;
   close(): void;
 }
 
@@ -50,6 +52,8 @@ export interface Feed {
 export interface FeedContext {
   /** It writes only during a term. */
   readonly service: Service;
+  /** The other system knows no terms. Between two, what this copy sees may be old, and it must not write there. */
+  readonly isInOffice: () => boolean;
   readonly node: string;
   readonly counters: WriteCounters;
   /** What the last leader has left. */

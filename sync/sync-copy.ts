@@ -30,7 +30,7 @@ const callTimeoutMs = 5_000;
 const probeRetry = { minMs: 2_000, maxMs: 2_000 } as const;
 
 export interface SyncCopyOptions
-  extends Omit<PublisherOptions, 'term' | 'inherited' | 'counters' | 'onIdentity' | 'onState'> {
+  extends Omit<PublisherOptions, 'term' | 'isInOffice' | 'inherited' | 'counters' | 'onIdentity' | 'onState'> {
   /** For operators: the name of its pod or machine. */
   readonly name: string;
 }
@@ -180,6 +180,7 @@ export class SyncCopy {
       service,
       inherited,
       term: () => reign.latest,
+      isInOffice: () => reign.isInOffice,
       counters: this.counters,
       onIdentity: (identity) => this.#identify(identity),
       onState: () => this.#logTrouble(),

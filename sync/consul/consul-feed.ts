@@ -101,7 +101,10 @@ export class ConsulFeed implements Feed {
           onChange: () => this.#changedAll(),
         })
       : undefined;
-    const plan = (subject: string) => (subject === ofNodes ? this.#nodesPlan() : this.#plan(subject));
+    const plan = (subject: string): ExportPlan | undefined => {
+      if (!options.isInOffice()) return undefined;
+      return subject === ofNodes ? this.#nodesPlan() : this.#plan(subject);
+    };
     const onWritten = (subject: string) =>
       subject === ofNodes ? listener.changedState() : this.#theirs.readAgain(subject);
     this.#exporter = options.exports ? new Exporter({ ...options, plan, onWritten }) : undefined;
@@ -147,6 +150,10 @@ export class ConsulFeed implements Feed {
       return drained.has(entry) && instance.status !== 'critical' ? { ...instance, status: 'draining' } : instance;
     });
     return { instances, problems };
+  }
+
+  resumed(): void {
+    this.#changedAll();
   }
 
   close(): void {
