@@ -3,7 +3,7 @@
 // outlives a host.
 
 import type { Call } from '../common/wire/api/call.ts';
-import { isApiError } from '../common/wire/api/errors.ts';
+import { isApiError, unless } from '../common/wire/api/errors.ts';
 import {
   LeaseGrantRequest,
   LeaseRevokeRequest,
@@ -13,7 +13,6 @@ import {
 } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { isAbsent, remove } from '../common/wire/api/txn.ts';
-import { unless } from './etcd-roles/change-access.ts';
 import { goneForMs } from './journal/explanation.ts';
 import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys } from './model/key-kinds.ts';
 import { nodeKey } from './model/key-layout.ts';

@@ -8,7 +8,7 @@ import type { Call } from '../common/wire/api/call.ts';
 import * as m from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
 import { createdAt, eitherOr, putWith } from '../common/wire/api/txn.ts';
-import { callsOf } from '../registry/keeper/term-writes.ts';
+import { callsOf } from '../registry/model/call-limits.ts';
 
 export interface Fence {
   /** The election key. */

@@ -2,7 +2,8 @@
 // the service under which Consul lists its servers.
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
-import { agentCheck, isExported, serversService } from '../../registry/model/consul-bridge.ts';
+import { isExported, serversService } from '../../registry/model/consul-bridge.ts';
+import { agentCheck } from '../../registry/model/consul-details.ts';
 
 type Meta = Readonly<Record<string, string>> | null;
 

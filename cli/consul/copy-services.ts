@@ -3,7 +3,7 @@
 // service-plan.ts decides what may be written.
 
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { callsOf } from '../../registry/keeper/term-writes.ts';
+import { callsOf } from '../../registry/model/call-limits.ts';
 import { copiedServicesPrefix } from '../../registry/model/consul-bridge.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { failedNodesPrefix, nodesPrefix, servicesPrefix } from '../../registry/model/key-kinds.ts';

@@ -6,10 +6,10 @@ import type { Instance } from '../../registry/model/instance.ts';
 import { givenNameOf } from '../../registry/model/service-name.ts';
 import { recordedNodes } from '../reads/node-read.ts';
 import { readRegistry } from '../reads/registry-read.ts';
+import { readIdentity } from '../service/bridge-identity.ts';
 import type { HostService, HostSides } from './host-services.ts';
 import { type Bridge, fromConsul } from './mode.ts';
 import { refusal } from './refusal.ts';
-import { readIdentity } from './stored-identity.ts';
 
 /** Consul's leader registers it for each server. No agent has it. */
 const serverService = 'consul';

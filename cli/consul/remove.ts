@@ -13,6 +13,7 @@ import { syncLeaderKey, syncPrefix } from '../../registry/model/sync-records.ts'
 import { changeWithNote } from '../change-author.ts';
 import { orExit } from '../exit-error.ts';
 import { readRegistry } from '../reads/registry-read.ts';
+import { readIdentity, retireIdentity } from '../service/bridge-identity.ts';
 import { warnOfHolds } from '../service/node-forget.ts';
 import { usageError } from '../service-arguments.ts';
 import { flag } from '../verb.ts';
@@ -21,7 +22,6 @@ import { type Bridge, defineMode } from './mode.ts';
 import { counted } from './name-list.ts';
 import { refuseLosses } from './only-in-consul.ts';
 import { refusal } from './refusal.ts';
-import { readIdentity, retireIdentity } from './stored-identity.ts';
 import { doubtAboutLists } from './whole-lists.ts';
 
 export const removeBridge = defineMode({

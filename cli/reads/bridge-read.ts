@@ -1,6 +1,7 @@
 // Reads what the bridges to Consul keep in the cluster besides their instances.
 
-import { agentCheck, handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
+import { handOverPrefix, isBridgeSource } from '../../registry/model/consul-bridge.ts';
+import { agentCheck } from '../../registry/model/consul-details.ts';
 import { type KeysRecord, keysCopiedKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';
 import { locksPrefix } from '../../registry/model/key-kinds.ts';
 import { parseNodeValue } from '../../registry/model/node.ts';

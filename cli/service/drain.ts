@@ -86,7 +86,7 @@ export const nodeDrain = defineVerb({
     const own = await instancesThere();
     const what = `${own.length} ${own.length === 1 ? 'instance' : 'instances'} on ${node}`;
     const request = { ...values, what, command: 'rollcall node drain' };
-    if (values.undo) await undo(session, await marksOfNode(session, node), request);
+    if (values.undo) await undo(session, await marksOfNode(session, node, own), request);
     else await drain(session, own, request);
     if (!isMarked && !values.undo) {
       session.out.complain(`Warning: ${mayNotMark}, so only the present instances are drained`);
@@ -118,10 +118,13 @@ async function isKnownNode(session: Session, node: string): Promise<boolean> {
 }
 
 /** Also those of instances that the node has lost since. They would apply when those return. */
-async function marksOfNode(session: Session, node: string): Promise<readonly Marked[]> {
+async function marksOfNode(session: Session, node: string, own: readonly Instance[]): Promise<readonly Marked[]> {
+  const keys = new Set(own.map(({ service, slot }) => `${service}/${slot}`));
   const isOfHost = ({ isOfImport, process }: DrainMark): boolean =>
     isOfImport && process?.split('/')[0] === node.toLowerCase();
-  return (await readMarks(session)).filter((mark) => nodeOfSlot(mark.slot) === node || isOfHost(mark));
+  return (await readMarks(session)).filter(
+    (mark) => keys.has(`${mark.service}/${mark.slot}`) || nodeOfSlot(mark.slot) === node || isOfHost(mark),
+  );
 }
 
 async function readInstances(session: Session, service?: string): Promise<readonly Instance[]> {

@@ -13,7 +13,6 @@ import { goneForMs } from '../../registry/journal/explanation.ts';
 import { hostRecordKey, tokenState } from '../../registry/model/join-records.ts';
 import { joinPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
-import { retireIdentity } from '../consul/stored-identity.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
 import { readNodes, recordedLeases } from '../reads/node-read.ts';
@@ -22,6 +21,7 @@ import { readSyncs } from '../reads/sync-read.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
+import { retireIdentity } from './bridge-identity.ts';
 import { readJournalIfPossible } from './journal-read.ts';
 import { suggestion } from './known-names.ts';
 

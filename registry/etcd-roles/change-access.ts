@@ -2,7 +2,7 @@
 
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Call } from '../../common/wire/api/call.ts';
-import { type ErrorKey, isApiError } from '../../common/wire/api/errors.ts';
+import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { leaseRecordsOf } from '../model/lease-record.ts';
@@ -27,16 +27,6 @@ export async function takeStep(service: Service, step: AccessStep, call: Call, p
     }
     case 'grant role':
       await service.userGrantRole(m.AuthUserGrantRoleRequest.create({ user: step.user, role: step.role }), call);
-  }
-}
-
-/** Undefined if the call fails with one of these errors. */
-export async function unless<T>(errors: readonly ErrorKey[], ask: () => T | Promise<T>): Promise<T | undefined> {
-  try {
-    return await ask();
-  } catch (error) {
-    if (errors.some((key) => isApiError(error, key))) return undefined;
-    throw error;
   }
 }
 

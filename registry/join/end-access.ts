@@ -3,9 +3,10 @@
 
 import type { KeyRange } from '../../common/client/prefix-range.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { isAbsent } from '../../common/wire/api/txn.ts';
-import { endLeases, unless } from '../etcd-roles/change-access.ts';
+import { endLeases } from '../etcd-roles/change-access.ts';
 import { agentUser } from '../etcd-roles/wanted-access.ts';
 import { servicesIn } from '../identity/host-rights.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';

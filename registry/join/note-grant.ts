@@ -1,6 +1,6 @@
 // Records what an operator grants to a joined host, so that another token does not take it away.
 
-import { unless } from '../etcd-roles/change-access.ts';
+import { unless } from '../../common/wire/api/errors.ts';
 import { combined } from '../identity/host-rights.ts';
 import type { Change, KnownRecords } from '../identity/known-records.ts';
 import type { HostRights } from '../model/join-records.ts';

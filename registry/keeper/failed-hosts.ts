@@ -6,6 +6,7 @@ import { runBounded } from '../../common/runtime/run-bounded.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, isAbsent, onlyIf, put } from '../../common/wire/api/txn.ts';
+import { callsOf } from '../model/call-limits.ts';
 import { failedPrefix, failedTtlSeconds } from '../model/failed-records.ts';
 import { failedNodesPrefix } from '../model/key-kinds.ts';
 import { nodeKey } from '../model/key-layout.ts';
@@ -14,7 +15,6 @@ import type { RegistryChange } from '../model/registry-change.ts';
 import { hasKey } from '../model/service-names.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { duringTerm, eachBelow, keeperCall, type TermContext } from './keeper-calls.ts';
-import { callsOf } from './term-writes.ts';
 
 /** Every reader of the whole registry gets their records. */
 const failedHostsMax = 1_000;

@@ -6,6 +6,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isOlder, onlyIf, remove } from '../../common/wire/api/txn.ts';
+import { callsOf } from '../model/call-limits.ts';
 import {
   covers,
   type DrainMark,
@@ -21,7 +22,6 @@ import { isSyncNode } from '../model/node-name.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import type { Term } from './election.ts';
 import { eachBelow, keeperCall } from './keeper-calls.ts';
-import { callsOf } from './term-writes.ts';
 
 export class ForgetDrains implements Duty {
   readonly name = 'remove the marks of drained instances';

@@ -3,12 +3,12 @@
 
 import { Task } from '../../common/runtime/task.ts';
 import { isOlder, onlyIf, remove } from '../../common/wire/api/txn.ts';
+import { callsOf } from '../model/call-limits.ts';
 import { callersPrefix, trafficPrefix } from '../model/key-kinds.ts';
 import { parseUsageRecord, usageAgeMaxMs } from '../model/usage-record.ts';
 import type { Duty } from './duty.ts';
 import type { TermContext } from './keeper-calls.ts';
 import { eachBelow } from './keeper-calls.ts';
-import { callsOf } from './term-writes.ts';
 
 const periodMs = 3_600_000;
 

@@ -5,6 +5,7 @@
 import { isApiError } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { hasLease, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
+import { callsOf } from '../model/call-limits.ts';
 import { noteOperation } from '../model/change-note.ts';
 import {
   formatHeldRecord,
@@ -24,7 +25,6 @@ import { grouped, isProbeable, type Loss } from './losses.ts';
 import { ProbeQueue, type Probes } from './probe-queue.ts';
 import { agentOfHold } from './returned-agents.ts';
 import type { Silent, Succession } from './succession.ts';
-import { callsOf } from './term-writes.ts';
 
 const holdMaxSeconds = 600;
 

@@ -6,12 +6,12 @@ import { addressOctets } from '../../common/host/address-octets.ts';
 import type { KeyValue, RequestOp } from '../../common/wire/api/generated/messages.ts';
 import { put, remove } from '../../common/wire/api/txn.ts';
 import { hintsPrefix } from '../model/address-hints.ts';
+import { callsOf } from '../model/call-limits.ts';
 import { indexedKey, keepsIndexes } from '../model/keeper-keys.ts';
 import { addressesPrefix, keeperKey, nodesPrefix, servicesPrefix } from '../model/key-kinds.ts';
 import { type KeyLayout, rollcallLayout } from '../model/key-layout.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { duringTerm, eachBelow, type TermContext } from './keeper-calls.ts';
-import { callsOf } from './term-writes.ts';
 
 /** Nodes that have left stay in memory up to this number. */
 const nodesMax = 200_000;

@@ -6,6 +6,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Task } from '../../common/runtime/task.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { eitherOr, isAbsent, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
+import { callsOf } from '../model/call-limits.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { drainedPrefix } from '../model/drained-instances.ts';
 import { heldPrefix } from '../model/held-record.ts';
@@ -14,7 +15,6 @@ import { labelHashesPrefix, labelsPrefix, namesPrefix } from '../model/key-kinds
 import { formatBucket, formatLabelRecord, hashOfLabel, parseLabelRecord } from '../model/service-labels.ts';
 import type { ChangeBatch, Duty } from './duty.ts';
 import { eachBelow, keeperTask, type TermContext } from './keeper-calls.ts';
-import { callsOf } from './term-writes.ts';
 
 /** With more conditions, which etcd limits, readers are told to ask. */
 const conditionsMax = 60;

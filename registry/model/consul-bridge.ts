@@ -24,8 +24,6 @@ export const copiedServicesPrefix = (syncNode: string): string => `${syncPrefix(
 
 /** Consul lists its servers as this service. */
 export const serversService = 'consul';
-/** Every node with an agent has this check in Consul. A node without it is external. */
-export const agentCheck = 'serfHealth';
 
 /** With the id of a bridge's identity: the name for when another cluster has the usual one. */
 export const exportedNodeName = (node: string, id?: string): string => `${node}-rollcall${id ? `-${id}` : ''}`;

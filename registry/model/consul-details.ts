@@ -6,6 +6,8 @@
 export type TaggedAddresses = Readonly<Record<string, { readonly address: string; readonly port: number }>>;
 
 export const taggedAddressesMax = 16;
+/** Every node with an agent has this check in Consul. A node without it is external. */
+export const agentCheck = 'serfHealth';
 
 export interface ConsulDetails {
   /** The name of its service as it was registered, if that has a slash. Read it with `givenNameOf`. */

@@ -6,7 +6,7 @@
 // ok, `checks` is broken since 14:05 with the evidence "http: 500", and `answered` is broken too.
 
 import { formatDuration } from '../../common/runtime/units.ts';
-import { agentCheck } from './consul-bridge.ts';
+import { agentCheck } from './consul-details.ts';
 import { type Hold, type Instance, type InstanceCheck, isServing } from './instance.ts';
 import { checkAdvice, maintenanceAdvice } from './verdict-advice.ts';
 

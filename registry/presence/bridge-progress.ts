@@ -7,7 +7,7 @@ import type { Call } from '../../common/wire/api/call.ts';
 import { type KeyValue, TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get } from '../../common/wire/api/txn.ts';
-import { callsOf } from '../keeper/term-writes.ts';
+import { callsOf } from '../model/call-limits.ts';
 import {
   drainReportsPrefix,
   identityKey,

@@ -8,7 +8,7 @@ import { EventEventType } from '../../common/wire/api/generated/messages.ts';
 import { isUnchanged, onlyIf, put, remove } from '../../common/wire/api/txn.ts';
 import type { ChangeBatch, Duty } from '../keeper/duty.ts';
 import { eachBelow, type TermContext } from '../keeper/keeper-calls.ts';
-import { callsOf } from '../keeper/term-writes.ts';
+import { callsOf } from '../model/call-limits.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { namesPrefix, retiredPrefix, vacantPrefix } from '../model/key-kinds.ts';
 import { usageAgeMaxMs } from '../model/usage-record.ts';
@@ -67,7 +67,8 @@ export class ListVacancies implements Duty {
   #quietSince = new Map<string, number>();
   #searchMs: number;
   #revision = 0;
-  #isDenied = false;
+  /** That of the last run. */
+  #error: unknown;
 
   constructor(context: TermContext, listener: VacancyListener) {
     const onChange = (): void => this.#task.want(gatherMs);
@@ -86,6 +87,10 @@ export class ListVacancies implements Duty {
       parse: parseRetirement,
       onChange,
     });
+  }
+
+  get #isDenied(): boolean {
+    return isDenied(this.#error);
   }
 
   close(): void {
@@ -116,7 +121,8 @@ export class ListVacancies implements Duty {
     if (this.#left.size === 0 || this.#isDenied) return;
     // Until this call succeeds, the next keeper gets the same changes.
     await this.#task.runNow();
-    if (this.#left.size > 0 && this.#hasAllNames && !this.#isDenied) throw new Error('a vacancy is not written yet');
+    if (this.#left.size === 0 || !this.#hasAllNames || this.#isDenied) return;
+    throw this.#error ?? new Error('a vacancy is not written yet');
   }
 
   async #load(below: string): Promise<void> {
@@ -148,10 +154,10 @@ export class ListVacancies implements Duty {
     if (!this.#hasAllNames) return undefined;
     try {
       const againMs = await this.#review();
-      this.#isDenied = false;
+      this.#error = undefined;
       return againMs;
     } catch (error) {
-      this.#isDenied = isDenied(error);
+      this.#error = error;
       if (this.#isDenied) this.#registered.clear();
       throw error;
     }

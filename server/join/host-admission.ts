@@ -10,8 +10,8 @@ import type { HostAnswer, HostRequest, ReaderRequest } from '../../common/join/j
 import { JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
 import { tokenIdOf } from '../../common/join/join-token.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
-import { unless } from '../../registry/etcd-roles/change-access.ts';
 import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
 import { admitHost, holderOf, leave } from '../../registry/identity/admit-host.ts';
 import type { HostCase, HostStep, Received } from '../../registry/identity/host-case.ts';

@@ -2,7 +2,8 @@
 // then whether Consul returns the process. It cannot take an original out, because Consul's agent would
 // undo that. Pure.
 
-import { agentCheck, type DrainReport, isExported, type Listing } from '../../registry/model/consul-bridge.ts';
+import { type DrainReport, isExported, type Listing } from '../../registry/model/consul-bridge.ts';
+import { agentCheck } from '../../registry/model/consul-details.ts';
 import { covers, type DrainMark, processOf } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { type ConsulEntry, healthOf, processOfEntry } from './consul-rows.ts';

@@ -131,6 +131,7 @@ export class BusySite {
       prepareRights: async () => {},
     });
     let requests: Timer | undefined;
+    let departure: Timer | undefined;
     this.work = async () => {
       const file = { text: JSON.stringify({ service: 'twice', port: 1 }) };
       opened.setFiles(new Map(['a.json', 'b.json'].map((name) => [name, file])));
@@ -148,10 +149,12 @@ export class BusySite {
       requests = clock.every(1_000, () => traffic.count(instance, { isFirst: true, fault: undefined, latencyMs: 1 }));
       this.kube.put('services', kubeService('shop', synced));
       this.kube.put('endpointslices', slice('shop', ['10.1.0.1']));
+      etcd.put(instanceKey('once', 'c~once~1'), JSON.stringify({ address: '10.0.0.4', port: 1, node: 'c' }));
       await this.#loseHost(parts);
+      departure = clock.after(5_000, () => etcd.delete(instanceKey('once', 'c~once~1')));
     };
     this.stop = async () => {
-      for (const timer of [expiry, requests]) timer?.cancel();
+      for (const timer of [expiry, requests, departure]) timer?.cancel();
       for (const part of [traffic, members, uses]) part.close();
       endHooks();
       const agent = opened.stop({ handsOver: true });

@@ -22,6 +22,7 @@ const notWritten = [
   '/rollcall/registry/notes/',
   '/rollcall/registry/drained/',
   '/rollcall/usage/looks/',
+  '/rollcall/usage/retired/',
   '/rollcall/registry/format',
   '/rollcall/registry/backlog',
 ];
@@ -81,7 +82,8 @@ for (const kind of kinds) {
       t.deepEqual(site.failing, []);
       // Only a keeper that has seen the expiry holds its instances.
       const expected = (await calmSite()).keys.filter(
-        (key) => kind.prefix !== '/rollcall/registry/keeper' || !/held|failed|\/db|label-hashes|0a000003/.test(key),
+        (key) =>
+          kind.prefix !== '/rollcall/registry/keeper' || !/held|failed|vacant|\/db|label-hashes|0a000003/.test(key),
       );
       t.deepEqual(
         expected.filter((key) => !site.keys.includes(key)),

@@ -140,6 +140,16 @@ export function isApiError(error: unknown, key: ErrorKey): boolean {
   return error instanceof ApiError && error.message === errorTable[key].message;
 }
 
+/** Undefined if the call fails with one of these errors. */
+export async function unless<T>(errors: readonly ErrorKey[], ask: () => T | Promise<T>): Promise<T | undefined> {
+  try {
+    return await ask();
+  } catch (error) {
+    if (errors.some((key) => isApiError(error, key))) return undefined;
+    throw error;
+  }
+}
+
 const keysByMessage: ReadonlyMap<string, ErrorKey> = new Map(
   Object.entries(errorTable).map(([key, { message }]) => [message, key as ErrorKey]),
 );

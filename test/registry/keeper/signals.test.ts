@@ -45,7 +45,13 @@ test('a new keeper writes the hold before it has caught up, and keeps the name',
   await store.expire(lease);
   const start = store.etcd.revision;
   await store.startKeeper();
-  t.deepEqual(store.writesAfter(start, / (?!labels)/), ['put keeper', 'put held/web/a', 'put progress', 'put keeper']);
+  t.deepEqual(store.writesAfter(start, / (?!labels)/), [
+    'put keeper',
+    'put held/web/a',
+    'put progress-leases',
+    'put progress',
+    'put keeper',
+  ]);
 });
 
 test('a name stays while the decision about its last instance is not written', async (t) => {
@@ -79,5 +85,10 @@ test('deregistrations are followed by one save within a second, and an idle regi
   await store.clock.runFor(800);
   t.is(store.etcd.values[progressKey()], String(last));
   await store.clock.runFor(60_000);
-  t.deepEqual(store.writesAfter(start, /./), ['put labels/web', 'put labels/web', 'put progress']);
+  t.deepEqual(store.writesAfter(start, /./), [
+    'put labels/web',
+    'put labels/web',
+    'put progress-leases',
+    'put progress',
+  ]);
 });

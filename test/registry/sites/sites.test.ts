@@ -52,7 +52,8 @@ for (const follow of ['all', 'used'] as const) {
   test(title('answers go from zone to datacenter to other datacenters without a gap'), async (t) => {
     const world = await ThreeSites.started(follow, usual);
     t.deepEqual(await world.ask(), [11]);
-    await world.clock.runFor(100);
+    // In the first minute, a partial reader asks once whether an instance had expired just before its read.
+    await world.clock.runFor(follow === 'used' ? 60_000 : 100);
     const seen: string[] = [];
     world.registry.onChange(() => seen.push(String(world.now())));
     // The fallbacks have been read, so no more reads are needed.
