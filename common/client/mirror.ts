@@ -77,7 +77,7 @@ export interface MirrorOptions extends TaskEnvironment {
    * copies.
    */
   readonly onChange: (events: readonly Event[], revision: number) => void;
-  /** Called on each change of state; `error` is the reason for `lost`. */
+  /** Called on each change of state, and when an outage becomes a denial or the reverse; `error` is the reason for `lost`. */
   readonly onConnection?: (state: MirrorState, error?: Error) => void;
 }
 
@@ -124,6 +124,7 @@ class PrefixMirror implements Mirror {
   #call: OutgoingCall | undefined;
   #timer: Timer | undefined;
   #denial: TaskStatus | undefined;
+  #isDenied = false;
   /** Counts loads, so that results of an earlier one are ignored. 0 after `close`. */
   #generation = 1;
 
@@ -352,8 +353,8 @@ class PrefixMirror implements Mirror {
   }
 
   #become(state: MirrorState, error?: Error): void {
-    if (state === this.state) return;
-    this.state = state;
+    if (state === this.state && isDenied(error) === this.#isDenied) return;
+    [this.state, this.#isDenied] = [state, isDenied(error)];
     if (error === undefined) this.#options.onConnection?.(state);
     else this.#options.onConnection?.(state, error);
   }

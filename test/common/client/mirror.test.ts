@@ -142,6 +142,16 @@ test('while the cluster is unavailable, loading is retried with growing pauses, 
   t.deepEqual(log.slice(1), ['snapshot  @1', 'live']);
 });
 
+test('a denial that follows an outage is reported too', async (t) => {
+  const { clock, etcd, log, start } = mirrored();
+  etcd.down = apiError('stopped');
+  start();
+  await clock.runFor(10_000);
+  etcd.down = apiError('permissionDenied');
+  await clock.runFor(60_000);
+  t.deepEqual(log, ['lost: etcdserver: server stopped', 'lost: etcdserver: permission denied']);
+});
+
 test('a refused watch is loaded and watched again later, as permissions may come', async (t) => {
   const { clock, etcd, log, start } = mirrored();
   const watch = etcd.service.watch;
