@@ -44,6 +44,19 @@ tests:
             exp_annotations:
               description: "Run: rollcall doctor. If it is gone on purpose, run: rollcall service retire NAME"
               summary: "A service has callers, but no instance"
+  - name: Prometheus has no token
+    interval: 1m
+    input_series:
+      - { series: 'rollcall_agent_instances{instance="a",service="(hidden)",status="passing"}', values: 3x20 }
+      - { series: 'rollcall_agent_instances{instance="b",service="(hidden)",status="passing"}', values: 1x20 }
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: RollcallServiceNamesHidden
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The ACLs hide names of services from Prometheus
+              description: RollcallServiceDown can miss a service. Give Prometheus a token that may read all services.
   - name: agent, DNS and proxy without the cluster
     interval: 30s
     input_series:

@@ -19,6 +19,13 @@ groups:
         annotations:
           summary: '{{ or $labels.service "A service" }} has callers, but no instance'
           description: "Run: rollcall doctor. If it is gone on purpose, run: rollcall service retire NAME"
+      - alert: RollcallServiceNamesHidden
+        expr: count(rollcall_agent_instances{service="(hidden)"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The ACLs hide names of services from Prometheus"
+          description: "RollcallServiceDown can miss a service. Give Prometheus a token that may read all services."
       - alert: RollcallInstanceFailing
         expr: rollcall_agent_instances{status="critical"} > 0
         for: 5m

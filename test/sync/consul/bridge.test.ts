@@ -4,6 +4,7 @@ import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
+import { apiError } from '../../../common/wire/api/errors.ts';
 import { exportMeta, identityKey, parseIdentity } from '../../../registry/model/consul-bridge.ts';
 import { drainedKey } from '../../../registry/model/drained-instances.ts';
 import { instanceSlot } from '../../../registry/model/instance-slot.ts';
@@ -151,6 +152,25 @@ test('a write that somebody keeps undoing is slowed down and reported, but one t
   t.regex(ours.problems().join(), /has to write "api" on the node "b-rollcall" again and again/);
   await run(200);
   t.deepEqual([ours.problems(), exported()], [[], ['b-rollcall api:1']]);
+});
+
+test('a bridge that is cut off from its cluster writes nothing to Consul until it is back', async (t) => {
+  const { cluster, consul, exported, run } = world();
+  const ours = cluster();
+  await ours.bridge();
+  const restore = consul.snapshot();
+  ours.register('api', 'a', 1);
+  await run();
+  for (const stream of [...ours.etcd.watchStreams, ...ours.etcd.leaseStreams]) stream.silent = true;
+  ours.etcd.down = apiError('stopped');
+  await run(10);
+  restore();
+  await run(10);
+  t.deepEqual(exported(), []);
+  ours.etcd.down = undefined;
+  ours.etcd.cut();
+  await run(20);
+  t.deepEqual(exported(), ['b-rollcall api:1']);
 });
 
 test('a restore of Consul is noticed at once', async (t) => {
