@@ -138,7 +138,7 @@ export function openApi(parts: ApiParts): AgentApi {
   };
 }
 
-function openAccess({ acls, listeners, log, metrics, tokens }: ApiParts): ApiAccess {
+function openAccess({ acls, listeners, log, metrics, registry, tokens }: ApiParts): ApiAccess {
   const isOpenPort = listeners.some(({ address }) => isOpenToNetwork(address));
   if (tokens.current === undefined && isOpenPort) {
     log.warn(
@@ -148,7 +148,12 @@ function openAccess({ acls, listeners, log, metrics, tokens }: ApiParts): ApiAcc
   }
   const access = new ApiAccess({ acls, tokens, isOpenPort });
   tokens.onChange = () => access.tokensChanged();
-  if (acls) metrics.audience = audienceOf(acls, (client) => access.rightsOf(client));
+  if (acls)
+    metrics.audience = audienceOf(
+      acls,
+      () => registry.resolver.status.catalog,
+      (client) => access.rightsOf(client),
+    );
   return access;
 }
 

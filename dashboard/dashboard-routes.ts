@@ -120,7 +120,8 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
     answer(context, async (caller) => {
       const { catalog } = dashboard.registry;
       const label = context.params.label ?? '';
-      const vacantName = dashboard.vacancies.current.get(label)?.name;
+      const isVacant = catalog.service(label) === undefined;
+      const vacantName = isVacant ? (await dashboard.vacancies.of(label, caller))?.name : undefined;
       const name = catalog.service(label)?.name ?? vacantName ?? label;
       const leases = await leasesOf(caller.service, name, caller.call());
       const entries = dashboard.journal.history.lastEntriesOf(name);

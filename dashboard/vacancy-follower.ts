@@ -1,13 +1,20 @@
 // The services that have lost all their instances, as the keeper lists them, while a page is open.
 
 import { type FollowedKeys, type FollowKeysOptions, followKeys } from '../common/client/follow-keys.ts';
+import { type KeyValue, RangeRequest } from '../common/wire/api/generated/messages.ts';
 import { vacantPrefix } from '../registry/model/key-kinds.ts';
 import { parseVacancy, type Vacancy } from '../registry/model/vacancy.ts';
+import type { ClusterAccess } from '../registry/presence/bridge-progress.ts';
 
 const silenceMs = 60_000;
 
 /** By the label of the service. */
 export type Vacancies = ReadonlyMap<string, Vacancy>;
+
+function shownVacancy({ value }: KeyValue, label: string): Vacancy | undefined {
+  const vacancy = parseVacancy(value, label);
+  return vacancy.alarmMs !== undefined || vacancy.isRetired ? vacancy : undefined;
+}
 
 export class VacancyFollower {
   /** Another object after each change. It has only those with an alarm, and the retired ones. */
@@ -25,15 +32,19 @@ export class VacancyFollower {
       silenceMs,
       deniedPauseMs: silenceMs,
       prefix: vacantPrefix(),
-      parse({ value }, label) {
-        const vacancy = parseVacancy(value, label);
-        return vacancy.alarmMs !== undefined || vacancy.isRetired ? vacancy : undefined;
-      },
+      parse: shownVacancy,
       onChange: () => {
         this.current = new Map(this.#keys?.values);
         onChange();
       },
     });
+  }
+
+  /** Also while no page is open. */
+  async of(label: string, { call, service }: ClusterAccess): Promise<Vacancy | undefined> {
+    if (this.#keys !== undefined) return this.current.get(label);
+    const { kvs } = await service.range(RangeRequest.create({ key: Buffer.from(vacantPrefix() + label) }), call());
+    return kvs[0] && shownVacancy(kvs[0], label);
   }
 
   stop(): void {

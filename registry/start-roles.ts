@@ -133,7 +133,7 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
     const client = enforcesAcls ? acls!.rules.before(guarded) : guarded;
     const registry = closers.own(new HostRegistry({ ...options, name, service: client }));
     const metrics = new MetricsRegistry();
-    if (acls) metrics.audience = audienceOf(acls);
+    if (acls) metrics.audience = audienceOf(acls, () => registry.home.catalog);
     if (usesRegistry) registerRegistryMetrics(metrics, registry.home);
     if (usesRegistry) registerSiteMetrics(metrics, registry.resolver);
     registerVacancyMetric(metrics, () => registry.vacant);

@@ -245,7 +245,8 @@ function entriesOf(catalog: Catalog, name: string, query: CatalogQuery): readonl
   ];
   const found = sorted(entries).filter(
     ({ member, node }) =>
-      hasTags(member.instance, query) && hasMeta(node, query) && isSeen(query, node.name, givenNameOf(member.instance)),
+      // Rights come first: otherwise the header that tells of hidden rows would confirm a guessed tag.
+      isSeen(query, node.name, givenNameOf(member.instance)) && hasTags(member.instance, query) && hasMeta(node, query),
   );
   return nearestFirst(found, ({ node }) => node.name, query);
 }

@@ -42,7 +42,7 @@ export function readQuery(fields: QueryFields): ReadQuery {
     consistency: readConsistency(fields),
     passing: first(fields.passing),
     tags: all(fields.tag).map((tag) => tag.toLowerCase()),
-    nodeMeta: all(fields['node-meta']).map(readPair),
+    nodeMeta: [...new Map(all(fields['node-meta']).map(readPair))],
     filter: readFilter(fields.filter),
     near: first(fields.near) ?? '',
     peer: first(fields.peer) ?? '',

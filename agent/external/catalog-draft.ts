@@ -11,13 +11,13 @@ import { givenNameOf } from '../../registry/model/service-name.ts';
 import type { Caller } from '../api/caller.ts';
 import { nodeChecks, nodeEntry, serviceChecks, serviceEntry } from '../api/catalog-shapes.ts';
 import { requestSource } from '../api/consul-registration.ts';
-import { ConsulFields } from '../definitions/consul-fields.ts';
+import { ConsulFields, isUnused } from '../definitions/consul-fields.ts';
 import { FieldReader, type Problem } from '../definitions/field-reader.ts';
 import { warnOf, warnOfOthers } from '../definitions/idle-fields.ts';
 import { changeNeeds, namedNeeds, removalNeeds } from './change-needs.ts';
 import { type ExternalNode, type ExternalRemoval, withoutRemoved, withRegistration } from './external-node.ts';
 import { readBody, setByAgent } from './external-nodes.ts';
-import { readExternalRegistration, readExternalRemoval } from './read-external.ts';
+import { readExternalRegistration, readExternalRemoval, scopeFields } from './read-external.ts';
 import { changeOf, type StoredNode } from './stored-node.ts';
 
 export const catalogKinds = ['Node', 'Service', 'Check'] as const;
@@ -113,6 +113,8 @@ export class CatalogDraft {
       this.ignored.push(...outcome.ignored.map(setByAgent));
       node.after = outcome.after;
     } else if (removal !== undefined) {
+      const scope = scopeFields.find((field) => !isUnused(target.get(field)));
+      if (scope !== undefined) return `failed to delete ${what}: ${scope} is not supported`;
       const denial = caller.denial(...removalNeeds(node.after, removal));
       if (denial !== undefined) return denial;
       node.after = withoutRemoved(node.after, removal, this.#wallMs);
@@ -129,7 +131,7 @@ export class CatalogDraft {
     const reader = new FieldReader(requestSource, { ignored: this.ignored });
     warnOfOthers({ fields, path: [], reader }, ['Verb', 'Node', kind]);
     const placed = { fields: target, path: [kind], reader };
-    if (!isRegistration) warnOf(placed, ['Namespace', 'Partition', 'PeerName']);
+    if (!isRegistration) warnOf(placed, scopeFields);
     else if (kind === 'Node') {
       const ofHere = target.get('Datacenter') === this.#datacenter ? ['Datacenter'] : [];
       warnOfOthers(placed, [...nodeFields, ...ofHere, 'Node', 'CreateIndex', 'ModifyIndex']);

@@ -15,7 +15,9 @@ import { readMeta, readService, readZone } from '../definitions/read-service.ts'
 import { definitionLimits } from '../definitions/service-definition.ts';
 import type { ExternalRegistration, ExternalRemoval } from './external-node.ts';
 
-const idleFields = ['Namespace', 'Partition', 'PeerName', 'Token', 'WriteRequest'];
+/** There is only one scope. A removal that names another must not delete what is here. */
+export const scopeFields = ['Namespace', 'Partition', 'PeerName'];
+const idleFields = [...scopeFields, 'Token', 'WriteRequest'];
 const envelope = ['Datacenter', 'Locality', ...idleFields];
 const registrationFields = ['ID', 'Node', 'Address', 'TaggedAddresses', 'NodeMeta', 'Service', 'Check', 'Checks'];
 const known = [...registrationFields, 'SkipNodeUpdate', ...envelope];
@@ -54,8 +56,8 @@ export function readExternalRegistration(body: unknown, reader: FieldReader): Ex
 export function readExternalRemoval(body: unknown, reader: FieldReader): ExternalRemoval | undefined {
   const fields = new ConsulFields(body);
   if (!isMapping(body)) return reader.fail([], `expected an object with Node, got ${shown(body)}`);
-  fields.refuse([], reader, ['Node', 'Address', 'ServiceID', 'CheckID', ...envelope], []);
-  warnOf({ fields, path: [], reader }, [...idleFields, 'Locality', 'Address']);
+  fields.refuse([], reader, ['Node', 'Address', 'ServiceID', 'CheckID', ...envelope], scopeFields);
+  warnOf({ fields, path: [], reader }, ['Token', 'WriteRequest', 'Locality', 'Address']);
   const nodeName = readNodeName(fields, reader);
   const id = (field: string): string | undefined => {
     const value = fields.get(field);

@@ -7,8 +7,11 @@ import { anonymousToken, digestOf, modeTexts, ruleText, type Token } from '../..
 import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
 import { type Decision, needText } from '../../registry/acl/rights.ts';
 import { defaultDatacenter } from '../../registry/model/datacenter-record.ts';
+import { givenNameOf, serviceNames } from '../../registry/model/service-name.ts';
 import { exitCodes } from '../exit-error.ts';
+import { readRegistry, readServiceNames } from '../reads/registry-read.ts';
 import { usageError } from '../service-arguments.ts';
+import type { Session } from '../session.ts';
 import { ownDatacenter } from '../sites/routing-read.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { checkUsage, printOutcome, readTable } from './cluster-acls.ts';
@@ -31,7 +34,8 @@ export const aclExplain = defineVerb({
   async run({ args, session, values: { accessor, tokenFile } }) {
     checkUsage(session, []);
     if (accessor !== '' && tokenFile !== '') throw usageError('--accessor and --token-file cannot be used together');
-    const { need, note } = questionOf(args);
+    const { isSpelling, need: asked, note } = questionOf(args);
+    const need = isSpelling ? { ...asked, label: await registeredName(session, asked.label) } : asked;
     const secret = readTokenFile('--token-file', tokenFile);
     const [table, datacenter = defaultDatacenter] = await Promise.all([readTable(session), ownDatacenter(session)]);
     const token =
@@ -54,6 +58,15 @@ export const aclExplain = defineVerb({
     return isAllowed ? 0 : exitCodes.error;
   },
 });
+
+async function registeredName(session: Session, name: string): Promise<string> {
+  const wanted = serviceNames(name).service.toLowerCase();
+  const names: string[] = [];
+  for (const service of (await readServiceNames(session)).filter((each) => each.toLowerCase() === wanted)) {
+    for (const { instance } of (await readRegistry(session, service)).instances) names.push(givenNameOf(instance));
+  }
+  return names.includes(name) ? name : (names[0] ?? name);
+}
 
 /** Why the token has no rights, whatever its rules say. */
 function flawOf(table: AclTable, token: Token, wallMs: number): string | undefined {

@@ -8,6 +8,8 @@ export interface Question {
   readonly need: Need;
   /** What else the answer to the request depends on. */
   readonly note?: string;
+  /** The name is that of a request, which may spell a service otherwise than its rules. */
+  readonly isSpelling?: true;
 }
 
 const examples = 'such as "key write shop/x", "acl read" or "PUT /v1/kv/shop/x"';
@@ -48,7 +50,8 @@ function requestQuestion(method: string, target: string): Question {
     return { need: { ...toRead('key', key), isTree: true }, note };
   }
   if (method === 'GET' && service) {
-    return { need: toRead('service', service), note: 'an instance is listed only if the token may also read its node' };
+    const note = 'an instance is listed only if the token may also read its node';
+    return { need: toRead('service', service), note, isSpelling: true };
   }
   if (method === 'GET' && node) {
     return { need: toRead('node', node), note: 'its services are listed only if the token may also read them' };

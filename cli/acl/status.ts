@@ -37,7 +37,7 @@ export const aclStatus = defineVerb({
     const counts = Object.fromEntries(aclLists.map((list) => [list, table.all(list).length]));
     const unreadable = aclLists.flatMap((list) => table.unreadable(list).map((id) => aclKey(list, id)));
     const lines = [
-      modeTexts[mode],
+      table.mode === undefined && problems.length > 0 ? 'the cluster has no mode of the ACLs' : modeTexts[mode],
       ...problems.map((it) => `problem: ${printableLine(problemText(it))}`),
       ...new Set(problems.map(({ advice }) => `what to do: ${advice}`)),
       aclLists.map((list) => `${list}: ${counts[list]}`).join(', '),

@@ -48,12 +48,13 @@ function missingMode(
   const lastMode = aclModes.findLast((mode) => known.includes(mode));
   if (lastMode === undefined) return {};
   const hasRecords = prefix === aclPrefix || (aclModeKey.startsWith(prefix) && table.all('tokens').length > 1);
-  if (saved === lastMode && hasRecords) return { mode: saved, lastMode };
+  // Without a running host, nobody can tell whether the fleet has enforced more since the backup.
+  const isSafe = saved === lastMode && (saved === 'enforce' || reporters.length > 0);
+  if (isSafe && hasRecords) return { mode: saved, lastMode };
   if (lastMode === 'off') return {};
-  const advice =
-    saved === lastMode
-      ? `repeat this command with --prefix ${aclPrefix}`
-      : 'run "rollcall acl enable" or "rollcall acl disable"';
+  const advice = isSafe
+    ? `repeat this command with --prefix ${aclPrefix}`
+    : 'run "rollcall acl enable" or "rollcall acl disable"';
   const warning = `Warning: the cluster has no mode of the ACLs, so hosts keep their last ones, or deny what they cannot decide; ${advice}`;
   return { lastMode, warning };
 }

@@ -2,9 +2,11 @@
 // the instances that disappeared in the last day.
 
 import { printableLine } from '../../common/printable-text.ts';
+import { shellWord } from '../../common/shell-word.ts';
 import { type Explanation, explain as explainService, goneForMs } from '../../registry/journal/explanation.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
 import type { Instance } from '../../registry/model/instance.ts';
+import type { JournalEntry } from '../../registry/model/journal-entry.ts';
 import { deniedServices } from '../../registry/model/node.ts';
 import { obstacleText } from '../../registry/resolve/resolution.ts';
 import { exitCodes } from '../exit-error.ts';
@@ -27,6 +29,7 @@ import { probePorts } from './port-probes.ts';
 import { judgedServices } from './service-rows.ts';
 import { syncNotes } from './sync-notes.ts';
 import { readTroubles, withTroubles } from './usage-read.ts';
+import { readVacancies } from './vacancy-read.ts';
 
 export const explain = defineVerb({
   name: 'explain',
@@ -94,11 +97,22 @@ async function explainOne(session: Session, service: string, id: string | undefi
     .then((leases) => readSyncs(session, leases))
     .catch(() => []);
   for (const note of syncNotes(syncs, { service, instances: explained })) out.complain(printableLine(note));
+  if (id === undefined && instances.length === 0) await noteVacancy(session, service, entries);
   if (isFound) return 0;
   const obstacle = id === undefined ? placed.obstacle : undefined;
   const doubt = obstacle && `cannot tell whether service "${service}" exists: ${obstacleText(obstacle)}`;
   out.complain(`Error: ${doubt ?? (await nothingFound(session, explanation, id))}`);
   return exitCodes.error;
+}
+
+async function noteVacancy(session: Session, service: string, entries: readonly JournalEntry[]): Promise<void> {
+  const [label, name] = [labelOfService(service), shellWord(service)];
+  const { retired, vacancies } = await readVacancies(session, entries);
+  if (retired.has(label)) session.out.complain(printableLine(`${service} is retired, so its callers raise no alarm`));
+  else if (vacancies.get(label)?.alarmMs !== undefined) {
+    const advice = `"rollcall service callers ${name}" lists them, and "rollcall service retire ${name}" ends the alarm`;
+    session.out.complain(printableLine(`${service} has callers, but no instance; ${advice}`));
+  }
 }
 
 /** Under `--warning last`, only the resolver knows whether an instance passes in another datacenter. */

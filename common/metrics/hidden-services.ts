@@ -12,19 +12,22 @@ export interface Sight {
   /** Equal for clients that see the same. */
   readonly key: string;
   seesService(name: string): boolean;
+  seesNode(name: string): boolean;
 }
 
 /** Undefined for a client from whom nothing is hidden. */
 export type Audience = (request: Pick<IncomingMessage, 'headers' | 'socket'>) => Sight | undefined;
 
-const namingLabels = /(?<=[{,])(service|tag)="((?:[^"\\]|\\.)*)"/g;
+const namingLabels = /(?<=[{,])(service|tag|id|node)="((?:[^"\\]|\\.)*)"/g;
 
-export function withHiddenServices(text: string, { seesService }: Sight): string {
+export function withHiddenServices(text: string, { seesNode, seesService }: Sight): string {
   const lines = new Map<string, number | undefined>();
   for (const line of text.split('\n')) {
     const labels = line.includes('service="') && !line.startsWith('#') ? [...line.matchAll(namingLabels)] : [];
-    const name = labels.find(([, label]) => label === 'service')?.[2]?.replace(/\\(.)/g, '$1');
-    if (name === undefined || seesService(name)) {
+    const [name, node] = ['service', 'node'].map((wanted) =>
+      labels.find(([, label]) => label === wanted)?.[2]?.replace(/\\(.)/g, '$1'),
+    );
+    if (name === undefined || (seesService(name) && (node === undefined || seesNode(node)))) {
       lines.set(line, undefined);
       continue;
     }

@@ -4,16 +4,21 @@
 import type { IncomingMessage } from 'node:http';
 import { isLoopback } from '../../common/config/host-port.ts';
 import type { Audience, Sight } from '../../common/metrics/hidden-services.ts';
+import type { Catalog } from '../catalog/catalog.ts';
 import type { HostAcls } from './host-acls.ts';
 import { type Rights, toRead } from './rights.ts';
-import { idOf, seesEverything } from './sight.ts';
+import { idOf, registeredNames, seesEverything } from './sight.ts';
 
 type Client = Parameters<Audience>[0];
 
-const noSight: Sight = { key: '', seesService: () => false };
+const noSight: Sight = { key: '', seesService: () => false, seesNode: () => false };
 
 /** `rightsOf`: undefined for a client that is refused while ACLs are enforced. */
-export function audienceOf(acls: HostAcls, rightsOf = (client: Client) => tokenRights(acls, client)): Audience {
+export function audienceOf(
+  acls: HostAcls,
+  catalog: () => Catalog,
+  rightsOf = (client: Client) => tokenRights(acls, client),
+): Audience {
   return (client) => {
     const { knowledge, mode, report } = acls.rules;
     if (knowledge === 'unknown') return report.trouble === 'denied' || isFromThisHost(client) ? undefined : noSight;
@@ -21,8 +26,22 @@ export function audienceOf(acls: HostAcls, rightsOf = (client: Client) => tokenR
     const rights = knowledge === 'known' ? rightsOf(client) : undefined;
     if (rights === undefined) return noSight;
     if (seesEverything(rights)) return undefined;
-    return { key: String(idOf(rights)), seesService: (name) => rights.decide(toRead('service', name)).isAllowed };
+    return sightOf(rights, catalog());
   };
+}
+
+function sightOf(rights: Rights, catalog: Catalog): Sight {
+  const sees = (kind: 'service' | 'node', name: string): boolean => rights.decide(toRead(kind, name)).isAllowed;
+  const known = new Map<string, boolean>();
+  const seesService = (name: string): boolean => {
+    if (!known.has(name))
+      known.set(
+        name,
+        registeredNames(catalog, name).every((each) => sees('service', each)),
+      );
+    return known.get(name)!;
+  };
+  return { key: String(idOf(rights)), seesService, seesNode: (name) => sees('node', name) };
 }
 
 /** For a process without an agent. As there, the default token is only for clients on this machine. */

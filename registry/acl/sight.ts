@@ -1,9 +1,11 @@
 // What a token lets its holder see of instances, as a part of a question to the resolver. So failover and
 // zones count only the instances that the client may get. Pure.
 
+import type { Catalog } from '../catalog/catalog.ts';
+import { labelOfService } from '../model/dns-label.ts';
 import type { Instance } from '../model/instance.ts';
 import { shownNodeOf } from '../model/node.ts';
-import { givenNameOf } from '../model/service-name.ts';
+import { givenNameOf, serviceNames } from '../model/service-name.ts';
 import { narrowed, type Selector } from '../resolve/selector.ts';
 import { type Need, type Rights, toRead } from './rights.ts';
 
@@ -22,6 +24,20 @@ export function seesEverything(rights: Rights): boolean {
 
 export function seesNothing(rights: Rights): boolean {
   return !rights.readsAny('service') || !rights.readsAny('node');
+}
+
+/**
+ * The names that rules are about, for a name as a client or a metric spells it: those with which the instances
+ * of that service were registered.
+ */
+export function registeredNames(catalog: Catalog, name: string): readonly string[] {
+  const members =
+    catalog
+      .service(labelOfService(serviceNames(name).service))
+      ?.whole()
+      .members() ?? [];
+  const names = new Set(Array.from(members, ({ instance }) => givenNameOf(instance)));
+  return names.size === 0 || names.has(name) ? [name] : [...names];
 }
 
 /** What the rights lack to see the instance. */

@@ -61,6 +61,8 @@ export class ListVacancies implements Duty {
   readonly #left = new Map<string, string>();
   /** The revision at which the newest known instance was registered. */
   readonly #registered = new Map<string, number>();
+  /** The slots of retired services whose leases have expired. They are no new instances when they return. */
+  readonly #silent = new Map<string, Set<string>>();
   /** Undefined until it is read, and after a write that may have failed. */
   #stored: Vacancies | undefined;
   /** On the monotonic clock: since when an alarm has had no callers. */
@@ -110,12 +112,17 @@ export class ListVacancies implements Duty {
       if (kv!.modRevision > this.#loaded) this.#setName(key.slice(below.length), isPut);
       if (!isPut && key !== below) this.#noteLoss(key.slice(below.length));
     }
-    for (const { after, before, subject } of changes) {
+    for (const { after, before, cause, subject } of changes) {
       if (subject.kind !== 'instance' || (after !== undefined && before !== undefined)) continue;
       // A deletion tells it too, in case an earlier keeper has missed the registration.
       const [label, created] = [labelOfService(subject.service), (after ?? before)!.createRevision];
-      this.#registered.set(label, Math.max(created, this.#registered.get(label) ?? 0));
-      if (this.#retired.values.has(label)) this.#task.want();
+      const silent = this.#silent.get(label) ?? new Set<string>();
+      if (!silent.has(subject.id)) this.#registered.set(label, Math.max(created, this.#registered.get(label) ?? 0));
+      if (cause === 'deregistered') silent.delete(subject.id);
+      if (this.#retired.values.has(label)) {
+        if (cause === 'expired') this.#silent.set(label, silent.add(subject.id));
+        this.#task.want();
+      }
       if (after === undefined) this.#noteLoss(subject.service);
     }
     if (this.#left.size === 0 || this.#isDenied) return;
@@ -240,6 +247,7 @@ export class ListVacancies implements Duty {
       );
     }
     for (const [label] of ended) retired.delete(label);
+    for (const label of this.#silent.keys()) if (!retired.has(label) || listed.has(label)) this.#silent.delete(label);
     return retired;
   }
 

@@ -278,7 +278,7 @@ check('a removal from the catalog', (fields) => readWith(readExternalRemoval, { 
   [{ ServiceID: 'a' }, 'effect'],
   [{ CheckID: 'a' }, 'effect'],
   [{ Address: '10.0.0.1' }, 'warning'],
-  ...envelopeRows,
+  ...envelopeRows.map(([fields], index): Row => [fields, index < 3 ? 'refused' : 'warning']),
 ]);
 
 const own: Reader = (fields) => readFile('a.yaml', stringify({ service: 'web', ...fields }));
@@ -317,7 +317,7 @@ test('the log names the fields without effect once, and never their values', asy
     ['agent/check/register', { Name: 'disk', ...ttl, Token: 'hunter2' }, 'Token'],
     ['agent/check/register', { Name: 'more', ServiceID: 'web', ...ttl, Body: 'hunter2' }, 'Body'],
     ['catalog/register', { ...node, Service: service }, 'Service.Connect'],
-    ['catalog/deregister', { Node: 'none', Namespace: 'hunter2' }, 'Namespace'],
+    ['catalog/deregister', { Node: 'none', Token: 'hunter2' }, 'Token'],
     ['txn', [{ Node: { Verb: 'set', Node: { ...node, Partition: 'hunter2' } } }], 'Node.Partition'],
     ['txn', [{ Service: { Verb: 'set', Node: 'ext', Service: service } }], 'Service.Connect'],
   ] as const) {

@@ -122,13 +122,19 @@ test('a missing mode comes back with the records, unless hosts enforce a stricte
   const lose = () => cluster.deleteTree('/rollcall/acl/');
 
   await lose();
+  t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /has no mode of the ACLs.*rollcall acl enable/);
+  t.deepEqual(await cluster.keys(), { ...records, [aclVersionKey]: 'log-only' }, 'no host tells what it enforces');
+
+  await lose();
+  const host = { '/rollcall/nodes/a': JSON.stringify({ address: '10.0.0.1', acls: { mode: 'log-only' } }) };
+  await cluster.put(host, await cluster.lease());
   t.regex((await cluster.restore()).stderr, /has no mode of the ACLs.*repeat this command with --prefix/);
-  t.deepEqual(await cluster.keys(), { [aclVersionKey]: 'log-only' });
+  t.deepEqual(await cluster.keys(), { ...host, [aclVersionKey]: 'log-only' });
   t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stdout, /^Mode of the ACLs to bring back: log-only$/m);
-  t.deepEqual(await cluster.keys(), { ...records, ...logged, [aclVersionKey]: 'log-only' });
+  t.deepEqual(await cluster.keys(), { ...host, ...records, ...logged, [aclVersionKey]: 'log-only' });
 
   await lose();
   await cluster.put({ [aclVersionKey]: 'enforce' });
   t.regex((await cluster.restore('--prefix=/rollcall/acl/')).stderr, /has no mode of the ACLs.*rollcall acl enable/);
-  t.deepEqual(await cluster.keys(), { ...records, [aclVersionKey]: 'enforce' });
+  t.deepEqual(await cluster.keys(), { ...host, ...records, [aclVersionKey]: 'enforce' });
 });

@@ -315,6 +315,11 @@ test('rules are about the name that was registered, in every read', async (t) =>
     t.regex(await (await ask('all', `/v1/${path}`)).text(), /secret/, path);
     t.notRegex(await (await ask('most', `/v1/${path}`)).text(), /secret/, path);
   }
+  const callers = (token: string, name: string) => ask(token, `/v1/rollcall/callers/${name}`).then((it) => it.status);
+  t.deepEqual(await Promise.all([callers('team', 'team-x'), callers('most', 'secret-db')]), [200, 403]);
+  const isFiltered = async (tag: string) =>
+    (await ask('team', `/v1/health/service/secret-db?tag=${tag}`)).headers.has('X-Consul-Results-Filtered-By-ACLs');
+  t.true(await isFiltered('guessed'), 'the header does not tell whether a hidden service has a tag');
   t.deepEqual(
     await Promise.all([register('most', 'DB'), register('most', 'secret.db'), register('team', 'team-y')]),
     [403, 403, 403],
@@ -403,6 +408,14 @@ test('a parameter that narrows has its effect, or is refused', async (t) => {
   ];
   for (const [method, path] of refused.map((it) => it.split(' ')))
     t.is(await status('root', `/v1/${path}`, { method: method! }), 400, path);
+  await send('root', 'PUT', 'catalog/register', { Node: 'far', Address: '127.0.0.9', NodeMeta: { rack: 'b' } });
+  for (const scope of ['PeerName', 'Partition', 'Namespace']) {
+    const [node, method] = [{ Node: 'far', [scope]: 'other' }, 'PUT'];
+    t.is(await status('root', '/v1/catalog/deregister', { method, body: JSON.stringify(node) }), 400);
+    const body = JSON.stringify([{ Node: { Verb: 'delete', Node: node } }]);
+    t.is(await status('root', '/v1/txn', { method, body }), 409);
+  }
+  await comesTo(() => rows('catalog/nodes?node-meta=rack:a&node-meta=rack:b'), 1);
   const harmless = [
     'catalog/service/db?passing&peer=&merge-central-config',
     'catalog/services?tag=a&unknown',

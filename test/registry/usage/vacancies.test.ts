@@ -2,6 +2,7 @@
 
 import test from 'ava';
 import { formatRetirement } from '../../../registry/model/vacancy.ts';
+import { KeptStore } from '../keeper/kept-store.ts';
 import { day, hour, minute, UsageWorld } from './usage-world.ts';
 
 async function fleet() {
@@ -111,6 +112,23 @@ test('a retirement ends the alarm or prevents it, until a new instance registers
   retire();
   await ask(5_000);
   t.deepEqual(story(), [begun, 'no-instance-ended: it was retired']);
+});
+
+test('an instance that returns after its lease has expired does not end a retirement', async (t) => {
+  const store = await KeptStore.start(t);
+  const [first, second] = [store.lease('a'), store.lease('a')];
+  store.register('web/a', first);
+  store.etcd.put('/rollcall/usage/retired/web', formatRetirement(store.clock.wallMs()));
+  await store.settle();
+  await store.expire(first);
+  store.register('web/a', second);
+  await store.settle();
+  store.deregister('web/a');
+  await store.clock.runFor(minute);
+  t.true(store.etcd.rows.has('/rollcall/usage/retired/web'));
+  store.register('web/a', second);
+  await store.clock.runFor(minute);
+  t.false(store.etcd.rows.has('/rollcall/usage/retired/web'));
 });
 
 test('a vacancy and its retirement are forgotten after 35 days', async (t) => {
