@@ -2,7 +2,7 @@
 
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
-import { type Need, toRead } from '../../registry/acl/rights.ts';
+import { toRead } from '../../registry/acl/rights.ts';
 import { reads } from '../../registry/acl/route-needs.ts';
 import { registeredNames } from '../../registry/acl/sight.ts';
 import { UsageIndex } from '../../registry/usage/callers.ts';
@@ -23,16 +23,17 @@ export function addUsageRoutes(router: Routes, { registry, usage }: UsageRoutesO
   router.get('/v1/rollcall/callers/:service', reads('per row'), async (context) => {
     const [service, client] = [context.params.service!, callerOf(context)];
     const catalog = await registry.current();
-    const needs = (name: string): Need[] => registeredNames(catalog, name).map((each) => toRead('service', each));
-    client.permit(...needs(service));
+    const view = client.view();
+    const sees = (name: string): boolean =>
+      registeredNames(catalog, name).every((each) => view.sees(toRead('service', each)));
+    // A refusal must not tell how a hidden service is spelled.
+    if (!sees(service)) client.permit(toRead('service', service));
     const reports = await usage.read().catch((error: unknown) => {
       throw new Refusal(500, `the cluster did not carry out the request: ${messageOf(error)}`);
     });
     const index = indexes.get(reports) ?? new UsageIndex({ usage: reports, instances: catalog.instances() });
     indexes.set(reports, index);
-    const view = client.view();
-    const sees = (name: string): boolean => needs(name).every(view.sees);
-    const callers = index.callers(service).filter(({ host }) => view.sees(toRead('node', host)));
+    const callers = (sees(service) ? index.callers(service) : []).filter(({ host }) => view.sees(toRead('node', host)));
     context.body = callers.map(({ caller, hostServices, ...rest }) => ({
       ...rest,
       hostServices: hostServices.filter(sees),

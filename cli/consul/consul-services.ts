@@ -2,8 +2,10 @@
 // the service under which Consul lists its servers.
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { isExported, serversService } from '../../registry/model/consul-bridge.ts';
 import { agentCheck } from '../../registry/model/consul-details.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
 
 type Meta = Readonly<Record<string, string>> | null;
 
@@ -42,6 +44,11 @@ export interface ConsulNode {
   readonly checks: CheckRow[];
 }
 
+/** Where clients of Consul find the instance. */
+export function placeInConsul({ node }: Pick<ConsulNode, 'node'>, { Address, Port, Service }: ServiceRow): string {
+  return `${Service} ${Address || node.Address} ${Port}`;
+}
+
 /** `isFiltered`: Consul says that it has left something out. */
 export async function readConsulNodes(consul: ConsulApi): Promise<{ nodes: ConsulNode[]; isFiltered: boolean }> {
   let isFiltered = false;
@@ -61,11 +68,17 @@ export async function readConsulNodes(consul: ConsulApi): Promise<{ nodes: Consu
   const names = Object.keys(await read<object>('catalog/services'));
   for (const [folded, name] of new Map(names.map((each) => [each.toLowerCase(), each]))) {
     if (folded === serversService) continue;
-    const rows = await read<{ Node: NodeRow; Service: ServiceRow }[]>(`health/service/${encodeURIComponent(name)}`);
+    const rows = await read<{ Node: NodeRow; Service: ServiceRow }[]>(
+      `health/service/${encodeURIComponent(name)}`,
+    ).catch((error: unknown) => {
+      throw new Error(`its service ${quoted(name)}: ${messageOf(error)}`, { cause: error });
+    });
     for (const { Node, Service } of rows) if (!isExported(Service.Meta)) entryOf(Node).services.push(Service);
   }
-  for (const check of await read<CheckRow[]>('health/state/any'))
-    nodes.get(check.Node.toLowerCase())?.checks.push(check);
+  for (const check of await read<CheckRow[]>('health/state/any')) {
+    const { checks, services } = nodes.get(check.Node.toLowerCase()) ?? {};
+    if (check.ServiceID === '' || services?.some(({ ID }) => ID === check.ServiceID)) checks?.push(check);
+  }
   const hasAgent = (checks: readonly CheckRow[]): boolean => checks.some(({ CheckID }) => CheckID === agentCheck);
   return { nodes: Array.from(nodes.values(), (each) => ({ ...each, hasAgent: hasAgent(each.checks) })), isFiltered };
 }

@@ -2,9 +2,10 @@
 // keep their names and ids, so the bridge takes them for twins, and drops its copies without a gap.
 // service-plan.ts decides what may be written.
 
+import { isDeepStrictEqual } from 'node:util';
 import { isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
 import { callsOf } from '../../registry/model/call-limits.ts';
-import { copiedServicesPrefix } from '../../registry/model/consul-bridge.ts';
+import { copiedServicesPrefix, formatCopiedNode, parseCopiedNode } from '../../registry/model/consul-bridge.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { failedNodesPrefix, nodesPrefix, servicesPrefix } from '../../registry/model/key-kinds.ts';
 import { parseInstance } from '../../registry/model/key-layout.ts';
@@ -68,19 +69,23 @@ async function copyNode(bridge: Bridge, theirs: ConsulNode, ours: OurSide, regis
   if (ours.hosts.has(name)) {
     const missing = theirs.services.filter(({ ID }) => !stored.instances.some(({ id }) => id === ID));
     const problems = missing.map(({ ID, Service }) => `${Service}/${ID} on ${name}: a host of Rollcall has that name`);
-    return { changes: [], kept: [], problems, copied: [] };
+    return { changes: [], kept: [], problems, copied: [], taken: new Map() };
   }
   const plan = nodePlan(theirs, stored, register, session.clock.wallMs());
   const marks = [...plan.copied];
   // A host that starts meanwhile writes the key of the node, so the first call fails if that is among its changes.
-  for (const changes of callsOf(plan.changes, ({ value }) => value.length)) {
+  const calls = [...callsOf(plan.changes, ({ value }) => value.length)];
+  if (calls.length === 0 && !isDeepStrictEqual(plan.taken, stored.copied.taken)) calls.push([]);
+  for (const changes of calls) {
+    // The bridge drops its copy of what is taken, so that is noted with the last records.
+    const { taken } = changes === calls.at(-1) ? plan : stored.copied;
     marks.push(...changes.map(({ mark }) => mark));
     const outdated = changes.flatMap(({ key, replaces = key }) => (replaces === key ? [] : replaces));
     const keys = [...changes.map(({ key }) => key), ...outdated];
     const operations = [
       ...changes.map(({ key, value }) => put(key, value)),
       ...outdated.map((key) => remove(key)),
-      put(copiedServicesPrefix(node) + name, JSON.stringify(marks)),
+      put(copiedServicesPrefix(node) + name, formatCopiedNode({ marks, taken })),
     ];
     const compare = keys.map((key) => isUnchanged(key, ours.revisions.get(key) ?? 0));
     if (!(await changeWithNote(session, operations, '', compare)))
@@ -110,11 +115,11 @@ async function readOurSide({ node: syncNode, session }: Bridge): Promise<OurSide
     const name = parsed.instance.node.toLowerCase();
     if (instances.get(name)?.push(parsed.instance) === undefined) instances.set(name, [parsed.instance]);
   }
-  const marks = new Map((await below(copiedServicesPrefix(syncNode))).map(({ name, value }) => [name, String(value)]));
+  const marks = new Map((await below(copiedServicesPrefix(syncNode))).map(({ name, value }) => [name, value]));
   const node = (name: string): OurNode => ({
     node: nodes.get(name),
     instances: instances.get(name) ?? [],
-    copied: marks.get(name)?.match(/\w+/g) ?? [],
+    copied: parseCopiedNode(marks.get(name)),
   });
   return { node, hosts, revisions };
 }

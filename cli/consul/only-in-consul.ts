@@ -5,7 +5,7 @@
 import { ConsulError } from '../../common/consul/consul-api.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { readKeys } from '../../registry/kv/kv-reads.ts';
-import { serversService } from '../../registry/model/consul-bridge.ts';
+import { copiedServicesPrefix, parseCopiedNode, serversService } from '../../registry/model/consul-bridge.ts';
 import { type KeysRecord, keysCopiedKey, parseKeysRecord } from '../../registry/model/copied-kv.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { type Instance, isServing } from '../../registry/model/instance.ts';
@@ -13,9 +13,10 @@ import { shownNodeOf } from '../../registry/model/node.ts';
 import { isInMaintenance } from '../../registry/model/verdict.ts';
 import { type ConsulQuery, copiedQueries } from '../../registry/queries/consul-queries.ts';
 import { orExit } from '../exit-error.ts';
+import { readRows } from '../reads/registry-read.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { readConsulKeys, readKeysIndex } from './consul-keys.ts';
-import { readConsulNodes } from './consul-services.ts';
+import { placeInConsul, readConsulNodes } from './consul-services.ts';
 import { type Bridge, fromConsul } from './mode.ts';
 import { keyText, listLines } from './name-list.ts';
 import { refusal } from './refusal.ts';
@@ -65,10 +66,11 @@ async function findLosses(bridge: Bridge, instances: readonly Instance[]): Promi
   const doubt = await fromConsul(doubtAboutLists(consul));
   const [row] = (await orExit(readKeys(session.client, [keysCopiedKey(node)]))).rows;
   const copied = parseKeysRecord(row?.value);
-  const { isFiltered, originals } = await readOriginals(bridge);
+  const { changed, isFiltered, originals } = await readOriginals(bridge);
   const unseen = isFiltered ? 'the token may not read all nodes and services' : doubt;
   return [
     ...lostServices(originals, own),
+    { items: changed, advice: 'run "rollcall sync consul --copy-services" again' },
     { items: unseen === undefined ? [] : [unseen], advice: management },
     await lostKeys(bridge, copied, doubt),
     ...(await lostQueries(bridge, copied)),
@@ -83,23 +85,38 @@ function silenceOf({ consul }: Bridge): Promise<string | undefined> {
   );
 }
 
-async function readOriginals({ consul }: Bridge): Promise<{ isFiltered: boolean; originals: readonly Original[] }> {
+/** Leaves out what `--copy-services` has taken over, because Rollcall's records decide about that. */
+async function readOriginals({
+  consul,
+  node: syncNode,
+  session,
+}: Bridge): Promise<{ isFiltered: boolean; originals: readonly Original[]; changed: readonly string[] }> {
   const { isFiltered, nodes } = await fromConsul(readConsulNodes(consul));
+  const below = copiedServicesPrefix(syncNode);
+  const copies = new Map((await readRows(session, below)).rows.map(({ key, value }) => [String(key), value]));
+  const changed: string[] = [];
   const originals = nodes.flatMap(({ checks, hasAgent, node, services }) => {
     const failing = new Set(checks.filter(({ Status }) => Status === 'critical').map(({ ServiceID }) => ServiceID));
-    return services.map(({ Address, ID, Port, Service }) => ({
-      service: Service,
-      id: ID,
-      node: node.Node,
-      address: Address || node.Address,
-      port: Port,
-      isServing: !failing.has('') && !failing.has(ID),
-      advice: hasAgent
-        ? 'run "rollcall host" with these services on their nodes; if a node is gone, run "consul force-leave -prune NODE"'
-        : 'these are external services; take them over with "rollcall sync consul --copy-services"',
-    }));
+    const { taken } = parseCopiedNode(hasAgent ? undefined : copies.get(below + node.Node.toLowerCase()));
+    for (const it of services) {
+      if (taken.has(it.ID) && taken.get(it.ID) !== placeInConsul({ node }, it))
+        changed.push(`instance ${it.Service}/${it.ID} on ${node.Node} was changed in Consul after --copy-services`);
+    }
+    return services
+      .filter(({ ID }) => !taken.has(ID))
+      .map(({ Address, ID, Port, Service }) => ({
+        service: Service,
+        id: ID,
+        node: node.Node,
+        address: Address || node.Address,
+        port: Port,
+        isServing: !failing.has('') && !failing.has(ID),
+        advice: hasAgent
+          ? 'run "rollcall host" with these services on their nodes; if a node is gone, run "consul force-leave -prune NODE"'
+          : 'these are external services; take them over with "rollcall sync consul --copy-services"',
+      }));
   });
-  return { isFiltered, originals };
+  return { isFiltered, originals, changed };
 }
 
 /** An instance is here too if one of ours has its node and id, or its address and port. */
@@ -163,9 +180,14 @@ async function lostQueries(bridge: Bridge, copied: KeysRecord | undefined): Prom
     const isNewer = ModifyIndex > (copied?.queriesIndex ?? Number.POSITIVE_INFINITY);
     return isNewer && ours.value !== queries.get(ID)?.value ? `${subject} was changed in Consul after --copy-keys` : [];
   });
+  // Another copy would also have to replace the keys that clients have written since.
+  const advice =
+    copied === undefined
+      ? 'copy them with "rollcall sync consul --copy-keys"'
+      : 'write them to /v1/query of a Rollcall host';
   const isWhole = !isFiltered || index === copied?.queriesIndex;
   return [
-    { items, advice: 'copy them with "rollcall sync consul --copy-keys", or with Consul\'s API' },
+    { items, advice },
     { items: isWhole ? [] : ['Consul may have prepared queries that the token may not read'], advice: management },
   ];
 }

@@ -18,6 +18,7 @@ import { warnOfHolds } from '../service/node-forget.ts';
 import { usageError } from '../service-arguments.ts';
 import { flag } from '../verb.ts';
 import { readBridgeState } from './bridge-state.ts';
+import type { ServiceRow } from './consul-services.ts';
 import { type Bridge, defineMode } from './mode.ts';
 import { counted } from './name-list.ts';
 import { refuseLosses } from './only-in-consul.ts';
@@ -96,7 +97,8 @@ async function cleanConsul({ consul, node, session }: Bridge, ids: readonly stri
   const problems: string[] = [];
   for (const name of names) {
     try {
-      await consul.request({ method: 'PUT', path: 'catalog/deregister', body: { Node: name } });
+      for (const body of await removalsAt(consul, name, (meta) => isExportOf(meta, node, ids)))
+        await consul.request({ method: 'PUT', path: 'catalog/deregister', body });
     } catch (error) {
       if (!(error instanceof ConsulError)) throw error;
       problems.push(`node ${name}: ${error.message}`);
@@ -106,6 +108,18 @@ async function cleanConsul({ consul, node, session }: Bridge, ids: readonly stri
   if (isFiltered) return ['the token may not read all exported nodes; it needs node "write" for them', ...problems];
   if (doubt !== undefined) session.out.complain(`Warning: nodes that the token may not read would be left: ${doubt}`);
   return problems;
+}
+
+/** A node stays if somebody else has registered a service on it. */
+async function removalsAt(
+  consul: ConsulApi,
+  node: string,
+  isOwn: (meta: ServiceRow['Meta']) => boolean,
+): Promise<readonly object[]> {
+  const { value } = await consul.request({ path: `catalog/node/${encodeURIComponent(node)}?consistent` });
+  const services = Object.values((value as { Services?: Record<string, ServiceRow> } | null)?.Services ?? {});
+  const own = services.filter(({ Meta }) => isOwn(Meta));
+  return own.length === services.length ? [{ Node: node }] : own.map(({ ID }) => ({ Node: node, ServiceID: ID }));
 }
 
 async function exportedNodes(

@@ -3,11 +3,12 @@
 // A record of Rollcall is replaced only while it is as the last copy has left it. Any other is newer, or
 // was never Consul's. Nothing is deleted, because Consul may have been emptied after the switch.
 
+import type { CopiedNode } from '../../registry/model/consul-bridge.ts';
 import { nameMark } from '../../registry/model/dns-label.ts';
 import { checkStatuses, formatInstance, type Instance } from '../../registry/model/instance.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
 import { formatNode, type Node } from '../../registry/model/node.ts';
-import type { ConsulNode, ServiceRow } from './consul-services.ts';
+import { type ConsulNode, placeInConsul, type ServiceRow } from './consul-services.ts';
 
 /** Consul keeps four times as much as a registration may have. */
 const outputCharsMax = 1024;
@@ -26,8 +27,7 @@ export type Register = (
 export interface OurNode {
   readonly node: Node | undefined;
   readonly instances: readonly Instance[];
-  /** The marks of the records that earlier copies have written. */
-  readonly copied: readonly string[];
+  readonly copied: CopiedNode;
 }
 
 export interface RecordChange {
@@ -48,11 +48,18 @@ export interface NodePlan {
   readonly problems: readonly string[];
   /** The marks of the records that are still as a copy has left them. */
   readonly copied: readonly string[];
+  /** See `CopiedNode`. */
+  readonly taken: CopiedNode['taken'];
 }
 
 export function nodePlan(theirs: ConsulNode, ours: OurNode, register: Register, wallMs: number): NodePlan {
-  const plan = { changes: [] as RecordChange[], kept: [] as string[], problems: [] as string[] };
-  const isCopy = (record: Node | Instance): boolean => ours.copied.includes(recordOf(record).mark);
+  const plan = {
+    changes: [] as RecordChange[],
+    kept: [] as string[],
+    problems: [] as string[],
+    taken: new Map(ours.copied.taken),
+  };
+  const isCopy = (record: Node | Instance): boolean => ours.copied.marks.includes(recordOf(record).mark);
   const name = ours.node?.name ?? theirs.node.Node;
   const settle = (subject: string, wanted: Node | Instance, stored: Node | Instance | undefined, mayGo: boolean) => {
     const [next, before] = [recordOf(wanted), stored && recordOf(stored)];
@@ -65,18 +72,23 @@ export function nodePlan(theirs: ConsulNode, ours: OurNode, register: Register, 
   // Instances have the address and the checks of their node, so it changes only together with all of them.
   const isReplaced = ours.node === undefined || [ours.node, ...ours.instances].every(isCopy);
   const node = isReplaced ? fresh.node : ours.node!;
-  settle(`node ${name}`, fresh.node, ours.node, isReplaced);
+  const isDeregistered = (service: ServiceRow): boolean =>
+    plan.taken.get(service.ID) === placeInConsul(theirs, service);
+  if (ours.node !== undefined || theirs.services.length === 0 || !theirs.services.every(isDeregistered))
+    settle(`node ${name}`, fresh.node, ours.node, isReplaced);
   const rest = new Map(ours.instances.map((instance) => [instance.id, instance]));
   for (const service of theirs.services) {
     const subject = `${service.Service}/${service.ID} on ${name}`;
-    const stored = rest.get(service.ID);
+    const [stored, place] = [rest.get(service.ID), placeInConsul(theirs, service)];
     rest.delete(service.ID);
     // A new instance must not get the address of another machine that has the same name here.
     const isElsewhere = stored?.onHostAddress !== true && node.address !== fresh.node.address;
     const placed = isElsewhere ? { ...service, Address: service.Address || fresh.node.address } : service;
     const made = register(node, serviceBody(theirs, name, placed), wallMs);
     if ('problem' in made) plan.problems.push(`${subject}: ${made.problem}`);
+    else if (stored === undefined && isDeregistered(service)) plan.kept.push(`${subject} was deregistered in Rollcall`);
     else settle(subject, stillServing(made.instances[0]!), stored, stored !== undefined && isCopy(stored));
+    if (!('problem' in made)) plan.taken.set(service.ID, place);
   }
   for (const { id, service } of [...rest.values()].filter(isCopy))
     plan.kept.push(`${service}/${id} on ${name} is no longer in Consul`);

@@ -11,7 +11,7 @@ import { isServing } from '../../registry/model/instance.ts';
 import { nodeOfSlot } from '../../registry/model/instance-slot.ts';
 import { drainedNodesPrefix } from '../../registry/model/key-kinds.ts';
 import { isSyncNode } from '../../registry/model/node-name.ts';
-import { whyStaysOut } from '../../registry/model/verdict.ts';
+import { isStoppedInConsul, whyStaysOut } from '../../registry/model/verdict.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
 import { readNodes } from '../reads/node-read.ts';
 import type { ListedInstance } from '../reads/registry-read.ts';
@@ -150,7 +150,9 @@ async function undoProcess(session: Session, instance: Instance, request: DrainR
   const slots = new Set((await readInstances(session, instance.service)).map(({ slot }) => slot));
   await undo(session, marksToUndo(await readMarks(session, instance.service), instance, slots), request);
   const after = (await readInstances(session, instance.service)).find(({ slot }) => slot === instance.slot);
-  if (after?.isTwinInMaintenance) session.out.complain(`Warning: ${request.what} stays out: ${whyStaysOut(after)}`);
+  if (after === undefined || !(after.isTwinInMaintenance || isStoppedInConsul(after))) return;
+  const why = whyStaysOut({ ...after, isTwinInMaintenance: true, node: after.sourceNode ?? after.node });
+  session.out.complain(`Warning: ${request.what} stays out: ${why}`);
 }
 
 interface DrainRequest {
@@ -175,7 +177,10 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
   if (missing.length > 0) {
     const rest = 'the drain stays in force, and the same command waits again; restart what does not answer';
     const gone = missing.find(isSyncNode);
-    const advice = gone === undefined ? '' : `; if Consul is gone for good: rollcall node forget ${gone}`;
+    const advice =
+      gone === undefined
+        ? ''
+        : `; "rollcall doctor" says what keeps the bridge; if Consul is gone for good: rollcall node forget ${gone}`;
     throw new ExitError(
       exitCodes.error,
       `not confirmed by ${missing.join(', ')}: clients may still get ${what}; ${rest}${advice}`,

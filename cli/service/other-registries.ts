@@ -2,6 +2,7 @@
 
 import { printableLine } from '../../common/printable-text.ts';
 import { shellWord } from '../../common/shell-word.ts';
+import { serversService } from '../../registry/model/consul-bridge.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { BridgeProgress } from '../../registry/presence/bridge-progress.ts';
 
@@ -10,8 +11,8 @@ const linesMax = 20;
 export function listingLines(listings: BridgeProgress['listings']): readonly string[] {
   const lines = listings.map(({ by, id, node, service }) => {
     const advice = {
-      agent: `run on that host: consul maint -enable -service ${shellWord(id)}`,
-      catalog: "deregister it in Consul's catalog, or make one of its checks critical",
+      agent: `run on that host: consul maint -enable${id === serversService ? '' : ` -service ${shellWord(id)}`}`,
+      catalog: "make one of its checks critical in Consul's catalog, or deregister it there",
       bridge: 'a bridge has exported it; run that bridge with --export, or remove its exports',
     }[by];
     return printableLine(`Consul returns ${service}/${id} on its node ${node}; ${advice}`);

@@ -4,7 +4,7 @@
 //     /rollcall/registry/syncs/consul.sync/hand-over/host-a   empty; both registries list this host twice
 //     /rollcall/registry/syncs/consul.sync/identity           which exports are this cluster's; without a lease
 //     /rollcall/registry/syncs/consul.sync/drains/web/SLOT    what Consul has of a drained instance
-//     /rollcall/registry/syncs/consul.sync/copied-services/rds   marks of what `--copy-services` wrote for this node
+//     /rollcall/registry/syncs/consul.sync/copied-services/rds   what `--copy-services` took from this node
 //
 // In Consul, the instances of our host `host-a` are on the node `host-a-rollcall`. Under its own name,
 // Consul's agent or its leader would remove them.
@@ -21,6 +21,30 @@ export const isBridgeSource = (source: string | undefined): boolean => source?.s
 export const handOverPrefix = (syncNode: string): string => `${syncPrefix(syncNode)}hand-over/`;
 
 export const copiedServicesPrefix = (syncNode: string): string => `${syncPrefix(syncNode)}copied-services/`;
+
+export interface CopiedNode {
+  /** Those of the records that a copy has written. */
+  readonly marks: readonly string[];
+  /** The instances that are Rollcall's now, by id: the service, address and port that each last had in Consul. */
+  readonly taken: ReadonlyMap<string, string>;
+}
+
+export function formatCopiedNode({ marks, taken }: CopiedNode): string {
+  return JSON.stringify({ marks, taken: Object.fromEntries(taken) });
+}
+
+export function parseCopiedNode(value: Buffer | undefined): CopiedNode {
+  const { marks, taken } = parseFields(value);
+  return {
+    marks: listOf(marks, Number.POSITIVE_INFINITY).map(textOf),
+    taken: new Map(Object.entries(fieldsOf(taken)).map(([id, place]) => [id, textOf(place)])),
+  };
+}
+
+/** As Consul compares names. Go changes the case of each letter by itself, and never makes two of one. */
+export function foldedByConsul(name: string): string {
+  return name.replaceAll('İ', 'i').replaceAll('Σ', 'σ').toLowerCase();
+}
 
 /** Consul lists its servers as this service. */
 export const serversService = 'consul';
@@ -50,6 +74,7 @@ export function parseIdentity(value: Buffer | undefined): BridgeIdentity | undef
 
 /** An entry in Consul that its clients get. `agent` and `catalog` say how it was registered there. */
 export interface Listing {
+  readonly service: string;
   readonly node: string;
   readonly id: string;
   readonly by: 'agent' | 'catalog' | 'bridge';
@@ -67,9 +92,12 @@ export const drainReportsPrefix = (syncNode: string): string => syncListPrefix(s
 
 export function parseDrainReport(value: Buffer | undefined): DrainReport {
   const { listing, revision } = parseFields(value);
-  const { by, id, node } = fieldsOf(listing);
+  const { by, id, node, service } = fieldsOf(listing);
   const isListed = by === 'agent' || by === 'catalog' || by === 'bridge';
-  return { revision: countOf(revision), listing: isListed ? { node: textOf(node), id: textOf(id), by } : undefined };
+  return {
+    revision: countOf(revision),
+    listing: isListed ? { service: textOf(service), node: textOf(node), id: textOf(id), by } : undefined,
+  };
 }
 
 type Meta = Readonly<Record<string, string>> | null | undefined;

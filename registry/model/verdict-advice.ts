@@ -1,6 +1,7 @@
 // What an operator can do about a failing check or a maintenance, as short sentences. They follow
 // from the type of the check and from the words in its output that every system uses.
 
+import { shellWord } from '../../common/shell-word.ts';
 import type { Instance, InstanceCheck } from './instance.ts';
 
 /** The type of the check that repeats what Kubernetes says, as in consul-k8s. */
@@ -39,8 +40,10 @@ export function checkAdvice({ type, output, id }: InstanceCheck): string {
   return causes.find(([words]) => words.test(text))?.[1] ?? 'look at the log of the service';
 }
 
-export function maintenanceAdvice({ id, node }: Instance, maintenance: InstanceCheck): string {
+export function maintenanceAdvice({ id, node, sourceNode }: Instance, maintenance: InstanceCheck): string {
   const isWholeNode = !maintenance.id.startsWith('_service');
+  if (sourceNode !== undefined)
+    return `to end it, run on ${sourceNode}: consul maint -disable${isWholeNode ? '' : ` -service ${shellWord(id)}`}`;
   const path = isWholeNode ? '/v1/agent/maintenance' : `/v1/agent/service/maintenance/${encodeURIComponent(id)}`;
   return `to end it, send PUT ${path}?enable=false to the agent of ${node || 'its host'}`;
 }

@@ -35,7 +35,7 @@ export interface ConcernedBridge {
 export interface BridgeProgress {
   /** The bridges that have not reported on every instance. */
   readonly missing: readonly string[];
-  readonly listings: readonly (Listing & { readonly service: string })[];
+  readonly listings: readonly Listing[];
 }
 
 /** A bridge that does not run counts if Consul may have one of the instances. */
@@ -81,7 +81,6 @@ export async function bridgeProgress(
   const questions = nodes.flatMap((node) =>
     instances.map(({ service, slot }) => ({
       node,
-      service,
       mark: drainedKey(service, slot),
       report: `${drainReportsPrefix(node)}${service}/${slot}`,
     })),
@@ -91,10 +90,10 @@ export async function bridgeProgress(
     questions.flatMap(({ mark, report }) => [mark, report]),
   );
   const missing = new Set<string>();
-  const listings = questions.flatMap(({ mark, node, report, service }) => {
+  const listings = questions.flatMap(({ mark, node, report }) => {
     const { listing, revision } = parseDrainReport(rows.get(report)?.value);
     if (!rows.has(mark)) return [];
-    if (revision >= rows.get(mark)!.modRevision) return listing === undefined ? [] : { ...listing, service };
+    if (revision >= rows.get(mark)!.modRevision) return listing ?? [];
     missing.add(node);
     return [];
   });

@@ -9,6 +9,7 @@ import {
   bridgeSource,
   drainReportsPrefix,
   exportedNodeName,
+  isExported,
   isExportOf,
   unmarked,
 } from '../../registry/model/consul-bridge.ts';
@@ -137,7 +138,8 @@ export class ConsulFeed implements Feed {
     const view = this.#theirs.service(name);
     if (view === undefined || !this.#ours.isLive) return unknown;
     if ('problem' in view) return { instances: undefined, problems: [view.problem] };
-    if (!this.#vanished.mayDrop(name, this.#vanishedFrom(name, view.entries))) return unknown;
+    const awaited = this.#vanished.awaited(name, this.#vanishedFrom(name, view.entries));
+    if (awaited === undefined) return unknown;
     const { drained, exports, imports } = this.#crossing(name, view.entries);
     const failure = this.#exporter?.failureOf(name);
     const problems = [
@@ -149,6 +151,8 @@ export class ConsulFeed implements Feed {
       // Hosts of 0.3.0 know only the mark of the twin.
       return drained.has(entry) && instance.status !== 'critical' ? { ...instance, status: 'draining' } : instance;
     });
+    for (const { slot, node, origin, since, ...rest } of awaited.filter((it) => !this.#hasOwn(name, processOf(it))))
+      instances.push({ ...rest, status: 'critical' });
     return { instances, problems };
   }
 
@@ -234,7 +238,24 @@ export class ConsulFeed implements Feed {
       theirs.push(...entries);
       stale.push(...(plan?.stale ?? []));
     }
-    return drainReporter({ ours: this.#ours.stored(name), theirs, stale });
+    return drainReporter({
+      ours: this.#ours.stored(name),
+      theirs,
+      stale,
+      renamed: (process) => this.#original(process),
+    });
+  }
+
+  /** In any service in which we have no instance of that node and id. */
+  #original(process: string): ConsulEntry | undefined {
+    const [node = '', ...id] = process.split('/');
+    const name = this.#theirs.serviceAt(node, id.join('/'));
+    if (name === undefined || this.#hasOwn(name, process)) return undefined;
+    return this.#entries(name)?.find((it) => processOfEntry(it) === process && !isExported(it.Service.Meta));
+  }
+
+  #hasOwn(name: string, process: string): boolean {
+    return this.#ours.stored(name).some((it) => it.sourceNode === undefined && processOf(it) === process);
   }
 
   #stateChanged(): void {
@@ -261,7 +282,7 @@ export class ConsulFeed implements Feed {
   }
 
   #crossing(name: string, theirs: readonly ConsulEntry[]): Crossing {
-    const crossing = crossingOf({ theirs, ours: this.#ours.instances(name) }, this.#ours.handedOver);
+    const crossing = crossingOf({ theirs, ours: this.#ours.instances(name) }, this.#ours.handedOver, this.#ours.taken);
     return { ...crossing, exports: crossing.exports.filter((it) => givenNameOf(it).toLowerCase() === name) };
   }
 

@@ -12,10 +12,17 @@ import type { Sides } from './twins.ts';
 export interface ServiceState extends Sides {
   /** The entries that the bridge is about to take out. */
   readonly stale: readonly ConsulEntry[];
+  /** The original of this process in another service, unless that is the twin of another instance. */
+  readonly renamed: (process: string) => ConsulEntry | undefined;
 }
 
 /** Returns the function for the marks of one service. */
-export function drainReporter({ ours, stale, theirs }: ServiceState): (mark: DrainMark) => DrainReport | undefined {
+export function drainReporter({
+  ours,
+  renamed,
+  stale,
+  theirs,
+}: ServiceState): (mark: DrainMark) => DrainReport | undefined {
   const bySlot = new Map(ours.map((instance) => [instance.slot, instance]));
   const imports = new Map(ours.filter(({ sourceNode }) => sourceNode !== undefined).map((it) => [processOf(it), it]));
   const originals = new Map(
@@ -33,7 +40,7 @@ export function drainReporter({ ours, stale, theirs }: ServiceState): (mark: Dra
     if (instance === undefined ? pending.size > 0 : pending.has(placeOf(instance))) return undefined;
     // Another id or node does not make it another process.
     const alias = instance?.port ? serving.get(placeOf(instance)) : undefined;
-    const listed = original !== undefined && healthOf(original) !== 'critical' ? original : alias;
+    const listed = [original ?? renamed(mark.process ?? ''), alias].find((it) => it && healthOf(it) !== 'critical');
     return { revision: mark.modRevision, listing: listed && listingOf(listed) };
   };
 }
@@ -48,5 +55,6 @@ function placeOfEntry({ Node, Service }: ConsulEntry): string {
 
 function listingOf({ Checks, Node, Service }: ConsulEntry): Listing {
   const hasAgent = Checks.some(({ CheckID }) => CheckID === agentCheck);
-  return { node: Node.Node, id: Service.ID, by: isExported(Service.Meta) ? 'bridge' : hasAgent ? 'agent' : 'catalog' };
+  const by = isExported(Service.Meta) ? 'bridge' : hasAgent ? 'agent' : 'catalog';
+  return { service: Service.Service, node: Node.Node, id: Service.ID, by };
 }

@@ -6,6 +6,7 @@ import {
   exportedNodeName,
   exporterOf,
   exportMeta,
+  foldedByConsul,
   isExported,
   isExportOf,
 } from '../../registry/model/consul-bridge.ts';
@@ -151,7 +152,7 @@ function idsFor(instance: Instance, occupant: ConsulEntry | undefined, context: 
 }
 
 function nameOf(node: string, id: string): string {
-  return `${node}\0${id}`.toLowerCase();
+  return foldedByConsul(`${node}\0${id}`);
 }
 
 function registrationOf(

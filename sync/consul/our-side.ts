@@ -11,9 +11,9 @@ import { TxnRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { remove } from '../../common/wire/api/txn.ts';
 import type { ServiceEntry } from '../../registry/catalog/service-entry.ts';
-import { handOverPrefix } from '../../registry/model/consul-bridge.ts';
+import { copiedServicesPrefix, handOverPrefix, parseCopiedNode } from '../../registry/model/consul-bridge.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
-import type { DrainMark } from '../../registry/model/drained-instances.ts';
+import { type DrainMark, processOf } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { Node } from '../../registry/model/node.ts';
 import { nodeNameOf } from '../../registry/model/node.ts';
@@ -42,9 +42,12 @@ interface Seen {
 export class OurSide {
   /** Nodes in lower case. */
   handedOver = new Set<string>();
+  /** The processes that `--copy-services` has taken over. */
+  taken: ReadonlySet<string> = new Set();
   readonly #options: OurSideOptions;
   readonly #registry: OnDemandRegistry;
   readonly #marks: FollowedKeys<true>;
+  readonly #copied: FollowedKeys<readonly string[]>;
   /** Hand-overs that have ended, and whose marks are still stored. */
   readonly #ended = new Set<string>();
   readonly #ending: Task;
@@ -68,11 +71,21 @@ export class OurSide {
         onAll();
       },
     });
+    this.#copied = followKeys({
+      ...options,
+      prefix: copiedServicesPrefix(node),
+      parse: ({ value }, name) =>
+        Array.from(parseCopiedNode(value).taken.keys(), (id) => processOf({ node: name, id })),
+      onChange: () => {
+        this.taken = new Set([...this.#copied.values.values()].flat());
+        onAll();
+      },
+    });
   }
 
   /** Otherwise, nothing may be concluded from it. */
   get isLive(): boolean {
-    return this.#marks.revision > 0 && this.#registry.freshness === 'live';
+    return this.#marks.revision > 0 && this.#copied.revision > 0 && this.#registry.freshness === 'live';
   }
 
   names(): readonly string[] {
@@ -125,6 +138,7 @@ export class OurSide {
   close(): void {
     this.#registry.close();
     this.#marks.close();
+    this.#copied.close();
     void this.#ending.stop();
   }
 

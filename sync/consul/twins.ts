@@ -5,6 +5,7 @@
 // drained, so that the drain lasts when the host moves back.
 
 import { isExported } from '../../registry/model/consul-bridge.ts';
+import { agentCheck } from '../../registry/model/consul-details.ts';
 import { processOf } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isInMaintenance, isMaintenance } from '../../registry/model/verdict.ts';
@@ -28,8 +29,15 @@ export interface Crossing {
 /** `stopped`: somebody has taken it out on purpose, which no copy may undo. */
 type Condition = 'serving' | 'failing' | 'stopped';
 
-/** `handedOver`: the nodes whose twins are copied anyway, in lower case. */
-export function crossingOf({ ours, theirs }: Sides, handedOver: ReadonlySet<string>): Crossing {
+/**
+ * `handedOver`: the nodes whose twins are copied anyway, in lower case. `taken`: the processes that
+ * `--copy-services` has made ours. Nothing keeps their records in Consul up to date.
+ */
+export function crossingOf(
+  { ours, theirs }: Sides,
+  handedOver: ReadonlySet<string>,
+  taken: ReadonlySet<string> = new Set(),
+): Crossing {
   const ourOriginals = ours.filter(({ sourceNode }) => sourceNode === undefined);
   const theirOriginals = theirs.filter(({ Service }) => !isExported(Service.Meta));
   const ourConditions = new Map(ourOriginals.map((it) => [nameOf(it.node, it.id), ourCondition(it)]));
@@ -47,7 +55,8 @@ export function crossingOf({ ours, theirs }: Sides, handedOver: ReadonlySet<stri
   const isImported = (it: ConsulEntry): boolean =>
     drained.has(it) ||
     theirCondition(it) === 'stopped' ||
-    crosses(it.Node.Node, it.Service.ID, [theirConditions, ourConditions]);
+    (!(taken.has(processOfEntry(it)) && !hasAgent(it)) &&
+      crosses(it.Node.Node, it.Service.ID, [theirConditions, ourConditions]));
   return {
     imports: theirOriginals.filter(isImported),
     drained,
@@ -60,6 +69,10 @@ export function crossingOf({ ours, theirs }: Sides, handedOver: ReadonlySet<stri
 
 function nameOf(node: string, id: string): string {
   return `${node}\0${id}`.toLowerCase();
+}
+
+function hasAgent({ Checks }: ConsulEntry): boolean {
+  return Checks.some(({ CheckID }) => CheckID === agentCheck);
 }
 
 function ourCondition(instance: Instance): Condition {

@@ -1,19 +1,24 @@
 // A drained instance that leaves a service of Consul may have been given another name. It then stays
 // registered until the other service has been read, so that its drain passes to its new key.
+// An agent that leaves takes its services along, although they run. Those stay while it may return, or move to us.
 
 import type { ConsulApi } from '../../common/consul/consul-api.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { agentCheck } from '../../registry/model/consul-details.ts';
 import { processOf } from '../../registry/model/drained-instances.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import type { ConsulCatalog } from './consul-catalog.ts';
 import type { ConsulService } from './consul-rows.ts';
 import { retryPauses } from './watched-list.ts';
 
+/** As long as a hand-over lasts. */
+const absenceMsMax = 600_000;
+
 export interface VanishedImportsOptions extends RoleEnvironment {
   readonly api: ConsulApi;
   readonly theirs: Pick<ConsulCatalog, 'isFresh' | 'readAgain'>;
-  /** `mayDrop` may have changed for this service. */
+  /** `awaited` may have changed for this service. */
   readonly onChange: (name: string) => void;
 }
 
@@ -21,6 +26,8 @@ interface Search {
   readonly instance: Instance;
   /** The services that have it now; undefined until Consul has said so. */
   found?: readonly string[];
+  /** On the monotonic clock; set while its agent is away. */
+  awaitedUntilMs?: number | undefined;
 }
 
 export class VanishedImports {
@@ -43,29 +50,31 @@ export class VanishedImports {
     return [...this.#searches.keys()];
   }
 
-  /** `vanished`: the drained imports that this service no longer has. */
-  mayDrop(name: string, vanished: readonly Instance[]): boolean {
+  /** Which of the drained imports that this service no longer has must stay. Undefined until that is known. */
+  awaited(name: string, vanished: readonly Instance[]): readonly Instance[] | undefined {
     const before = this.#searches.get(name);
     const searches = new Map(vanished.map((it) => [processOf(it), before?.get(processOf(it)) ?? { instance: it }]));
-    const isOver = [...searches.values()].every(({ found }) =>
-      found?.every((other) => this.#options.theirs.isFresh(other)),
-    );
-    if (isOver) this.#searches.delete(name);
+    const all: readonly Search[] = [...searches.values()];
+    const isKnown = all.every(({ found }) => found?.every((other) => this.#options.theirs.isFresh(other)));
+    const awaited = all.flatMap(({ awaitedUntilMs, instance }) => (awaitedUntilMs === undefined ? [] : instance));
+    if (isKnown && awaited.length === 0) this.#searches.delete(name);
     else this.#searches.set(name, searches);
-    if (!isOver) this.#task.want();
-    return isOver;
+    if (!isKnown) this.#task.hurry();
+    return isKnown ? awaited : undefined;
   }
 
   close(): void {
     void this.#task.stop();
   }
 
-  async #search(): Promise<void> {
-    const { api, onChange, theirs } = this.#options;
+  /** Resolves with the time until the next instance is no longer awaited. */
+  async #search(): Promise<number | undefined> {
+    const { api, clock, onChange, theirs } = this.#options;
+    let nextMs = Number.POSITIVE_INFINITY;
     for (const [name, searches] of this.#searches) {
       const open = [...searches.values()].filter(({ found }) => found === undefined);
       for (const search of open) {
-        const { id, sourceNode = '' } = search.instance;
+        const { checks, id, sourceNode = '' } = search.instance;
         const path = `catalog/node/${encodeURIComponent(sourceNode)}`;
         const { value } = await api.request({ path, signal: this.#task.signal });
         const services = Object.values((value as { Services?: Record<string, ConsulService> } | null)?.Services ?? {});
@@ -73,8 +82,16 @@ export class VanishedImports {
           ID.toLowerCase() === id.toLowerCase() ? Service.toLowerCase() : [],
         );
         for (const other of search.found) theirs.readAgain(other);
+        const hasLeft = value === null && checks.some((check) => check.id === agentCheck);
+        if (hasLeft) search.awaitedUntilMs = clock.monotonicMs() + absenceMsMax;
       }
-      if (open.length > 0) onChange(name);
+      const over = [...searches.values()].filter(
+        ({ awaitedUntilMs = Infinity }) => awaitedUntilMs <= clock.monotonicMs(),
+      );
+      for (const search of over) search.awaitedUntilMs = undefined;
+      for (const { awaitedUntilMs = Infinity } of searches.values()) nextMs = Math.min(nextMs, awaitedUntilMs);
+      if (open.length + over.length > 0) onChange(name);
     }
+    return Number.isFinite(nextMs) ? Math.max(0, nextMs - clock.monotonicMs()) : undefined;
   }
 }

@@ -189,3 +189,25 @@ test('--copy-services writes what catalog/register does, and keeps hosts and new
   t.is(last.exitCode, 1);
   t.regex(await stored(), /^(?!.*printer).*"port":6000/s);
 });
+
+test("after --copy-services, Rollcall's records decide, unless an instance moves in Consul", async (t) => {
+  const both = await startBoth(t);
+  const { mode, rollcall } = both;
+  await register(both, 'rds', { Service: 'db', Port: 5432 });
+  t.is((await mode('--copy-services')).exitCode, 0);
+  await register(both, 'rds', { Service: 'db', Port: 6543 });
+  t.regex((await mode('--remove')).stderr, /db\/db on rds was changed in Consul after --copy-services/);
+  t.is((await mode('--copy-services')).exitCode, 0);
+  for (const prefix of ['/rollcall/services/db/', '/rollcall/nodes/rds']) await rollcall('del', '--prefix', prefix);
+  t.regex((await mode('--copy-services')).stdout, /wrote 0 records.*was deregistered in Rollcall/s);
+  t.is((await mode('--remove')).exitCode, 0);
+});
+
+test('it leaves a node of exports on which somebody else has a service', async (t) => {
+  const both = await startBoth(t);
+  await leaveBridge(both);
+  await register(both, 'a-rollcall', { Service: 'cart', Meta: exportMeta(node) }, { SkipNodeUpdate: true });
+  await register(both, 'a-rollcall', { Service: 'foreign' }, { SkipNodeUpdate: true });
+  t.is((await both.mode('--remove', '--force')).exitCode, 0);
+  t.deepEqual(Object.keys((await both.consul.call('GET', 'catalog/services')).json as object), ['consul', 'foreign']);
+});

@@ -315,8 +315,10 @@ test('rules are about the name that was registered, in every read', async (t) =>
     t.regex(await (await ask('all', `/v1/${path}`)).text(), /secret/, path);
     t.notRegex(await (await ask('most', `/v1/${path}`)).text(), /secret/, path);
   }
-  const callers = (token: string, name: string) => ask(token, `/v1/rollcall/callers/${name}`).then((it) => it.status);
-  t.deepEqual(await Promise.all([callers('team', 'team-x'), callers('most', 'secret-db')]), [200, 403]);
+  const callers = (token: string, name: string) => ask(token, `/v1/rollcall/callers/${name}`);
+  t.is((await callers('team', 'team-x')).status, 200);
+  t.notRegex(await (await callers('team', 'secret-db')).text(), /secret\/db/);
+  t.true((await callers('most', 'secret-db')).headers.has('X-Consul-Results-Filtered-By-ACLs'));
   const isFiltered = async (tag: string) =>
     (await ask('team', `/v1/health/service/secret-db?tag=${tag}`)).headers.has('X-Consul-Results-Filtered-By-ACLs');
   t.true(await isFiltered('guessed'), 'the header does not tell whether a hidden service has a tag');

@@ -5,7 +5,13 @@ import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { apiError } from '../../../common/wire/api/errors.ts';
-import { exportMeta, identityKey, parseIdentity } from '../../../registry/model/consul-bridge.ts';
+import {
+  copiedServicesPrefix,
+  exportMeta,
+  formatCopiedNode,
+  identityKey,
+  parseIdentity,
+} from '../../../registry/model/consul-bridge.ts';
 import { drainedKey } from '../../../registry/model/drained-instances.ts';
 import { instanceSlot } from '../../../registry/model/instance-slot.ts';
 import { instanceKey } from '../../../registry/model/key-layout.ts';
@@ -207,8 +213,51 @@ test('a drain learns whether Consul still returns the process, under whatever na
   original('twin', 2, { CheckID: '_service_maintenance:twin', Status: 'critical' });
   t.deepEqual(await ours.drain(twin), { missing: [], listings: [] });
 
+  consul.register({ Node: 'B', Address: '10.0.0.1', Service: { ID: 'twin', Service: 'renamed', Port: 9 } });
+  t.like(await ours.drain(twin), { listings: [{ service: 'renamed', id: 'twin' }] });
+  ours.register('renamed', 'twin', 9);
+  t.deepEqual((await ours.drain(twin)).listings, [], 'that is the twin of another instance');
+
   await bridge.stop();
   t.deepEqual((await ours.drain(moved)).missing, [node]);
   await run(4_000);
   t.deepEqual((await ours.drain(moved)).missing, [node], 'its exports outlast its lease');
+});
+
+test('ids that differ only for JavaScript are both exported', async (t) => {
+  const { cluster, exported } = world();
+  const ours = cluster();
+  for (const [port, id] of ['istanbul', 'İstanbul', 'ΟΔΟΣ', 'οδοσ'].entries()) ours.register('web', id, port + 1);
+  await ours.bridge();
+  t.deepEqual([exported().length, ours.problems()], [4, []]);
+});
+
+test('a drained import stays for ten minutes when its agent leaves, and not at all when it is deregistered', async (t) => {
+  const { cluster, consul, run } = world();
+  const ours = cluster();
+  const Checks = [{ CheckID: 'serfHealth', Status: 'passing' }];
+  for (const Node of ['leaves', 'stays'])
+    consul.register({ Node, Address: '10.0.0.1', Service: { ID: 'w', Service: 'web', Port: 1 }, Checks });
+  await ours.bridge();
+  const slots = () => [...ours.etcd.rows.keys()].flatMap((key) => key.split('/rollcall/services/web/')[1] ?? []).sort();
+  const [leaves, stays] = slots();
+  for (const slot of [leaves!, stays!]) await ours.drain({ service: 'web', slot });
+  consul.deregister('leaves');
+  consul.deregister('stays', 'w');
+  await run(590);
+  t.deepEqual(slots(), [leaves]);
+  await run(20);
+  t.deepEqual(slots(), []);
+});
+
+test('what --copy-services has taken over is not imported again', async (t) => {
+  const { cluster, consul, run } = world();
+  const ours = cluster();
+  consul.register({ Node: 'RDS', Address: '10.0.0.1', Service: { ID: 'Main', Service: 'db', Port: 1 } });
+  await ours.bridge();
+  const imports = () => [...ours.etcd.rows.keys()].filter((key) => key.startsWith('/rollcall/services/db/')).length;
+  t.is(imports(), 1);
+  ours.etcd.put(`${copiedServicesPrefix(node)}rds`, formatCopiedNode({ marks: [], taken: new Map([['Main', '']]) }));
+  await run();
+  t.is(imports(), 0);
 });

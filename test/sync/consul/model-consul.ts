@@ -27,7 +27,9 @@ interface State {
   readonly indexes: Record<string, number>;
 }
 
-const placeOf = (node: string, id: string): string => `${node}/${id}`.toLowerCase();
+/** Go changes the case of each letter by itself. */
+const placeOf = (node: string, id: string): string =>
+  Array.from(`${node}/${id}`, (letter) => [...letter.toLowerCase()][0]).join('');
 
 export class ModelConsul {
   isDown = false;
@@ -158,6 +160,7 @@ export class ModelConsul {
     if (path === 'health/state/any') return this.entries().flatMap(({ Checks }) => Checks);
     if (path.startsWith('health/service/')) return this.entries(name);
     if (!path.startsWith('catalog/node/')) throw new ConsulError(401, 'ACL support disabled');
+    if (!this.#state.nodes.has(name.toLowerCase())) return null;
     const there = this.entries().filter(({ Node }) => Node.Node.toLowerCase() === name.toLowerCase());
     return { Services: Object.fromEntries(there.map(({ Service }) => [Service.ID, Service])) };
   }
