@@ -318,7 +318,7 @@ test('rules are about the name that was registered, in every read', async (t) =>
   const callers = (token: string, name: string) => ask(token, `/v1/rollcall/callers/${name}`);
   t.is((await callers('team', 'team-x')).status, 200);
   t.notRegex(await (await callers('team', 'secret-db')).text(), /secret\/db/);
-  t.true((await callers('most', 'secret-db')).headers.has('X-Consul-Results-Filtered-By-ACLs'));
+  t.is((await callers('most', 'secret-db')).status, 403);
   const isFiltered = async (tag: string) =>
     (await ask('team', `/v1/health/service/secret-db?tag=${tag}`)).headers.has('X-Consul-Results-Filtered-By-ACLs');
   t.true(await isFiltered('guessed'), 'the header does not tell whether a hidden service has a tag');
