@@ -155,7 +155,7 @@ test('a host never falls open: not without its cluster, its saved ACLs, or those
   const { core, count, lookUp, put, register, run, saved, start, startCore } = await started(t, 'enforce');
   const first = await start();
   await comesTo(() => count('all', 'db'), 1);
-  await eventually('the ACLs are saved', () => existsSync(saved));
+  await eventually('both are saved', () => existsSync(saved) && existsSync(join(saved, '../registry.gz')));
   await first.end('SIGTERM');
   await core.end('SIGKILL');
 
