@@ -16,7 +16,7 @@ import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { type KeeperState, spentAfter, type Wait } from '../catalog/keeper-patience.ts';
 import { deletion } from '../catalog/silent-instances.ts';
-import { drainedPrefix, processOfSlot } from '../model/drained-instances.ts';
+import { drainedPrefix, hasMarkHint, processOfSlot } from '../model/drained-instances.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { parseInstance, servicePrefix } from '../model/key-layout.ts';
 import { leaseRecordKey } from '../model/lease-record.ts';
@@ -91,6 +91,8 @@ export class FollowedService {
   readonly #doubts = new Map<Slot, Doubt>();
   /** The doubts that do not wait for `#retry`. */
   readonly #due = new Set<Slot>();
+  /** New instances that stay back until their slots have been read. */
+  readonly #unchecked = new Set<Slot>();
   readonly #awaited = new Map<Slot, Awaited>();
   #retries = 0;
   #events: m.Event[] = [];
@@ -188,8 +190,8 @@ export class FollowedService {
   }
 
   #put(slot: Slot, kv: m.KeyValue): void {
-    // Its process is drained under another key, so its own mark may be on its way.
-    if (this.isLoaded && !this.#shown.has(slot) && !this.#marks.has(slot) && relatives(slot, this.#marks).length > 0) {
+    if (this.#mayLackMark(slot, kv)) {
+      this.#unchecked.add(slot);
       this.#doubt(slot, { deletion: undefined });
       return;
     }
@@ -197,6 +199,13 @@ export class FollowedService {
     if (isNewest) this.#set(slot, kv, this.#marks.get(slot));
     if (!isNewest || this.#doubts.has(slot)) this.#doubt(slot, { deletion: undefined });
     else this.#await(slot, { deletion: undefined });
+  }
+
+  /** Its process was drained under another key, so its own mark may be on its way. */
+  #mayLackMark(slot: Slot, { createRevision, value }: m.KeyValue): boolean {
+    if (this.#shown.get(slot)?.createRevision === createRevision) return false;
+    if (this.#unchecked.has(slot) || hasMarkHint(value)) return true;
+    return this.isLoaded && !this.#shown.has(slot) && !this.#marks.has(slot) && relatives(slot, this.#marks).length > 0;
   }
 
   #marked(slot: Slot, kv: m.KeyValue): void {
@@ -208,7 +217,8 @@ export class FollowedService {
   /** The instance may have been deleted before its mark, and must then not return in between. */
   #unmarked(slot: Slot, revision: number, isUnseen: boolean): void {
     const covered = relatives(slot, this.#shown);
-    if (covered.length > 0) for (const each of [...covered, slot]) this.#doubt(each);
+    const isOutdated = (this.#marks.get(slot)?.modRevision ?? 0) > revision;
+    if (covered.length > 0 || isOutdated) for (const each of [...covered, slot]) this.#doubt(each);
     else if (!this.#shown.has(slot) && !this.#doubts.has(slot)) this.#set(slot, undefined, undefined, revision);
     else if (this.#mayAwait(slot, isUnseen)) this.#await(slot, { unmarkedAt: revision });
     else this.#doubt(slot);
@@ -375,6 +385,7 @@ export class FollowedService {
     }
     this.#doubts.delete(slot);
     this.#due.delete(slot);
+    this.#unchecked.delete(slot);
     this.#set(slot, kv, mark, store.revision);
   }
 }

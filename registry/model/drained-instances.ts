@@ -124,6 +124,17 @@ export function formatDrainedMark(sinceMs: number, spreadMs = 0, instance?: Iden
   });
 }
 
+const hint = '"hasMark":true';
+
+/** The record of an instance that begins with a mark. That has another watch, which may be behind. */
+export function withMarkHint(value: string): string {
+  return `{${hint},${value.slice(1)}`;
+}
+
+export function hasMarkHint(value: Buffer): boolean {
+  return value.toString('latin1', 1, 1 + hint.length) === hint;
+}
+
 /** 0 for the marks of releases before 0.3. */
 export function spreadOfMark(value: Buffer | undefined): number {
   return Number(/"spreadMs":(\d{1,9})/.exec(value?.toString() ?? '')?.[1] ?? 0);

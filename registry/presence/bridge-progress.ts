@@ -16,7 +16,7 @@ import {
   parseDrainReport,
   parseIdentity,
 } from '../model/consul-bridge.ts';
-import { drainedKey, processOfSlot } from '../model/drained-instances.ts';
+import { drainedKey, drainedPrefix, parseMark, processOfSlot } from '../model/drained-instances.ts';
 import { syncsPrefix } from '../model/key-kinds.ts';
 import { copiedNodes, parseSyncStatus, syncLeaderKey, syncListPrefix, syncStatusKey } from '../model/sync-records.ts';
 import type { Drain } from './drain-progress.ts';
@@ -78,8 +78,9 @@ export async function bridgeProgress(
   instances: Drain['instances'],
 ): Promise<BridgeProgress> {
   const nodes = bridges.flatMap(({ node, reportsDrains }) => (reportsDrains ? node : []));
+  const marked = nodes.length === 0 ? [] : await markedNow(access, instances);
   const questions = nodes.flatMap((node) =>
-    instances.map(({ service, slot }) => ({
+    marked.map(({ service, slot }) => ({
       node,
       mark: drainedKey(service, slot),
       report: `${drainReportsPrefix(node)}${service}/${slot}`,
@@ -92,12 +93,29 @@ export async function bridgeProgress(
   const missing = new Set<string>();
   const listings = questions.flatMap(({ mark, node, report }) => {
     const { listing, revision } = parseDrainReport(rows.get(report)?.value);
-    if (!rows.has(mark)) return [];
-    if (revision >= rows.get(mark)!.modRevision) return listing ?? [];
+    if (revision >= (rows.get(mark)?.modRevision ?? Number.POSITIVE_INFINITY)) return listing ?? [];
     missing.add(node);
     return [];
   });
   return { missing: [...missing], listings };
+}
+
+/** If a mark is gone, the process may have taken its drain to another key. */
+async function markedNow(access: ClusterAccess, instances: Drain['instances']): Promise<Drain['instances']> {
+  const keyOf = ({ service, slot }: Drain['instances'][number]): string => drainedKey(service, slot);
+  const rows = await read(access, instances.map(keyOf));
+  const marked = new Map(instances.filter((it) => rows.has(keyOf(it))).map((it) => [keyOf(it), it]));
+  const moved = new Set(instances.flatMap((it) => (rows.has(keyOf(it)) ? [] : (processOfSlot(it.slot) ?? []))));
+  if (moved.size === 0) return [...marked.values()];
+  await eachKey(
+    (request) => access.service.range(request, access.call()),
+    prefixRange(drainedPrefix()),
+    (kv) => {
+      const mark = parseMark(kv);
+      if (mark !== undefined && moved.has(processOfSlot(mark.slot) ?? '')) marked.set(keyOf(mark), mark);
+    },
+  );
+  return [...marked.values()];
 }
 
 async function read({ call, service }: ClusterAccess, keys: readonly string[]): Promise<ReadonlyMap<string, KeyValue>> {

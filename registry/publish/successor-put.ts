@@ -9,7 +9,7 @@ import { prefixRange } from '../../common/client/prefix-range.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { isOlder, isUnchanged, put, remove } from '../../common/wire/api/txn.ts';
-import { covers, drainedKey, drainedPrefix, parseMark } from '../model/drained-instances.ts';
+import { covers, drainedKey, drainedPrefix, parseMark, withMarkHint } from '../model/drained-instances.ts';
 import { parseInstance, parseKey } from '../model/key-layout.ts';
 import { type PutOutcome, putIf, type RecordPut } from './record-calls.ts';
 
@@ -30,11 +30,13 @@ export async function putSuccessor(
   let carried = 0;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     let found: m.KeyValue | undefined;
+    let hasOwn = false;
     const revision = await eachKey(
       (request) => service.range(request, call()),
       marks,
       (kv) => {
         const mark = parseMark(kv);
+        hasOwn ||= String(kv.key) === ownKey;
         if (mark === undefined || String(kv.key) === ownKey || !covers(mark, former)) return;
         if (kv.modRevision > (found?.modRevision ?? 0)) found = copyOfKeyValue(kv);
       },
@@ -48,7 +50,8 @@ export async function putSuccessor(
     // The drain was taken back before anybody could know the new key.
     if (found === undefined && carried > 0)
       await service.txn(m.TxnRequest.create({ success: [remove(ownKey)] }), call());
-    const outcome = await putIf(service, record, isOlder(marks, revision + 1));
+    const value = found !== undefined || hasOwn ? withMarkHint(record.value) : record.value;
+    const outcome = await putIf(service, { ...record, value }, isOlder(marks, revision + 1));
     if (outcome !== undefined) return outcome;
   }
   throw new Error(`the drains of ${former.service} keep changing`);
