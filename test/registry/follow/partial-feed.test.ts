@@ -5,6 +5,7 @@ import { isSmall } from '../../../registry/follow/registry-size.ts';
 import { stepsPerTurn } from '../../../registry/follow/sliced-loads.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { drainProgress } from '../../../registry/presence/drain-progress.ts';
+import { putSuccessor } from '../../../registry/publish/successor-put.ts';
 import { minuteMs, World } from './world.ts';
 
 async function started({ hasKeeper = true } = {}) {
@@ -342,4 +343,24 @@ test('a reader becomes live if the first keeper makes a read needless that it st
   await world.clock.runFor(3_000);
   t.is(reader.home.freshness, 'live');
   t.deepEqual(await reader.ask('web'), [1]);
+});
+
+test('in whatever order watches deliver, a drained process is not returned under its new name', async (t) => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const world = new World(seed);
+    const { clock, etcd } = world;
+    const [slot, value] = [world.slotOf(1), JSON.stringify({ address: '10.0.0.1', port: 1, node: 'host-1' })];
+    world.register('old', 1);
+    world.register('new', 2);
+    etcd.put(drainedKey('old', slot), formatDrainedMark(1));
+    const reader = world.reader('used', { delayMsMax: 500 });
+    await reader.ask('new');
+    await clock.runFor(5_000);
+    const seen = new Set<string>();
+    reader.registry.onChange(() => seen.add(String(reader.serving('new'))));
+    const record = { key: `/rollcall/services/new/${slot}`, value, leaseId: 0n };
+    await clock.outcome(putSuccessor(etcd.service, record, `/rollcall/services/old/${slot}`));
+    await clock.runFor(5_000);
+    t.deepEqual([[...seen], reader.members('new').length], [['2'], 2], `seed ${seed}`);
+  }
 });

@@ -56,10 +56,12 @@ function world() {
       },
       problems: () => parseSyncStatus(etcd.rows.get(syncStatusKey(node))?.value)!.problems,
       id: () => parseIdentity(etcd.rows.get(identityKey(node))?.value)!.ids[0]!,
+      progress: async (instance: { service: string; slot: string }) =>
+        bridgeProgress(access, await concernedBridges(access, [instance]), [instance]),
       async drain(instance: { service: string; slot: string }) {
         etcd.put(drainedKey(instance.service, instance.slot), `{"since":${clock.wallMs()}}`);
         await run();
-        return bridgeProgress(access, await concernedBridges(access, [instance]), [instance]);
+        return this.progress(instance);
       },
     };
   };
@@ -260,4 +262,19 @@ test('what --copy-services has taken over is not imported again', async (t) => {
   ours.etcd.put(`${copiedServicesPrefix(node)}rds`, formatCopiedNode({ marks: [], taken: new Map([['Main', '']]) }));
   await run();
   t.is(imports(), 0);
+});
+
+test('a drain that is waiting follows its process to another name', async (t) => {
+  const { cluster, consul, run } = world();
+  const ours = cluster();
+  const register = (Service: string) =>
+    consul.register({ Node: 'a', Address: '10.0.0.1', Service: { ID: 'w', Service, Port: 1 } });
+  register('old');
+  await ours.bridge();
+  const [slot] = [...ours.etcd.rows.keys()].flatMap((key) => key.split('/rollcall/services/old/')[1] ?? []);
+  await ours.drain({ service: 'old', slot: slot! });
+  register('new');
+  await run();
+  ours.etcd.delete(drainedKey('old', slot!));
+  t.like(await ours.progress({ service: 'old', slot: slot! }), { missing: [], listings: [{ service: 'new' }] });
 });
