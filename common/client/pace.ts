@@ -70,7 +70,8 @@ export class Pace {
     for (let attempts = 0; !this.#isClosed; attempts++) {
       const sentMs = clock.monotonicMs();
       await this.#read(key);
-      const tookMs = clock.monotonicMs() - sentMs;
+      // More means that this process was frozen, which says nothing about the cluster.
+      const tookMs = Math.min(clock.monotonicMs() - sentMs, timeoutMs);
       quickestMs = Math.min(quickestMs, tookMs);
       const waitedMs = sentMs - begunMs;
       const excusedMs = Math.min(quickestMs, distanceMsMax + patienceMs(waitedMs));

@@ -81,3 +81,12 @@ test('a fleet that starts within seconds keeps the queue of the cluster short, a
   // Without pacing, the queue would grow to 25 s, beyond the TTL of a lease.
   t.true(longestMs < 5_000, `${longestMs} ms`);
 });
+
+test('a process that was frozen during a read does not pause for as long', async (t) => {
+  const times = [600_000];
+  const { clock, pace } = paced((it) => takes(times.pop() ?? 5)(it));
+  let hasRoom = false;
+  void pace.room(key).then(() => (hasRoom = true));
+  await clock.runFor(615_000);
+  t.true(hasRoom);
+});
