@@ -149,6 +149,9 @@ export class HostIdentity {
     const { clock, log, values } = this.#options;
     const { self } = this;
     const key = ask.key === 'own' ? this.#key : await this.#nextKey();
+    // The cluster may take the token although its answer is lost. A process with another token must then renew too.
+    if (ask.token && this.#state?.dueMs && hasNewToken(this.#state, self))
+      await this.#keep({ ...this.#state, dueMs: 0 });
     const before = this.#state;
     const request = requestOf(before, self, ask);
     const body = request.secret === undefined ? request : { ...request, ...readCredentials(values) };

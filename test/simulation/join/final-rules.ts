@@ -49,7 +49,11 @@ export function stateOf(host: SimHost): HostState | undefined {
 
 /** Such a host asks again only at its next start, even if a restore has undone the removal. */
 function hasGivenUp(host: SimHost): boolean {
-  return stateOf(host)?.isRemoved === true && host.joined?.refusal?.includes('was removed') === true;
+  // The state keeps the removal only of its own name.
+  const state = stateOf(host);
+  return (
+    (state?.isRemoved === true || state?.node !== host.node) && host.joined?.refusal?.includes('was removed') === true
+  );
 }
 
 /** Why a host may be without access; undefined if it must have it. */

@@ -235,7 +235,9 @@ export class Truth {
     const { key, signer, tokenId } = host;
     const machines = this.#site.hosts.filter((machine) => machine.key === key);
     const last = [...before.values()].find((each) => each.key === key);
-    this.#names.set(key, (this.#names.get(key) ?? new Set()).add(name.toLowerCase()));
+    // A key that a token has admitted as a stranger's has no former names.
+    const former = last === undefined ? undefined : this.#names.get(key);
+    this.#names.set(key, (former ?? new Set<string>()).add(name.toLowerCase()));
     if (this.#granting.some(({ node }) => node === name)) this.perhapsGranted.add(key);
     for (const [other, record] of this.hosts) {
       demand(
