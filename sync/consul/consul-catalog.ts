@@ -77,6 +77,11 @@ export class ConsulCatalog {
     return failure ?? (this.#filtered.size > 0 ? lacksRights : undefined);
   }
 
+  /** Whether it hears of changes, at least of what the token may see. */
+  get isReadable(): boolean {
+    return this.#lists.every(({ trouble }) => trouble === undefined);
+  }
+
   /** The lists of nodes and checks have everything. */
   get isWhole(): boolean {
     return this.#filtered.size === 0 && this.#lists.every(({ isLoaded, trouble }) => isLoaded && !trouble);

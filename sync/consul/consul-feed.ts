@@ -66,6 +66,7 @@ export class ConsulFeed implements Feed {
   readonly #timer: Timer;
   /** The last leader may have left some. */
   #hasReports = true;
+  #hasDeferred = false;
   #isUntidy = false;
   #isClosed = false;
 
@@ -88,7 +89,7 @@ export class ConsulFeed implements Feed {
     });
     this.#ours = new OurSide({
       ...options,
-      onServices: (names) => this.#changed(names),
+      onServices: (names) => this.#changed(names, 'here'),
       onAll: () => this.#changedAll(),
       onMarks: () => this.#reporting.want(),
     });
@@ -172,20 +173,23 @@ export class ConsulFeed implements Feed {
     return new Set([...this.#theirs.names(), ...this.#ours.names()]);
   }
 
-  #changed(names: Iterable<string>): void {
+  /** What was last read of Consul may be old, so a change here imports nothing while Consul cannot be read. */
+  #changed(names: Iterable<string>, where: 'here' | 'in Consul' = 'in Consul'): void {
     if (this.#isClosed) return;
+    const isDeferred = where === 'here' && !this.#theirs.isReadable;
+    this.#hasDeferred ||= isDeferred;
     this.#isUntidy = true;
     this.#identity?.review();
     this.#reporting.want();
     for (const name of names) {
       this.#exporter?.review(name);
-      this.#options.listener.changed([originPrefix + name]);
+      if (!isDeferred) this.#options.listener.changed([originPrefix + name]);
     }
   }
 
   #changedAll(): void {
-    this.#changed(this.#names());
-    this.#options.listener.changedAll();
+    this.#changed(this.#names(), 'here');
+    if (this.#theirs.isReadable) this.#options.listener.changedAll();
   }
 
   /** The exports of 0.3.0 have no id. They are ours if its bridge ran here, or if they have one of our hosts. */
@@ -261,6 +265,10 @@ export class ConsulFeed implements Feed {
   #stateChanged(): void {
     if (this.#isClosed) return;
     this.#options.listener.changedState();
+    if (this.#hasDeferred && this.#theirs.isReadable) {
+      this.#hasDeferred = false;
+      this.#changedAll();
+    }
     // The publisher asks whether the feed is complete only after a change.
     this.#changed([]);
     this.#options.listener.changed([]);

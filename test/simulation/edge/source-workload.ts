@@ -51,7 +51,8 @@ export class SourceWorkload {
   async #drain(process: SourcedProcess, random: Random): Promise<void> {
     const { operator, site, syncs } = this.#parts;
     const [instance, another] = withoutTwins(syncs.sources.stored(process));
-    if (instance === undefined || another !== undefined) return;
+    // The drain of a record whose deregistration is on its way ends with that.
+    if (instance === undefined || another !== undefined || !(process.inSource || process.inRollcall)) return;
     const node = process.isPod || random.below(6) > 0 ? undefined : { name: process.name.split('/')[0]! };
     site.journal.note(`CHANGE drain ${node?.name ?? process}`);
     process.wasOrdered = true;

@@ -278,3 +278,20 @@ test('a drain that is waiting follows its process to another name', async (t) =>
   ours.etcd.delete(drainedKey('old', slot!));
   t.like(await ours.progress({ service: 'old', slot: slot! }), { missing: [], listings: [{ service: 'new' }] });
 });
+
+test('a twin is not imported from what was last read of a Consul that is away', async (t) => {
+  const { cluster, consul, run } = world();
+  const ours = cluster();
+  consul.register({ Node: 'b', Address: '10.0.0.1', Service: { ID: 'w', Service: 'web', Port: 1 } });
+  const { service, slot } = ours.register('web', 'w', 1);
+  await ours.bridge();
+  const stored = () => [...ours.etcd.rows.keys()].filter((key) => key.startsWith('/rollcall/services/web/')).length;
+  consul.isDown = true;
+  await run(120);
+  ours.etcd.delete(instanceKey(service, slot));
+  await run();
+  t.is(stored(), 0);
+  consul.isDown = false;
+  await run(30);
+  t.is(stored(), 1);
+});
