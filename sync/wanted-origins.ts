@@ -2,6 +2,7 @@
 // changes only when its source knows all its instances. So no failure of a source deletes anything.
 
 import type { Instance } from '../registry/model/instance.ts';
+import { instanceKey } from '../registry/model/key-layout.ts';
 import { syncServicesMax } from '../registry/model/sync-records.ts';
 import type { Reading } from './source.ts';
 import { recordsOf, type SyncedRecord, type SyncedRecords, storedInstance } from './synced-records.ts';
@@ -54,8 +55,10 @@ export class WantedOrigins {
     });
     if (reading.instances === undefined) return unchanged();
     const before = this.#byOrigin.get(origin) ?? none;
-    const { problems, records } = recordsOf(reading.instances, { node: this.#node, origin, before, wallMs });
-    if (records.size === 0 && problems.length > 0) return unchanged(...problems);
+    const { problems, records: listed } = recordsOf(reading.instances, { node: this.#node, origin, before, wallMs });
+    if (listed.size === 0 && problems.length > 0) return unchanged(...problems);
+    const kept = new Set(reading.kept?.map(({ service, slot }) => instanceKey(service, slot)));
+    const records = kept.size === 0 ? listed : new Map([...[...before].filter(([key]) => kept.has(key)), ...listed]);
     const excess = this.#excess(before, records);
     if (excess !== undefined) return unchanged(`a sync registers at most ${excess}; use several`);
     const changes = new Map<string, SyncedRecord | undefined>();

@@ -140,7 +140,6 @@ export class ConsulFeed implements Feed {
     if (view === undefined || !this.#ours.isLive) return unknown;
     if ('problem' in view) return { instances: undefined, problems: [view.problem] };
     const awaited = this.#vanished.awaited(name, this.#vanishedFrom(name, view.entries));
-    if (awaited === undefined) return unknown;
     const { drained, exports, imports } = this.#crossing(name, view.entries);
     const failure = this.#exporter?.failureOf(name);
     const problems = [
@@ -152,9 +151,7 @@ export class ConsulFeed implements Feed {
       // Hosts of 0.3.0 know only the mark of the twin.
       return drained.has(entry) && instance.status !== 'critical' ? { ...instance, status: 'draining' } : instance;
     });
-    for (const { slot, node, origin, since, ...rest } of awaited.filter((it) => !this.#hasOwn(name, processOf(it))))
-      instances.push({ ...rest, status: 'critical' });
-    return { instances, problems };
+    return { instances, kept: awaited.filter((it) => !this.#hasOwn(name, processOf(it))), problems };
   }
 
   resumed(): void {

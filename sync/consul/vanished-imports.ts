@@ -28,6 +28,8 @@ interface Search {
   found?: readonly string[];
   /** On the monotonic clock; set while its agent is away. */
   awaitedUntilMs?: number | undefined;
+  /** Its deletion is on its way. */
+  isOver?: boolean | undefined;
 }
 
 export class VanishedImports {
@@ -50,17 +52,19 @@ export class VanishedImports {
     return [...this.#searches.keys()];
   }
 
-  /** Which of the drained imports that this service no longer has must stay. Undefined until that is known. */
-  awaited(name: string, vanished: readonly Instance[]): readonly Instance[] | undefined {
+  /** Which of the drained imports that this service no longer has must stay for now. */
+  awaited(name: string, vanished: readonly Instance[]): readonly Instance[] {
     const before = this.#searches.get(name);
     const searches = new Map(vanished.map((it) => [processOf(it), before?.get(processOf(it)) ?? { instance: it }]));
     const all: readonly Search[] = [...searches.values()];
-    const isKnown = all.every(({ found }) => found?.every((other) => this.#options.theirs.isFresh(other)));
-    const awaited = all.flatMap(({ awaitedUntilMs, instance }) => (awaitedUntilMs === undefined ? [] : instance));
-    if (isKnown && awaited.length === 0) this.#searches.delete(name);
+    for (const search of all) {
+      const { awaitedUntilMs, found } = search;
+      search.isOver ||= awaitedUntilMs === undefined && found?.every((other) => this.#options.theirs.isFresh(other));
+    }
+    if (all.length === 0) this.#searches.delete(name);
     else this.#searches.set(name, searches);
-    if (!isKnown) this.#task.hurry();
-    return isKnown ? awaited : undefined;
+    if (all.some(({ found }) => found === undefined)) this.#task.hurry();
+    return all.flatMap(({ instance, isOver }) => (isOver ? [] : instance));
   }
 
   close(): void {

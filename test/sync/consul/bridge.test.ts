@@ -295,3 +295,29 @@ test('a twin is not imported from what was last read of a Consul that is away', 
   await run(30);
   t.is(stored(), 1);
 });
+
+test('two drained imports that swap their names while no bridge runs both stay drained', async (t) => {
+  const { cluster, consul, run } = world();
+  const ours = cluster();
+  const register = (Node: string, Service: string) =>
+    consul.register({ Node, Address: '10.0.0.1', Service: { ID: 'w', Service, Port: 1 } });
+  const keysBelow = (prefix: string) =>
+    [...ours.etcd.rows.keys()].flatMap((key) => (key.includes(':w~') && key.split(prefix)[1]) || []).sort();
+  register('a', 'one');
+  register('b', 'two');
+  const bridge = await ours.bridge();
+  const before = keysBelow('/rollcall/services/');
+  for (const [service, slot] of before.map((key) => key.split('/')))
+    await ours.drain({ service: service!, slot: slot! });
+  await bridge.stop();
+  register('a', 'two');
+  register('b', 'one');
+  await ours.bridge();
+  await run();
+  const after = keysBelow('/rollcall/services/');
+  t.is(after.length, 2);
+  t.deepEqual(keysBelow('/rollcall/registry/drained/'), [...before, ...after].sort());
+  register('b', 'three');
+  await run();
+  t.is(keysBelow('/rollcall/registry/drained/three/').length, 1);
+});
