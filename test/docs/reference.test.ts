@@ -63,6 +63,7 @@ test('the table of the stored value has the fields that are stored', (t) => {
     [
       ...stored,
       'localId',
+      'hasMark',
       'dropExpired',
       'holdChecks',
       'zone',

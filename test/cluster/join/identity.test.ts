@@ -84,9 +84,11 @@ test.serial('a full cluster still removes a host, and renews the others', async 
   for (const host of [stolen!, kept!]) await host.register('web');
   await core.run('put', '/rollcall/services/db/host-4~false~1', '127.0.0.1:80');
   await core.hasInstances('db/host-4', 'web/host-4', 'web/host-5');
+  // The alarm ends by itself if much room is left, so the last values are small.
+  const sizes = [120_000, 120_000];
   let count = 0;
   await eventually('the alarm', () =>
-    core.run('put', `filler/${count++}`, 'x'.repeat(100_000)).then(
+    core.run('put', `filler/${count}`, 'x'.repeat(sizes[count++] ?? 10_000)).then(
       () => false,
       () => true,
     ),
