@@ -88,7 +88,8 @@ export function afterRefusal(
   if (ask.key === 'next') {
     // It had joined with that key without learning of it, and was removed.
     if (kind === 'new-key') return { state: state && { ...state, next: undefined } };
-    return ask.token ? { state } : { state, next: { key: 'own', token: token !== undefined } };
+    const rest = kind === 'removed' ? state && { ...state, next: undefined } : state;
+    return ask.token ? { state } : { state: rest, next: { key: 'own', token: token !== undefined } };
   }
   if (kind === 'new-key') return { state, next: { key: 'next', token: true } };
   if (kind === 'removed' && state?.node === node) return { state: { ...state, isRemoved: true } };

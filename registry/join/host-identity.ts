@@ -131,7 +131,10 @@ export class HostIdentity {
     for (let ask = firstAsk(this.#state, this.self); ; ) {
       try {
         await this.#ask(ask, send);
-        return this.#reportToken(problem?.message);
+        // An earlier process has joined with that key, perhaps with another token.
+        if (ask.key === 'own' || ask.token || !hasNewToken(this.#state, this.self))
+          return this.#reportToken(problem?.message);
+        ask = { key: 'own', token: true };
       } catch (error) {
         const refusal = error instanceof StartError ? error.cause : error;
         if (!(refusal instanceof JoinRefused)) throw error;

@@ -68,12 +68,15 @@ export class Upkeep {
 
   /** Resolves with the pause after a question. */
   async fetchKeys(): Promise<number | undefined> {
-    const { identity, node, random, view } = this.#parts;
+    const { identity, isConnected, node, random, view } = this.#parts;
     const { authority, name, others } = identity.state;
     const { memberId } = node.identity;
     // `others` may be older than its log.
     const endpoints = [...others, ...joinedEndpoints(node.membership.members, (id) => id !== memberId)];
-    if (endpoints.length === 0 || !mustAskPeers(identity.state, view.records.authority, node.raft.leader !== 0n)) {
+    // A learner never campaigns, so it does not forget a leader that refuses it.
+    const { leader } = node.raft;
+    const hasLeader = leader !== 0n && (node.membership.voters.includes(memberId) || isConnected(leader));
+    if (endpoints.length === 0 || !mustAskPeers(identity.state, view.records.authority, hasLeader)) {
       this.#questions = 0;
       return undefined;
     }
