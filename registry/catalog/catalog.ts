@@ -6,12 +6,12 @@
 import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { readCopiedNode } from '../model/copied-nodes.ts';
 import { dnsLabel, serviceOctetsMax } from '../model/dns-label.ts';
+import { DrainMarks } from '../model/drain-marks.ts';
 import type { Instance } from '../model/instance.ts';
 import { defaultPrefix } from '../model/key-kinds.ts';
 import type { KeyLayout, Reading } from '../model/key-layout.ts';
 import type { Occupant } from './address-index.ts';
 import { CatalogChanges } from './catalog-changes.ts';
-import { DrainMarks } from './drain-marks.ts';
 import { FailedHosts } from './failed-hosts.ts';
 import type { HostNames } from './host-names.ts';
 import { OwnChecks } from './own-checks.ts';

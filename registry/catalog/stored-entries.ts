@@ -3,6 +3,7 @@
 // answers each change concerns. Keys are bytes, so they are in latin1 here, which is exact.
 
 import { labelOfService } from '../model/dns-label.ts';
+import type { Target } from '../model/drain-marks.ts';
 import { processOf } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import type { KeyLayout, Reading } from '../model/key-layout.ts';
@@ -11,7 +12,6 @@ import { isSyncNode } from '../model/node-name.ts';
 import { AddressIndex, type Occupant } from './address-index.ts';
 import type { CatalogChanges } from './catalog-changes.ts';
 import { hasSameDefinition } from './catalog-parts.ts';
-import type { Target } from './drain-marks.ts';
 import { HostNames } from './host-names.ts';
 import { NodeIndex } from './node-index.ts';
 import type { InstanceEntry, Revisions } from './selection.ts';

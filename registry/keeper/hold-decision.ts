@@ -4,6 +4,7 @@
 
 import { eachKey } from '../../common/client/pages.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { hasMarkHint } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import { parseInstance, servicePrefix } from '../model/key-layout.ts';
 import { Evidence } from './evidence.ts';
@@ -45,7 +46,7 @@ export async function lossesToHold(question: HoldQuestion, context: TermContext)
   for (const name of inherited) heldBefore.set(name, (heldBefore.get(name) ?? 0) + 1);
   const decide = async (name: string, losses: readonly Loss[]): Promise<readonly Loss[]> => {
     // `Evidence` logs the cause.
-    const now = await readPresent({ name, revision: 0 }, evidence, context).catch(() => undefined);
+    const now = await readPresent({ name, revision: 0, heard: revision }, evidence, context).catch(() => undefined);
     if (now === undefined) return losses;
     const registered = now.present;
     const gone = [...losses, ...(earlier.get(name) ?? [])];
@@ -62,7 +63,7 @@ export async function lossesToHold(question: HoldQuestion, context: TermContext)
     if (isHeld({ ...counts, fading })) return vanished;
     if (now.revision === revision) return [];
     // What has expired since is neither among the losses nor present.
-    const then = await readPresent({ name, revision }, evidence, context).catch(() => undefined);
+    const then = await readPresent({ name, revision, heard: revision }, evidence, context).catch(() => undefined);
     if (then === undefined) return vanished;
     const keys = new Set(registered.map(({ key }) => key));
     const missing = then.present.filter((it) => !keys.has(it.key) && isReturned(it));
@@ -78,9 +79,9 @@ export function longestTtl(losses: readonly Loss[]): number {
   return losses.reduce((longest, { lease }) => Math.max(longest, lease.ttlSeconds), 0);
 }
 
-/** Revision 0 is the newest. */
+/** Revision 0 is the newest. Leaves out what has begun drained after `heard`, because the rules lack that mark. */
 async function readPresent(
-  { name, revision }: { readonly name: string; readonly revision: number },
+  { heard, name, revision }: { readonly name: string; readonly revision: number; readonly heard: number },
   evidence: Evidence,
   { prefix, service }: TermContext,
 ): Promise<{ readonly present: readonly Present[]; readonly revision: number }> {
@@ -88,7 +89,8 @@ async function readPresent(
   const readAt = await eachKey(
     (request) => evidence.ask(() => service.range(request, keeperCall())),
     { ...prefixRange(servicePrefix(name, prefix)), revision },
-    ({ key, lease, value }) => {
+    ({ createRevision, key, lease, value }) => {
+      if (createRevision > heard && hasMarkHint(value)) return;
       const parsed = parseInstance(key, value, prefix);
       if ('instance' in parsed) present.push({ key: key.toString(), instance: parsed.instance, lease });
     },

@@ -2,10 +2,13 @@
 // instances and nodes, and by the policies for warnings. It reads them once in a term and then
 // follows the changes, so a decision about holds needs no reads for them.
 
-import { type Event, EventEventType } from '../../common/wire/api/generated/messages.ts';
-import { drainedKey, drainedPrefix } from '../model/drained-instances.ts';
+import { copyOfKeyValue } from '../../common/client/event-copy.ts';
+import { type Event, EventEventType, type KeyValue } from '../../common/wire/api/generated/messages.ts';
+import { DrainMarks } from '../model/drain-marks.ts';
+import { drainedPrefix } from '../model/drained-instances.ts';
 import type { Instance } from '../model/instance.ts';
 import { drainedNodesPrefix, policiesPrefix } from '../model/key-kinds.ts';
+import { instanceKey } from '../model/key-layout.ts';
 import { everyService, policyName } from '../model/routing-keys.ts';
 import { parsePolicy, policyDefaults, type WarningRule } from '../model/service-policy.ts';
 import { eachBelow, type TermContext } from './keeper-calls.ts';
@@ -20,8 +23,7 @@ export class ServingRules {
   readonly #options: TermContext;
   readonly #policies: string;
   readonly #prefixes: readonly string[];
-  /** The keys of the marks of instances and of nodes. */
-  readonly #marks = new Set<string>();
+  readonly #marks: DrainMarks;
   /** By `policyName`. */
   readonly #warningRules = new Map<string, WarningRule>();
   #loadedRevision = 0;
@@ -29,22 +31,23 @@ export class ServingRules {
   constructor(options: TermContext) {
     const { prefix } = options;
     this.#options = options;
+    this.#marks = new DrainMarks(prefix);
     this.#policies = policiesPrefix(prefix);
     this.#prefixes = [drainedPrefix(undefined, prefix), drainedNodesPrefix(prefix), this.#policies];
   }
 
   /** Rejects if the cluster does not answer. */
   async load(): Promise<void> {
-    const values = new Map<string, Buffer>();
+    const rows: KeyValue[] = [];
     let revision = 0;
     for (const below of this.#prefixes) {
       revision = await eachBelow(this.#options.service, { below, revision }, (kv) => {
-        values.set(kv.key.toString(), kv.value);
+        rows.push(copyOfKeyValue(kv));
       });
     }
-    this.#marks.clear();
+    this.#marks.replace([]);
     this.#warningRules.clear();
-    for (const [key, value] of values) this.#set(key, value);
+    for (const row of rows) this.#set(row, true);
     this.#loadedRevision = revision;
   }
 
@@ -54,30 +57,29 @@ export class ServingRules {
     for (const event of events) {
       const key = event.kv?.key.toString() ?? '';
       if (revisionOf(event) <= this.#loadedRevision || !this.#prefixes.some((each) => key.startsWith(each))) continue;
-      this.#set(key, event.type === EventEventType.PUT ? event.kv?.value : undefined);
+      this.#set(event.kv!, event.type === EventEventType.PUT);
       hasChanged = true;
     }
     return hasChanged;
   }
 
   standingOf(instance: Instance): Standing {
-    const { node, service, slot, status } = instance;
-    const { prefix } = this.#options;
-    const marks = [drainedKey(service, slot, prefix), drainedNodesPrefix(prefix) + node];
-    if (marks.some((mark) => this.#marks.has(mark))) return 'never';
+    const { service, slot } = instance;
+    const key = Buffer.from(instanceKey(service, slot, this.#options.prefix)).toString('latin1');
+    const { status } = this.#marks.applyTo(key, instance);
     if (status !== 'warning') return status === 'passing' ? 'always' : 'never';
     const rule = this.#warningRules.get(policyName(service)) ?? this.#warningRules.get(everyService);
     return standingOfWarnings[rule ?? policyDefaults.warning];
   }
 
-  /** `value`: undefined if the key is deleted. A policy that cannot be read has the defaults. */
-  #set(key: string, value: Buffer | undefined): void {
+  /** A policy that cannot be read has the defaults. */
+  #set(kv: KeyValue, isSet: boolean): void {
+    const key = kv.key.toString();
     if (key.startsWith(this.#policies)) {
       const name = key.slice(this.#policies.length);
-      const policy = value && parsePolicy(value);
+      const policy = isSet ? parsePolicy(kv.value) : undefined;
       if (policy === undefined) this.#warningRules.delete(name);
       else this.#warningRules.set(name, ('value' in policy ? policy.value : policyDefaults).warning);
-    } else if (value === undefined) this.#marks.delete(key);
-    else this.#marks.add(key);
+    } else this.#marks.change(kv, isSet);
   }
 }

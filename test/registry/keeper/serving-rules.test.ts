@@ -1,7 +1,7 @@
 // Holds count only the instances that clients get.
 
 import test from 'ava';
-import { drainedKey } from '../../../registry/model/drained-instances.ts';
+import { drainedKey, withMarkHint } from '../../../registry/model/drained-instances.ts';
 import { drainedNodesPrefix, policiesPrefix } from '../../../registry/model/key-kinds.ts';
 import { KeptStore } from './kept-store.ts';
 
@@ -20,6 +20,23 @@ test('a drained instance does not prevent a hold, also under the next keeper', a
       await store.expire(lease);
       t.deepEqual(store.below('held'), ['Web/a']);
     }
+  }
+});
+
+test('nor does one that was drained before its host moved, or that gets its key during the decision', async (t) => {
+  for (const isLate of [false, true]) {
+    const store = await KeptStore.start(t);
+    const [lease, key] = [store.lease('a'), '/rollcall/services/Web/b~w~1'];
+    const value = JSON.stringify({ address: '10.0.0.2', port: 80, node: 'b', localId: 'w' });
+    store.register('Web/a', lease);
+    if (!isLate) store.etcd.put(drainedKey('Web', 'consul.sync~b:w~1'), '{}');
+    if (!isLate) store.etcd.put(key, value);
+    await store.settle();
+    const expiry = store.expire(lease);
+    if (isLate) store.etcd.put(drainedKey('Web', 'b~w~1'), '{}');
+    if (isLate) store.etcd.put(key, withMarkHint(value));
+    await expiry;
+    t.deepEqual(store.below('held'), ['Web/a'], `late: ${isLate}`);
   }
 });
 

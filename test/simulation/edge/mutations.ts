@@ -11,7 +11,6 @@ import {
 import { AclTable } from '../../../registry/acl/acl-table.ts';
 import { RightsIndexes } from '../../../registry/acl/rights-indexes.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
-import { DrainMarks } from '../../../registry/catalog/drain-marks.ts';
 import { SilentInstances } from '../../../registry/catalog/silent-instances.ts';
 import { UndecidedNames } from '../../../registry/catalog/undecided-names.ts';
 import { RegistryCopy } from '../../../registry/follow/registry-copy.ts';
@@ -24,6 +23,7 @@ import { LeaseWatch } from '../../../registry/keeper/lease-watch.ts';
 import { ProbeQueue } from '../../../registry/keeper/probe-queue.ts';
 import { ReturnedAgents } from '../../../registry/keeper/returned-agents.ts';
 import { ServingRules } from '../../../registry/keeper/serving-rules.ts';
+import { DrainMarks } from '../../../registry/model/drain-marks.ts';
 import { drainedPrefix } from '../../../registry/model/drained-instances.ts';
 import { type Instance, isServing } from '../../../registry/model/instance.ts';
 import { PublishedKeys, type Put } from '../../../registry/publish/published-keys.ts';

@@ -1,8 +1,8 @@
 // What takes instances out of the answers although their records say otherwise: the marks of drained
-// instances and nodes (model/drained-instances.ts), and Consul's maintenance of a twin. Pure.
+// instances and nodes (drained-instances.ts), and Consul's maintenance of a twin. Pure.
 
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { labelOfService } from '../model/dns-label.ts';
+import { labelOfService } from './dns-label.ts';
 import {
   covers,
   type DrainMark,
@@ -12,11 +12,11 @@ import {
   parseMark,
   processOf,
   spreadOfMark,
-} from '../model/drained-instances.ts';
-import type { Instance } from '../model/instance.ts';
-import { drainedNodesPrefix } from '../model/key-kinds.ts';
-import { hasPrefix } from '../model/key-layout.ts';
-import { isStoppedInConsul } from '../model/verdict.ts';
+} from './drained-instances.ts';
+import type { Instance } from './instance.ts';
+import { drainedNodesPrefix } from './key-kinds.ts';
+import { hasPrefix } from './key-layout.ts';
+import { isStoppedInConsul } from './verdict.ts';
 
 /** An instance by its key in latin1, a node by its name, or a process as `processOf` names it. */
 export type Target =
