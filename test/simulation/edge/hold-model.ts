@@ -87,9 +87,12 @@ export class HoldModel {
     }
   }
 
-  /** The keeper can no longer learn of the expiries that it has not dealt with. */
+  /** The keeper can no longer learn of the expiries that it has not dealt with, so their instances return as new ones. */
   compacted(): void {
-    for (const { live } of this.#undecided) live.excuse();
+    for (const subject of this.#undecided) {
+      subject.live.excuse();
+      this.#expiries.set(subject, { ...this.#expiries.get(subject)!, wasServing: false });
+    }
   }
 
   restored(): void {
