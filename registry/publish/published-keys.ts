@@ -53,8 +53,8 @@ export interface Put {
 export class PublishedKeys {
   readonly #options: PublishedKeysOptions;
   readonly #known: Map<string, Publication>;
-  /** Where each subject was put last. */
-  readonly #keyOfSubject = new Map<string | undefined, string>();
+  /** The keys of each subject, the latest last. It has two while it moves, and a predecessor may leave both. */
+  readonly #keysOfSubject = new Map<string | undefined, readonly string[]>();
   /** Why keys will be deleted. */
   readonly #reasons = new Map<string, ChangeNote>();
   /** The wanted keys that the user of this process may not write. */
@@ -67,7 +67,7 @@ export class PublishedKeys {
     this.#options = options;
     this.#known = options.known ?? new Map();
     for (const [key, known] of this.#known) {
-      if (known.kind === 'held' && known.subject !== undefined) this.#keyOfSubject.set(known.subject, key);
+      if (known.kind === 'held') this.#place(known.subject, key, true);
     }
     this.#shared = new SharedRecords(options);
   }
@@ -89,8 +89,7 @@ export class PublishedKeys {
   forget(keys: readonly string[]): void {
     for (const key of keys) {
       const known = this.#known.get(key);
-      if (known?.kind === 'held' && this.#keyOfSubject.get(known.subject) === key)
-        this.#keyOfSubject.delete(known.subject);
+      if (known?.kind === 'held') this.#place(known.subject, key, false);
       this.#known.delete(key);
       this.#shared.forget(key);
     }
@@ -146,17 +145,25 @@ export class PublishedKeys {
     // be found and removed.
     this.#known.set(key, { kind: 'held', ...record, ...unknownValue, leaseId, putAtMs });
     const plain = { key, value: record.value, leaseId };
-    const formerKey = this.#keyOfSubject.get(record.subject) ?? key;
+    const formerKey = this.#keysOfSubject.get(record.subject)?.at(-1) ?? key;
     const moved = formerKey === key ? undefined : await this.#write(putSuccessor(service, plain, formerKey));
     const outcome = record.isShared
       ? await this.#write(this.#shared.put(key, record, leaseId))
       : { record, ...(moved ?? (await this.#write(putRecord(service, plain)))) };
-    if (record.subject !== undefined) this.#keyOfSubject.set(record.subject, key);
+    this.#place(record.subject, key, true);
     counters.puts++;
     const { clusterId, modRevision } = outcome;
     this.#known.set(key, { kind: 'held', ...outcome.record, leaseId, modRevision, putAtMs });
     retired.clusterIs(clusterId);
     return outcome;
+  }
+
+  #place(subject: string | undefined, key: string, isThere: boolean): void {
+    if (subject === undefined) return;
+    const keys = (this.#keysOfSubject.get(subject) ?? []).filter((other) => other !== key);
+    if (isThere) keys.push(key);
+    if (keys.length === 0) this.#keysOfSubject.delete(subject);
+    else this.#keysOfSubject.set(subject, keys);
   }
 
   async #write<Result>(call: Promise<Result>): Promise<Result> {

@@ -321,3 +321,20 @@ test('two drained imports that swap their names while no bridge runs both stay d
   await run();
   t.is(keysBelow('/rollcall/registry/drained/three/').length, 1);
 });
+
+test('a drain follows its process although the last leader had left it under two keys', async (t) => {
+  const { cluster, consul, run } = world();
+  const ours = cluster();
+  const register = (Service: string) =>
+    consul.register({ Node: 'a', Address: '10.0.0.1', Service: { ID: 'w', Service, Port: 1 } });
+  register('one');
+  await (await ours.bridge()).stop();
+  const [key, { lease, value }] = [...ours.etcd.rows].find(([name]) => name.startsWith('/rollcall/services/one/'))!;
+  ours.etcd.put(key.replace('/one/', '/stale/'), String(value).replaceAll('one', 'stale'), lease);
+  await ours.bridge();
+  const slot = key.split('/').at(-1)!;
+  await ours.drain({ service: 'one', slot });
+  register('two');
+  await run();
+  t.true(ours.etcd.rows.has(drainedKey('two', slot)));
+});
