@@ -52,7 +52,7 @@ export class VanishedImports {
     return [...this.#searches.keys()];
   }
 
-  /** Which of the drained imports that this service no longer has must stay for now. */
+  /** Which of the drained imports that this service no longer has must stay registered. */
   awaited(name: string, vanished: readonly Instance[]): readonly Instance[] {
     const before = this.#searches.get(name);
     const searches = new Map(vanished.map((it) => [processOf(it), before?.get(processOf(it)) ?? { instance: it }]));
