@@ -77,7 +77,8 @@ export interface EdgeProcess extends RoleEnvironment {
   readonly joined?: JoinedProcess | undefined;
 }
 
-interface JoinedProcess extends JoinedAccess, Pick<ClientOptions, 'whyNotConnect'> {
+interface JoinedProcess extends JoinedAccess {
+  readonly clientOptions: Partial<ClientOptions>;
   over(client: ClusterClient): ClusterClient;
   close(): Promise<void>;
 }
@@ -99,7 +100,7 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
     const news = new MemberNews();
     const prefix = withSlash(values.prefix);
     const clientOptions = Object.assign(
-      { news, whyNotConnect: joined?.whyNotConnect },
+      { news, ...joined?.clientOptions },
       ...prepared.map((role) => role.clientOptions),
     );
     const own = closers.own(createRoleClient(values, options, clientOptions));

@@ -62,7 +62,7 @@ export async function startSync(
     );
     joined = await joinCluster(values, closers, environment);
     const client = closers.own(
-      createRoleClient({ ...values, ...joined?.settings }, environment, { whyNotConnect: joined?.whyNotConnect }),
+      createRoleClient({ ...values, ...joined?.settings }, environment, joined?.clientOptions),
     );
     const running = new SyncCopy({
       ...environment,

@@ -194,8 +194,8 @@ export class ClusterTracker {
   }
 
   #configuredNames(): readonly string[] {
-    const { discovery } = this.#options;
-    return discovery === undefined ? this.#configured.map(({ url }) => url) : [discovery.name];
+    const { configured, discovery } = this.#options;
+    return configured.length > 0 ? configured.map(({ url }) => url) : [discovery!.name];
   }
 
   // ---- lookups

@@ -37,6 +37,10 @@ export interface HostRequest {
   /** `HostAnswer.signer` and `clusterId` of the certificate that it uses for this key. 0.3.0 sends neither. */
   readonly uses?: string | undefined;
   readonly clusterId?: string | undefined;
+  /** The last `HostAnswer.tokenTurn`. With any other than that of its record, the token changes nothing. */
+  readonly tokenTurn?: number | undefined;
+  /** An earlier process has shown another token, and that request may still be on its way. */
+  readonly endsTurn?: boolean | undefined;
   /** It follows a refusal of the kind `new-key`. 0.3.0 does not. */
   readonly canChangeKey?: boolean | undefined;
   /** The name under which this key has joined, if the host has been renamed. */
@@ -63,6 +67,7 @@ export interface HostAnswer {
   readonly endpoints: readonly string[];
   /** The token whose rights it has. This and the following are absent in the answers of 0.3.0. */
   readonly tokenId?: string | undefined;
+  readonly tokenTurn?: number | undefined;
   /** The `signer` that the cluster knows the host to use. */
   readonly reported?: string | undefined;
   /** The id of the cluster in etcd's API, in hex. A restore changes it. */

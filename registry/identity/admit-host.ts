@@ -10,7 +10,7 @@ import { hostRecordKey, tokenRecordKey } from '../model/join-records.ts';
 import { failedNodesPrefix } from '../model/key-kinds.ts';
 import { isSyncNode, syncNode } from '../model/node-name.ts';
 import type { HostCase, HostStep, Received, ShownToken } from './host-case.ts';
-import { belongsToOther, claimOf, isRestored, isUnclear, isValid, refuseLive, termsOf } from './host-case.ts';
+import { belongsToOther, claimOf, clearingOf, isRestored, isValid, refuseLive, termsOf } from './host-case.ts';
 import { combined, grantedIn } from './host-rights.ts';
 import type { ValidToken } from './judge-token.ts';
 import { judgeToken } from './judge-token.ts';
@@ -30,9 +30,13 @@ export function admitHost(facts: HostCase): HostStep {
   if (holder === undefined) return welcome(facts, token);
   if (holder !== request.node) return moveHost(facts, token, holder);
   const host = records.hosts.get(holder)!;
-  return secret === undefined || tokenIdOf(secret) === host.tokenId
-    ? renew(facts, host)
-    : changeToken(facts, token, host);
+  const turn = host.tokenTurn ?? 0;
+  if ((request.tokenTurn ?? turn) !== turn) return renew(facts, host);
+  const next = { ...host, tokenTurn: turn + 1 };
+  if (secret !== undefined && tokenIdOf(secret) !== host.tokenId) return changeToken(facts, token, next);
+  return request.endsTurn === true && request.tokenTurn !== undefined
+    ? { writes: { [hostRecordKey(holder)]: next } }
+    : renew(facts, host);
 }
 
 /** The name that the caller's key has. */
@@ -102,7 +106,7 @@ function welcome(facts: HostCase, token: ShownToken): HostStep {
   if (!isIncumbent || !facts.live.includes(node)) refuseLive(facts);
   const preparation = displacement(facts, isIncumbent);
   if (preparation !== undefined) return preparation;
-  const host: HostRecord = { key, signer: facts.signer, ...termsOf(token), joinedMs: facts.nowMs };
+  const host: HostRecord = { key, signer: facts.signer, ...termsOf(token), tokenTurn: 1, joinedMs: facts.nowMs };
   return {
     writes: { ...claimOf(node, host), ...token.spending },
     line: ['a host has joined', { node, tokenId: token.id }],
@@ -114,7 +118,8 @@ function displacement(
   { hasUser, nowMs, records, request: { node } }: HostCase,
   keepsUser: boolean,
 ): HostStep | undefined {
-  if (isUnclear(records, node)) return { clear: node };
+  const clearing = clearingOf(records, node);
+  if (clearing !== undefined) return clearing;
   const [namesake = node] = records.namesakes(node);
   const before = records.hosts.get(namesake);
   if (before === undefined && (keepsUser || !hasUser)) return undefined;

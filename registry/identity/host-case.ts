@@ -70,7 +70,8 @@ export function termsOf({ id, record }: ValidToken): Pick<HostRecord, keyof Host
   return { ...rightsOf(record), tokenId: id, forgetAfterMs: record.forgetAfterMs };
 }
 
-/** Nobody gets a name before what its last owner has left is deleted. */
-export function isUnclear(records: KnownRecords, node: string): boolean {
-  return records.removals.has(node) && records.removals.get(node)!.isClear !== true;
+/** Nobody gets a name before what its last owners have left is deleted, however they have spelled it. */
+export function clearingOf(records: KnownRecords, node: string): HostStep | undefined {
+  const [name] = records.unclearNamesakes(node);
+  return name === undefined ? undefined : { clear: name };
 }

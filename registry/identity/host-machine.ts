@@ -99,6 +99,12 @@ export function afterRefusal(
     : { state };
 }
 
+/** Whether the cluster has answered this request without judging the token of the settings. */
+export function isTokenUnheard(state: HostState, self: HostSelf, request: HostRequest): boolean {
+  const isShown = (request.secret ?? request.usedSecret) !== undefined;
+  return hasNewToken(state, self) && (!isShown || (state.tokenTurn ?? request.tokenTurn) !== request.tokenTurn);
+}
+
 /** After any other refusal it asks again, because a restore or a free name may let it in. */
 export function isOutForGood({ isRemoved }: HostState, kind: RefusalKind | undefined): boolean {
   return kind === 'removed' || (kind === 'unknown' && isRemoved === true);
@@ -107,7 +113,7 @@ export function isOutForGood({ isRemoved }: HostState, kind: RefusalKind | undef
 export function requestOf(state: HostState | undefined, self: HostSelf, ask: HostAsk): HostRequest {
   const { home, node, token } = self;
   const secret = ask.token ? token?.secret : undefined;
-  if (state === undefined || ask.key === 'next') return { node, secret, canChangeKey: true };
+  if (state === undefined || ask.key === 'next') return { node, secret, canChangeKey: true, tokenTurn: 0 };
   const isRenamed = state.node !== node;
   // A sync shows its token each time, as each of its starts does.
   const shown = hasNewToken(state, self) || token?.sync !== undefined ? { secret } : { usedSecret: secret };
@@ -116,6 +122,8 @@ export function requestOf(state: HostState | undefined, self: HostSelf, ask: Hos
     ...(state.isRemoved && !isRenamed && 'usedSecret' in shown ? { wasRemoved: true } : shown),
     uses: state.signer,
     clusterId: state.clusterId,
+    tokenTurn: state.tokenTurn ?? 0,
+    endsTurn: state.dueMs === 0 && !hasNewToken(state, self),
     ...(isRenamed && { formerNode: state.node, isFormerOver: state.home === home }),
   };
 }

@@ -111,6 +111,13 @@ export class KnownRecords {
     return this.#hostsByFold.get(foldedName(node));
   }
 
+  /** The same for the names that hosts have lost, and whose keys may still be there. */
+  unclearNamesakes(node: string): string[] {
+    return [...this.removals].flatMap(([name, { isClear }]) =>
+      isClear !== true && foldedName(name) === foldedName(node) ? name : [],
+    );
+  }
+
   /** The record of a member that has joined. */
   coreOf(member: bigint): CoreRecord | undefined {
     return [...this.cores.values()].find(({ memberId }) => memberId === member.toString(16));

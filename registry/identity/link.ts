@@ -17,7 +17,7 @@ import { dnsLabel } from '../model/dns-label.ts';
 import type { HostRecord, LinkRecord } from '../model/join-records.ts';
 import { hostRecordKey } from '../model/join-records.ts';
 import type { HostCase, HostStep, Received } from './host-case.ts';
-import { belongsToOther, claimOf, isUnclear, isValid, termsOf } from './host-case.ts';
+import { belongsToOther, claimOf, clearingOf, isValid, termsOf } from './host-case.ts';
 import { judgeToken } from './judge-token.ts';
 
 function derived(secret: string, purpose: string): string {
@@ -112,7 +112,8 @@ export function admitReader(
     throw new JoinRefused('a link needs a token of "rollcall join-token create --reader"');
   // Its name follows from its key, so it can take that of no host.
   if (link !== undefined || !node.endsWith(linkSuffix(key))) throw belongsToOther(node, node);
-  if (isUnclear(records, node)) return { clear: node };
+  const clearing = clearingOf(records, node);
+  if (clearing !== undefined) return clearing;
   const host: HostRecord = { key, signer, ...termsOf(token), joinedMs: nowMs, delegate };
   return {
     writes: { ...claimOf(node, host), ...token.spending },

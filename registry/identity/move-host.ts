@@ -5,7 +5,7 @@ import { JoinDelayed, JoinRefused } from '../../common/join/join-routes.ts';
 import type { FormerName, HostRecord } from '../model/join-records.ts';
 import { isSyncNode } from '../model/node-name.ts';
 import type { HostCase, HostStep, ShownToken } from './host-case.ts';
-import { belongsToOther, claimOf, isRestored, isUnclear, isValid, refuseLive } from './host-case.ts';
+import { belongsToOther, claimOf, clearingOf, isRestored, isValid, refuseLive } from './host-case.ts';
 import { grantedIn, noRights } from './host-rights.ts';
 import { removal } from './removal.ts';
 
@@ -40,7 +40,8 @@ export function moveHost(facts: HostCase, token: ShownToken, holder: string): Ho
     throw new JoinDelayed(`this host has the key of "${holder}", which is still registered; ${remedy}`);
   }
   refuseLive(facts, holder);
-  if (isUnclear(records, node)) return { clear: node };
+  const clearing = clearingOf(records, node);
+  if (clearing !== undefined) return clearing;
   // Without a token, a host must not push out another one that is only switched off.
   const other = records.namesakes(node).find((name) => name !== holder) ?? (facts.hasUser ? node : undefined);
   if (other !== undefined) throw belongsToOther(node, other);

@@ -64,7 +64,7 @@ export async function forgetHosts(store: JoinStore, node: string, nowMs: number)
   const former = [...records.removals].flatMap(([name, { isClear, key }]) =>
     isClear !== true && keys.includes(key) ? name : [],
   );
-  for (const name of new Set([...names, ...former]))
+  for (const name of new Set([...names, ...former, ...records.unclearNamesakes(node)]))
     await unless(['noSpace'], () => clearHost(store, name, { cause: 'forgotten' }));
   return { records, meant: names, others };
 }

@@ -9,15 +9,26 @@ import type { Question } from '../../common/join/join-client.ts';
 import { askCluster, askUntilDecided, NoAnswer } from '../../common/join/join-client.ts';
 import type { JoinValues } from '../../common/join/join-options.ts';
 import { readJoinToken, refuseOtherCluster } from '../../common/join/join-options.ts';
-import type { HostAnswer, RightsAnswer } from '../../common/join/join-routes.ts';
+import type { HostAnswer, HostRequest, RightsAnswer } from '../../common/join/join-routes.ts';
 import { JoinRefused, joinPaths } from '../../common/join/join-routes.ts';
 import type { MachineEnvironment } from '../../common/join/machine-files.ts';
 import { endpointsOf, endpointUrl, MachineFiles, newKey, pemOf } from '../../common/join/machine-files.ts';
 import { sharedKey } from '../../common/join/shared-key.ts';
 import { StartError, UsageError } from '../../common/runtime/role.ts';
 import type { HostAsk, HostSelf, HostState } from '../identity/host-machine.ts';
-import { afterAnswer, afterRefusal, detourOf, firstAsk, hasNewToken, requestOf } from '../identity/host-machine.ts';
+import {
+  afterAnswer,
+  afterRefusal,
+  detourOf,
+  firstAsk,
+  hasNewToken,
+  isTokenUnheard,
+  requestOf,
+} from '../identity/host-machine.ts';
 import { syncNode } from '../model/node-name.ts';
+
+/** In one attempt. The first may tell a host that its record has an earlier token. */
+const answersMax = 4;
 
 export interface JoinedHostOptions extends MachineEnvironment {
   readonly values: JoinValues & RoleClientValues & { readonly dataDir: string };
@@ -128,12 +139,12 @@ export class HostIdentity {
   async #attempt(send: typeof askCluster): Promise<void> {
     /** Why the token did not help. */
     let problem: JoinRefused | undefined;
-    for (let ask = firstAsk(this.#state, this.self); ; ) {
+    for (let [ask, answers] = [firstAsk(this.#state, this.self), 0]; ; ) {
       try {
-        await this.#ask(ask, send);
-        // An earlier process has joined with that key, perhaps with another token.
-        if (ask.key === 'own' || ask.token || !hasNewToken(this.#state, this.self))
+        const request = await this.#ask(ask, send);
+        if (problem !== undefined || !isTokenUnheard(this.state, this.self, request))
           return this.#reportToken(problem?.message);
+        if (++answers === answersMax) return this.#reportToken('a copy of this machine keeps showing another token');
         ask = { key: 'own', token: true };
       } catch (error) {
         const refusal = error instanceof StartError ? error.cause : error;
@@ -148,7 +159,7 @@ export class HostIdentity {
     }
   }
 
-  async #ask(ask: HostAsk, send: typeof askCluster): Promise<void> {
+  async #ask(ask: HostAsk, send: typeof askCluster): Promise<HostRequest> {
     const { clock, log, values } = this.#options;
     const { self } = this;
     const key = ask.key === 'own' ? this.#key : await this.#nextKey();
@@ -170,6 +181,7 @@ export class HostIdentity {
     if (request.uses === undefined) log.info('joined the cluster', { node, tokenId });
     else if (before!.node !== node) log.info('this host has been renamed', { node, formerNode: before!.node });
     else if (before!.tokenId !== tokenId) log.info('this host has the rights of another token now', { tokenId });
+    return request;
   }
 
   /** It is on disk before the cluster learns of it. */

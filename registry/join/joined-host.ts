@@ -1,10 +1,10 @@
 // Puts together what a host does because it has joined: its identity, the upkeep of that, and its
 // rights to services. server/join/DESIGN.md has the protocol.
 
+import type { ClientOptions } from '../../common/client/cluster-client.ts';
 import { mayWrite } from '../../common/client/may-write.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { RoleClientValues } from '../../common/client/role-client.ts';
-import type { RightsAnswer } from '../../common/join/join-routes.ts';
 import { atMost } from '../../common/runtime/at-most.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { StartError } from '../../common/runtime/role.ts';
@@ -59,9 +59,9 @@ export class JoinedHost implements JoinedAccess {
     this.rights = new RightsOnDemand({
       ...options,
       ask: (services) =>
-        this.whyNotConnect() === undefined
-          ? this.#askForRights(services)
-          : Promise.reject(new Error(this.whyNotConnect())),
+        this.#whyNotConnect() === undefined
+          ? identity.askForRights(services)
+          : Promise.reject(new Error(this.#whyNotConnect())),
       tokenId: () => identity.state.tokenId,
     });
     this.#refusedServices = new ThrottledLog(options.log, options.clock, { burst: 10, perSecond: 0.1 });
@@ -75,8 +75,14 @@ export class JoinedHost implements JoinedAccess {
     return this.#upkeep.refusal;
   }
 
+  /** A renewal that ends after the start may be the only news of the core nodes that exist. */
+  get clientOptions(): Required<Pick<ClientOptions, 'discovery' | 'whyNotConnect'>> {
+    const find = async (): Promise<readonly string[]> => this.settings.endpoints!;
+    return { discovery: { name: 'the core nodes of this host', find }, whyNotConnect: this.#whyNotConnect };
+  }
+
   /** A host neither knocks with a certificate that is of no use, nor acts under the name of its original. */
-  readonly whyNotConnect = (): string | undefined => {
+  readonly #whyNotConnect = (): string | undefined => {
     const { exclusion, state } = this.#identity;
     return (
       exclusion?.message ??
@@ -99,7 +105,7 @@ export class JoinedHost implements JoinedAccess {
   /** Call it after the host has deregistered for good. An ephemeral one is then removed. Never rejects. */
   async leave(): Promise<void> {
     this.#upkeep.close();
-    if (this.#identity.state.isEphemeral !== true || this.whyNotConnect() !== undefined) return;
+    if (this.#identity.state.isEphemeral !== true || this.#whyNotConnect() !== undefined) return;
     const { clock, log } = this.#options;
     const left = this.#identity.leave().then(
       () => log.info('this ephemeral host has left the cluster'),
@@ -112,14 +118,6 @@ export class JoinedHost implements JoinedAccess {
     this.#upkeep.close();
     this.rights.close();
     return this.#identity.close();
-  }
-
-  /** A late request of the last process may have given this host an earlier token again. A renewal corrects that. */
-  async #askForRights(services: readonly string[]): Promise<RightsAnswer> {
-    const answer = await this.#identity.askForRights(services);
-    if (!answer.refused.some((service) => allowsService(this.#identity.state, service))) return answer;
-    await this.#upkeep.renew();
-    return this.#identity.askForRights(services);
   }
 
   /** An operator may have granted more than the token allows, so only the cluster can tell. */

@@ -64,6 +64,8 @@ interface MachineRecord {
 
 export interface HostRecord extends MachineRecord, HostRights {
   readonly tokenId: string;
+  /** Counts the tokens that the host has shown, so that a late request cannot bring an earlier one back. */
+  readonly tokenTurn?: number;
   readonly joinedMs: number;
   readonly renamedMs?: number;
   /** The oldest first. */

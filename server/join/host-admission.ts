@@ -114,7 +114,8 @@ async function readAbout(
 ): Promise<Pick<HostCase, 'live' | 'records'>> {
   const known = view.records;
   const removed = [...known.removals].flatMap(([name, each]) => (each.key === key ? name : []));
-  const related = [...known.namesOfKey(key), ...known.namesakes(node), ...view.registeredAs(node), ...removed];
+  const namesakes = [...known.namesakes(node), ...view.registeredAs(node), ...known.unclearNamesakes(node)];
+  const related = [...known.namesOfKey(key), ...namesakes, ...removed];
   const names = [...new Set([node, foldedName(node), formerNode ?? node, ...related])].slice(0, namesMax);
   const tokens = [idOf(secret), ...names.map((name) => known.hosts.get(name)?.tokenId)].filter(
     (id) => id !== undefined,
@@ -166,6 +167,7 @@ async function certified(parts: HostParts, node: string, host: HostRecord, publi
     services: host.services,
     endpoints: endpoints(),
     tokenId: host.tokenId,
+    tokenTurn: host.tokenTurn ?? 0,
     reported: host.signer,
     clusterId: clusterIdOf(parts),
     isEphemeral: host.forgetAfterMs !== undefined,

@@ -30,6 +30,12 @@ function optional(value: unknown, field: string, check = anyText): string | unde
   return value === undefined ? undefined : text(value, field, check);
 }
 
+function optionalCount(value: unknown, field: string): number | undefined {
+  if (value === undefined || (Number.isSafeInteger(value) && (value as number) >= 0))
+    return value as number | undefined;
+  throw new join.JoinRefused(`${field}: expected a whole number`);
+}
+
 function list(value: unknown, field: string, check: Check): string[] {
   if (Array.isArray(value) && value.length > 0 && value.length <= listMax)
     return value.map((each) => text(each, field, check));
@@ -43,6 +49,8 @@ export function hostRequest(fields: Fields): join.HostRequest {
     canChangeKey: fields.canChangeKey === true,
     isFormerOver: fields.isFormerOver === true,
     wasRemoved: fields.wasRemoved === true,
+    endsTurn: fields.endsTurn === true,
+    tokenTurn: optionalCount(fields.tokenTurn, 'tokenTurn'),
     secret: optional(fields.secret, 'secret'),
     usedSecret: optional(fields.usedSecret, 'usedSecret'),
     uses: optional(fields.uses, 'uses', hex(64)),

@@ -147,7 +147,7 @@ export class SimHost extends Machine {
     const first = this.world.random.below(all.length);
     for (const endpoint of [...all.slice(first), ...all.slice(0, first)]) {
       try {
-        const reason = joined.whyNotConnect();
+        const reason = joined.clientOptions.whyNotConnect!();
         if (reason !== undefined) throw new Error(reason);
         this.connection = await SimConnection.open(process, endpoint, {
           cert: this.file('tls/cert.pem')!,
@@ -159,6 +159,8 @@ export class SimHost extends Machine {
         errors.set(endpoint, messageOf(error));
       }
     }
+    for (const endpoint of endpointsOf(await joined.clientOptions.discovery.find()))
+      if (!errors.has(endpoint)) errors.set(endpoint, undefined);
   }
 
   async #register(process: MachineProcess, client: Service, node: string, checksAll: boolean): Promise<void> {

@@ -125,7 +125,7 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   'known-key-skips-the-token': {
     rule: /rule 4: the token/,
     seed: 2,
-    edits: [[admitHost, 'tokenIdOf(secret) === host.tokenId', 'true']],
+    edits: [[admitHost, 'tokenIdOf(secret) !== host.tokenId', 'false']],
   },
   'records-stay-for-ever': {
     rule: /rule 6/,
