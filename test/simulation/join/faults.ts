@@ -99,8 +99,9 @@ function change(scene: Scene, host: SimHost, title: string, edit: () => void): v
   host.start();
 }
 
+/** `key.pem` is written after the state, and may be older. */
 function keyOnDisk({ files }: SimHost): string | undefined {
-  const key = files.get(`${dataDir}/tls/key.pem`);
+  const key = JSON.parse(files.get(`${dataDir}/tls/machine.json`) ?? '{}').key ?? files.get(`${dataDir}/tls/key.pem`);
   return key && keyDigest(createPublicKey(key));
 }
 

@@ -27,7 +27,7 @@ import { compactRevisionKey, currentRevisionKey } from '../../../server/mvcc/mvc
 import { appliedPosition } from '../../../server/node/state.ts';
 import { decorated } from '../../../server/service/decorated-service.ts';
 import type { RowChange } from '../../../server/storage/key-value-store.ts';
-import { encodeMemberKey, encodeSafeU64 } from '../../../server/storage/keys.ts';
+import { encodeMemberKey, encodeSafeU64, memberRange } from '../../../server/storage/keys.ts';
 import { encodeIdentity } from '../../../server/storage/log-identity.ts';
 import { createLog } from '../../../server/storage/wal/open-log.ts';
 import { Breach } from '../journal.ts';
@@ -49,7 +49,6 @@ export interface Token {
 
 interface Backup {
   readonly rows: readonly RowChange[];
-  readonly members: readonly bigint[];
   readonly revision: number;
 }
 
@@ -241,15 +240,17 @@ export class Site {
   async saveBackup(): Promise<void> {
     const { data, node } = this.leader!;
     const rows: RowChange[] = [];
+    const isMemberRow = (key: Buffer) => key.compare(memberRange.gte) >= 0 && key.compare(memberRange.lt) < 0;
     for await (const page of data.store.scan({ gte: Buffer.of(0), lt: Buffer.of(255) })) {
-      for (const row of page) rows.push({ kind: 'put', ...row });
+      // A restore takes no member from its backup.
+      for (const row of page) if (!isMemberRow(row.key)) rows.push({ kind: 'put', ...row });
     }
-    this.backup = { rows, members: [...node!.peerUrls.keys()], revision: node!.store.currentRevision };
+    this.backup = { rows, revision: node!.store.currentRevision };
   }
 
   /** All core nodes are lost. The first comes back with the backup and the newest `ca-key.pem`, the others with a token. */
   async restore(): Promise<void> {
-    const { members, revision, rows } = this.backup!;
+    const { revision, rows } = this.backup!;
     const first = this.leader!;
     const keyFile = first.process!.held[`${dataDir}/tls/ca-key.pem`]!;
     const lineage = lineageIn(keyFile);
@@ -275,7 +276,6 @@ export class Site {
     const bumped = revision + 1_000_000_000;
     await data.store.write([
       ...rows,
-      ...members.map((id) => ({ kind: 'delete', key: encodeMemberKey(id) }) as const),
       { kind: 'put', key: encodeMemberKey(memberId), value: encode(MemberRow, member) },
       ...[currentRevisionKey, compactRevisionKey].map(
         (key) => ({ kind: 'put', key, value: encodeSafeU64(bumped) }) as const,
