@@ -9,7 +9,10 @@ import type { Mirror, MirrorOptions } from './mirror.ts';
 import { createMirror } from './mirror.ts';
 
 export interface FollowKeysOptions<T>
-  extends Pick<MirrorOptions, 'clock' | 'random' | 'silenceMs' | 'stream' | 'onConnection' | 'deniedPauseMs'> {
+  extends Pick<
+    MirrorOptions,
+    'clock' | 'random' | 'metadata' | 'silenceMs' | 'stream' | 'onConnection' | 'deniedPauseMs'
+  > {
   readonly service: Service;
   readonly prefix: string | Buffer;
   /** Follows only the key that equals the prefix. Its name is empty. */

@@ -1,6 +1,7 @@
 // Puts together what a core node does because it has joined, without any socket or thread: its entrance,
 // its upkeep and its links. joined-node.ts adds the rest; the simulator runs this part as it is.
 
+import type { Mirror } from '../../common/client/mirror.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { JoinEnvironment } from '../../common/join/join-exchange.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
@@ -57,8 +58,8 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
   const endpoints = () => joinedEndpoints(node.membership.members, (id) => view.records.coreOf(id) !== undefined);
   const parts = { ...options, store, view, endpoints };
   const upkeep = new Upkeep(parts);
+  let hostKeys: Mirror | undefined;
   const onRecords = (keys: readonly string[] | undefined): void => {
-    connections.changed(view.records, keys);
     if (keys?.includes(expulsionKey)) links.hurry();
     options.onRecords();
   };
@@ -66,7 +67,10 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     const conflict = await upkeep.authorityConflict();
     if (conflict !== undefined) return void options.onFailure(new Error(conflict));
     if (links.isStopped) return undefined;
-    if (node.membership.voters.includes(node.identity.memberId)) view.follow(service, options, onRecords);
+    if (node.membership.voters.includes(node.identity.memberId)) {
+      hostKeys ??= connections.follow(service, options);
+      view.follow(service, options, onRecords);
+    }
     const hasMore = await upkeep.pass();
     if (upkeep.isSettled && !links.isStopped) options.onSettled();
     return hasMore ? hurriedMs : undefined;
@@ -92,6 +96,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     close() {
       for (const loop of loops) void loop.stop();
       view.close();
+      hostKeys?.close();
       return identity.files.close();
     },
   };

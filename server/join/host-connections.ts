@@ -2,13 +2,16 @@
 // connections when that ends. Its user alone would not do: a successor has one with the same name.
 
 import type { X509Certificate } from 'node:crypto';
+import { type FollowedKeys, followKeys } from '../../common/client/follow-keys.ts';
+import type { Mirror } from '../../common/client/mirror.ts';
 import { keyDigest } from '../../common/join/authority.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { commonNameOf } from '../../common/tls/certificate-rules.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { agentUser } from '../../registry/etcd-roles/wanted-access.ts';
-import type { KnownRecords } from '../../registry/identity/known-records.ts';
 import type { JoinStore } from '../../registry/join/join-store.ts';
-import { type HostRecord, hostRecordKey } from '../../registry/model/join-records.ts';
+import { type HostRecord, hostRecordKey, parseJoinRecord } from '../../registry/model/join-records.ts';
 import { hostsPrefix } from '../../registry/model/key-kinds.ts';
 
 /** The organization in the certificates that count only while their key is recorded. */
@@ -42,14 +45,29 @@ export class HostConnections {
     );
   };
 
-  /** The records with these keys have changed; undefined if any may have. */
-  changed({ hosts }: KnownRecords, keys: readonly string[] | undefined): void {
-    const nodes =
-      keys?.flatMap((key) => (key.startsWith(hostsPrefix) ? key.slice(hostsPrefix.length) : [])) ?? this.#open.keys();
-    for (const node of nodes) {
-      for (const [socket, key] of this.#open.get(node) ?? [])
-        if (key !== connectingKey(hosts.get(node))) socket.destroy();
-    }
+  /**
+   * Follows this member's own copy of the records, which needs no leader. So a member that catches up closes a
+   * connection when it applies the removal.
+   */
+  follow(service: Service, { clock, random }: RoleEnvironment): Mirror {
+    const local: Service = {
+      ...service,
+      range: (request, call) => service.range({ ...request, serializable: true }, call),
+    };
+    const keys: FollowedKeys<string> = followKeys({
+      clock,
+      random,
+      service: local,
+      metadata: new Map(),
+      prefix: hostsPrefix,
+      parse: ({ value }) => connectingKey(parseJoinRecord<HostRecord>(value)),
+      onChange: (nodes) => {
+        for (const node of nodes ?? this.#open.keys()) {
+          for (const [socket, key] of this.#open.get(node) ?? []) if (key !== keys.values.get(node)) socket.destroy();
+        }
+      },
+    });
+    return keys;
   }
 
   #track(node: string, socket: Connection, key: string): void {

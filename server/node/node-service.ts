@@ -75,6 +75,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     store: state.auth,
     permissions,
     tokens,
+    clock,
     namedByCertificate: options.clientCertAuth,
     linearize,
     propose,

@@ -3,9 +3,12 @@
 // While authentication is disabled, callers have no identity.
 
 import { callToken } from '../../common/client/call-token.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
+import type { User } from '../../common/wire/api/generated/messages.ts';
 import { proxyPathName } from '../../common/wire/api/proxy-path.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { AuthStore } from '../auth/auth-store.ts';
 import type { Permissions } from '../auth/permissions.ts';
 import { nobody } from '../auth/requester.ts';
@@ -20,15 +23,21 @@ const proposalsMax = 5;
 
 /**
  * Makes apply accept the caller's identity however many users and roles change meanwhile; it still
- * checks the permissions. The revision guards against a token that a lagging member takes for valid.
- * A certificate needs no such guard, and neither does a token that was checked after catching up.
+ * checks the permissions. The revision guards against credentials that a lagging member takes for
+ * valid, so those that were checked after catching up need none.
  */
 const anyRevision = Number.MAX_SAFE_INTEGER;
+/**
+ * For so long after catching up, certificates need no such guard. Hosts that join change users all
+ * the time, and each write would be proposed twice.
+ */
+const currentForMs = 1_000;
 
 export interface CallersOptions {
   readonly store: AuthStore;
   readonly permissions: Permissions;
   readonly tokens: Tokens;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   /** Whether the common name of a client's certificate is a user's name (--client-cert-auth). */
   readonly namedByCertificate: boolean;
   readonly linearize: () => MaybePromise<void>;
@@ -43,6 +52,8 @@ interface Proposal<T> {
   readonly call: Call;
   readonly check: Check | undefined;
   readonly finish: (result: object) => T;
+  /** The user of its certificate, as this member had it when the call arrived. */
+  readonly user: User | undefined;
 }
 
 export class Callers {
@@ -52,6 +63,7 @@ export class Callers {
    * as soon as `AuthStore.changes` differs.
    */
   #last: { readonly call: Call; readonly changes: number; readonly requester: Requester } | undefined;
+  #caughtUpAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: CallersOptions) {
     this.#options = options;
@@ -62,7 +74,7 @@ export class Callers {
    * for commands that apply does not ask about. Rejects like `Replica.propose`.
    */
   async propose(command: Command, call: Call, check?: Check): Promise<object> {
-    return this.#propose({ command, call, check, finish: (result) => result }, 1);
+    return this.#propose({ command, call, check, finish: (result) => result, user: this.#certified(call) }, 1);
   }
 
   /**
@@ -70,22 +82,29 @@ export class Callers {
    * a put several percent of its time.
    */
   proposeThen<T>(command: Command, call: Call, finish: (result: object) => T): Promise<T> {
-    return this.#propose({ command, call, check: undefined, finish }, 1);
+    return this.#propose({ command, call, check: undefined, finish, user: this.#certified(call) }, 1);
   }
 
   #propose<T>(proposal: Proposal<T>, proposals: number): Promise<T> {
-    const { command, call, check, finish } = proposal;
-    const { propose, linearize } = this.#options;
+    const { command, call, check, finish, user } = proposal;
+    const { clock, propose, linearize, store } = this.#options;
     const again = async (error: unknown): Promise<T> => {
       const isStale = isApiError(error, 'authOldRevision') || isApiError(error, 'userEmpty');
       if (!isStale || proposals === proposalsMax) throw error;
       // Another member may have applied the change before this one.
+      const askedMs = clock.monotonicMs();
       await linearize();
+      this.#caughtUpAtMs = askedMs;
       return this.#propose(proposal, proposals + 1);
     };
     const send = (found: Requester | undefined): Promise<T> => {
-      const requester = found !== undefined && proposals > 1 ? { ...found, revision: anyRevision } : found;
-      return propose(requester === undefined ? command : { ...command, requester }).then(finish, again);
+      if (found === undefined) return propose(command).then(finish, again);
+      // The name may be that of a successor by now, and the connection is about to be closed.
+      if (user !== this.#certified(call) && user !== undefined)
+        throw new ApiError(Status.UNAVAILABLE, 'rollcall: the user of this certificate was changed');
+      const mayLag = user !== undefined && clock.monotonicMs() > this.#caughtUpAtMs + currentForMs;
+      const revision = proposals > 1 ? anyRevision : mayLag ? store.revision : found.revision;
+      return propose({ ...command, requester: { ...found, revision } }).then(finish, again);
     };
     const admitted = this.admit(call, (permissions, requester) => {
       check?.(permissions, requester);
@@ -182,6 +201,13 @@ export class Callers {
     const requester = token === undefined ? undefined : tokens.find(token);
     if (requester !== undefined) this.#last = { call, changes: store.changes, requester };
     return requester;
+  }
+
+  #certified(call: Call): User | undefined {
+    const { store } = this.#options;
+    if (!store.enabled || call.certificateName === undefined || callToken(call.metadata) !== undefined)
+      return undefined;
+    return store.find(this.#byCertificate(call).user);
   }
 
   /** A proxy's certificate does not speak for the proxy's clients. */

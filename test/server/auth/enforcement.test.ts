@@ -5,6 +5,7 @@ import type { Call, MaybePromise } from '../../../common/wire/api/call.ts';
 import {
   AuthDisableRequest,
   AuthRoleAddRequest,
+  AuthRoleDeleteRequest,
   AuthRoleRevokePermissionRequest,
   AuthUserChangePasswordRequest,
   AuthUserDeleteRequest,
@@ -258,6 +259,25 @@ test('a certificate names its user, unless a proxy has shown it', async (t) => {
   t.is(await outcome(node, (service) => service.put(put('a'), alice)), 'ok');
   t.is(await outcome(node, (service) => service.range(get('secret'), alice)), 'permission denied');
   t.is(await outcome(node, (service) => service.put(put('a'), proxied)), 'user name is empty');
+});
+
+test('a write with a certificate fails if it is overtaken by a successor of its user', async (t) => {
+  const node = await TestNode.open();
+  const root = await enableAuth(node);
+  await addUser(node, 'anna', [['WRITE', 'a']], root);
+  const { replica } = node.node;
+  const propose = replica.propose.bind(replica);
+  let release = () => {};
+  const held = new Promise<void>((resolve) => (release = resolve));
+  replica.propose = (command) => (command.put === undefined ? propose(command) : held.then(() => propose(command)));
+  const write = node.service.put(put('a'), { ...testCall, certificateName: 'anna' }).catch((error) => error.message);
+
+  await node.answer(() => node.service.userDelete(AuthUserDeleteRequest.create({ name: 'anna' }), root));
+  await node.answer(() => node.service.roleDelete(AuthRoleDeleteRequest.create({ role: 'anna' }), root));
+  await addUser(node, 'anna', [['WRITE', 'a']], root);
+  release();
+
+  t.is(await node.answer(() => write), 'rollcall: the user of this certificate was changed');
 });
 
 test('a write succeeds although a change of roles overtakes each of its proposals', async (t) => {

@@ -81,6 +81,11 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
     seed: 3,
     edits: [['registry/join/end-access', 'leftBehind(node, services, cause)', '[]']],
   },
+  'connections-outlive-a-removal': {
+    rule: /rule 2: .* was removed, but/,
+    seed: 7,
+    edits: [['server/join/host-connections', 'socket.destroy();', ';']],
+  },
   'used-token-readmits': {
     rule: /rule 2: a token that was used up/,
     seed: 1,
