@@ -138,7 +138,7 @@ export class HostIdentity {
 
   async #attempt(send: typeof askCluster): Promise<void> {
     /** Why the token did not help. */
-    let problem: JoinRefused | undefined;
+    let problem: { readonly error: unknown; readonly message: string } | undefined;
     for (let [ask, answers] = [firstAsk(this.#state, this.self), 0]; ; ) {
       try {
         const request = await this.#ask(ask, send);
@@ -150,10 +150,10 @@ export class HostIdentity {
         const refusal = error instanceof StartError ? error.cause : error;
         if (!(refusal instanceof JoinRefused)) throw error;
         if (ask.key === 'own' && refusal.kind !== undefined) this.exclusion = refusal;
-        if (ask.token && refusal.kind === undefined) problem = refusal;
+        if (ask.token && refusal.kind === undefined) problem = { error, message: refusal.message };
         const { next, state } = afterRefusal(this.#state, this.self, { ask, kind: refusal.kind });
         if (state !== this.#state) await this.#keep(state!);
-        if (next === undefined) throw (state && problem) ?? error;
+        if (next === undefined) throw (state && problem?.error) ?? error;
         ask = next;
       }
     }

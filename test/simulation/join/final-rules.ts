@@ -89,6 +89,10 @@ export function whyOut(site: Site, host: SimHost): string | undefined {
   if (state === undefined) return truth.nameOf(key) === node ? undefined : 'it has only a key';
   const twins = site.hosts.filter((other) => other.key === key);
   if (host.copiedKey === key) return 'it is a copy, and no token admits it';
+  // A stranger keeps its key only if no host has that.
+  const successor = twins.find((twin) => twin !== host && twin.node === truth.nameOf(key));
+  if (successor?.copiedKey === key && successor?.asStranger.has(key!))
+    return 'it has lost its name, and no token admits it';
   if (holder !== undefined && holder.key !== key) return 'another machine has had its name';
   return twins.length > 1 && host.wasRenamed ? 'it was renamed without a token, as its copy was' : undefined;
 }
