@@ -26,6 +26,10 @@ export class Fifo<T> {
     for (const item of items) this.#items.push(item);
   }
 
+  some(test: (item: T) => boolean): boolean {
+    return this.#items.some((item, at) => at >= this.#taken && test(item));
+  }
+
   /** Takes the newest item. */
   pop(): T | undefined {
     return this.length === 0 ? undefined : this.#items.pop();

@@ -3,6 +3,7 @@
 // no matter which of them answers clients.
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { Steps } from '../../common/runtime/steps.ts';
 import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
@@ -34,10 +35,10 @@ import {
   MembershipCommandKind,
 } from '../commands/generated/commands.ts';
 import type { Lessor } from '../lease/lessor.ts';
-import { keyRange } from '../mvcc/key-range.ts';
+import { everyKey, keyRange } from '../mvcc/key-range.ts';
 import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
 import { type AcceptToken, applyAuth } from './auth-apply.ts';
-import { KvApply, type Work } from './kv-apply.ts';
+import { KvApply, type SlicedWork, type Work } from './kv-apply.ts';
 import { type FetchedValues, NeededValues } from './needed-values.ts';
 import { txnCost } from './request-cost.ts';
 
@@ -57,13 +58,16 @@ export interface ApplierParts {
   readonly acceptToken: AcceptToken;
   /** Only for lease deadlines, which are not part of the replicated state. */
   readonly clock: Pick<Clock, 'monotonicMs'>;
+  /** An entry that deletes more keys is applied in steps. */
+  readonly manyKeys: number;
+  /** Gets the changes of such an entry's transactions before `onEvents` does. */
+  readonly beforeEvents: (events: readonly StoreEvent[]) => Steps;
   readonly onEvents: (events: readonly StoreEvent[]) => void;
   /** Called when a compaction was applied: its rows may be deleted. */
   readonly onCompaction: () => void;
 }
 
-/** Deleting this many keys takes some milliseconds. */
-const manyKeys = 2000;
+const stepsPerMany = 8;
 
 /** A batch that is ready to be applied once `values` has settled. */
 export interface PreparedBatch {
@@ -109,7 +113,7 @@ export class Applier {
 
   /** Whether the batch deletes so many keys that other calls are delayed noticeably. */
   takesLong({ commands }: PreparedBatch): boolean {
-    const { lessor, store } = this.#parts;
+    const { lessor, manyKeys, store } = this.#parts;
     let keys = 0;
     const count = ({ key, rangeEnd }: DeleteRangeRequest): void => {
       if (rangeEnd.length > 0) store.keys.visit(keyRange(key, rangeEnd), () => ++keys <= manyKeys);
@@ -137,23 +141,41 @@ export class Applier {
     const work = { fetched: batch.fetched, isAnswered };
     const results = batch.commands.map((command) => {
       try {
-        const refusal = batch.refusals.get(command);
-        if (refusal !== undefined) throw refusal;
-        const response = this.#applyOne(command, work, term);
-        // The caller may have given up when a read fails; then it must not count as an unhandled
-        // rejection.
-        if (response instanceof Promise) response.catch(() => undefined);
-        return { response };
+        this.#admit(command, batch);
+        return answered(this.#applyOne(command, work, term));
       } catch (error) {
-        // A refusal. Anything else is a programmer's error, and the state can no longer be trusted.
-        if (!(error instanceof ApiError)) throw error;
-        return { error };
+        return refused(error);
       } finally {
         this.#parts.onEvents(this.#parts.store.commit());
       }
     });
     this.#parts.store.persistRevision();
     return results;
+  }
+
+  /** Like `apply`, for a batch that `takesLong`. A transaction stays open between two steps. */
+  *applyInSteps(batch: PreparedBatch, term: number, isAnswered: boolean): Steps<CommandResult[]> {
+    const { beforeEvents, manyKeys, onEvents, store } = this.#parts;
+    const work = { fetched: batch.fetched, isAnswered, keysMax: Math.ceil(manyKeys / stepsPerMany) };
+    const results: CommandResult[] = [];
+    for (const command of batch.commands) {
+      try {
+        this.#admit(command, batch);
+        results.push(answered(yield* this.#applyOneInSteps(command, work, term)));
+      } catch (error) {
+        results.push(refused(error));
+      }
+      yield* beforeEvents(store.changes);
+      onEvents(store.commit());
+      yield;
+    }
+    store.persistRevision();
+    return results;
+  }
+
+  /** The leases that the commands of an entry revoke. */
+  revokedBy(data: Buffer): ReadonlySet<bigint> {
+    return new Set(decode(CommandBatch, data).commands.flatMap(({ leaseRevoke }) => leaseRevoke?.id ?? []));
   }
 
   /**
@@ -174,24 +196,38 @@ export class Applier {
     return { response: MemberListResponse.create({ header, members: membership.members }) };
   }
 
-  #applyOne(command: Command, work: Work, term: number): MaybePromise<object> {
-    const { alarms, auth, acceptToken, membership } = this.#parts;
+  /** Throws the refusals that do not depend on what a command finds. */
+  #admit(command: Command, { refusals }: PreparedBatch): void {
+    const { alarms } = this.#parts;
+    const refusal = refusals.get(command);
+    if (refusal !== undefined) throw refusal;
     if (alarms.corrupt && command.alarm === undefined) throw apiError('corrupt');
     this.#permissions.command(command);
-    if (command.put !== undefined) {
-      if (alarms.noSpace) throw apiError('noSpace');
-      return this.#kv.put(command.put, work);
+    const { leaseGrant, put, txn } = command;
+    if (alarms.noSpace && (put !== undefined || leaseGrant !== undefined || (txn !== undefined && txnCost(txn) > 0)))
+      throw apiError('noSpace');
+  }
+
+  *#applyOneInSteps(command: Command, work: SlicedWork, term: number): Steps<MaybePromise<object>> {
+    const { lessor, manyKeys, store } = this.#parts;
+    const { deleteRange, leaseRevoke, txn } = command;
+    if (deleteRange !== undefined) return yield* this.#kv.deleteInSteps(deleteRange, work);
+    if (txn !== undefined) return yield* this.#kv.txnInSteps(txn, work);
+    if (leaseRevoke !== undefined && (lessor.lookup(leaseRevoke.id)?.keys.size ?? 0) > manyKeys) {
+      this.checkExpiry(leaseRevoke, term);
+      // Sorting its keys could not be interrupted, and the index has them in order.
+      for (const _ of store.deleteInSteps(everyKey, work.keysMax, leaseRevoke.id)) yield;
     }
+    return this.#applyOne(command, work, term);
+  }
+
+  #applyOne(command: Command, work: Work, term: number): MaybePromise<object> {
+    const { auth, acceptToken, membership } = this.#parts;
+    if (command.put !== undefined) return this.#kv.put(command.put, work);
     if (command.deleteRange !== undefined) return this.#kv.deleteRange(command.deleteRange, work);
-    if (command.txn !== undefined) {
-      if (alarms.noSpace && txnCost(command.txn) > 0) throw apiError('noSpace');
-      return this.#kv.txn(command.txn, work);
-    }
+    if (command.txn !== undefined) return this.#kv.txn(command.txn, work);
     if (command.compact !== undefined) return this.#compact(command.compact.revision);
-    if (command.leaseGrant !== undefined) {
-      if (alarms.noSpace) throw apiError('noSpace');
-      return this.#leaseGrant(command.leaseGrant);
-    }
+    if (command.leaseGrant !== undefined) return this.#leaseGrant(command.leaseGrant);
     if (command.leaseRevoke !== undefined) return this.leaseRevoke(command.leaseRevoke, term);
     if (command.leaseCheckpoint !== undefined) return this.leaseCheckpoint(command.leaseCheckpoint, term);
     if (command.alarm !== undefined) return this.#alarm(command.alarm);
@@ -220,11 +256,16 @@ export class Applier {
     return LeaseGrantResponse.create({ header: this.#header(), id, ttl });
   }
 
-  private leaseRevoke({ id, expiryTerm }: LeaseRevokeCommand, term: number): LeaseRevokeResponse {
+  /** The leader that saw the lease expire may have lost leadership before the entry was appended. */
+  private checkExpiry({ expiryTerm }: LeaseRevokeCommand, term: number): void {
+    if (expiryTerm !== 0 && expiryTerm !== term) throw apiError('leaderChanged');
+  }
+
+  private leaseRevoke(command: LeaseRevokeCommand, term: number): LeaseRevokeResponse {
+    const { id, expiryTerm } = command;
     const { lessor, store } = this.#parts;
     if (lessor.lookup(id) === undefined) throw apiError('leaseNotFound');
-    // The leader that saw the lease expire lost leadership before the entry was appended.
-    if (expiryTerm !== 0 && expiryTerm !== term) throw apiError('leaderChanged');
+    this.checkExpiry(command, term);
     if (expiryTerm !== 0) lessor.counts.expired++;
     for (const key of lessor.revoke(id)) store.deleteRange({ start: key, end: null, single: true });
     return { header: ResponseHeader.create({ revision: store.readRevision }) };
@@ -251,4 +292,16 @@ export class Applier {
   #header(): ResponseHeader {
     return ResponseHeader.create({ revision: this.#parts.store.readRevision });
   }
+}
+
+function answered(response: MaybePromise<object>): CommandResult {
+  // The caller may have given up when a read fails; then it must not count as an unhandled rejection.
+  if (response instanceof Promise) response.catch(() => undefined);
+  return { response };
+}
+
+/** Anything but a refusal is a programmer's error, and the state can no longer be trusted. */
+function refused(error: unknown): CommandResult {
+  if (!(error instanceof ApiError)) throw error;
+  return { error };
 }

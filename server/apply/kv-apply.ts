@@ -4,6 +4,7 @@
 // the answer: every member applies every change, and does so again after a restart, but only one of
 // them answers.
 
+import type { Steps } from '../../common/runtime/steps.ts';
 import { type MaybePromise, when, whenAll } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
@@ -27,7 +28,7 @@ import type { Lessor } from '../lease/lessor.ts';
 import { keyRange, keyString } from '../mvcc/key-range.ts';
 import type { KeyRecord } from '../mvcc/key-record.ts';
 import { checkReadRevision, placeholder, readRange } from '../mvcc/mvcc-reader.ts';
-import type { MvccStore, PreviousValue } from '../mvcc/mvcc-store.ts';
+import type { Deleted, MvccStore } from '../mvcc/mvcc-store.ts';
 import { decodeRow } from '../mvcc/revision-row.ts';
 import { type FetchedValues, presentValue } from './needed-values.ts';
 import { rangesFit } from './ranges-fit.ts';
@@ -54,19 +55,45 @@ export class KvApply {
     return request.prevKv && work.isAnswered ? when(this.#previousKvs(deleted), answer) : answer([]);
   }
 
+  /** Like `deleteRange`. Each step looks at `keysMax` keys. */
+  *deleteInSteps(request: DeleteRangeRequest, work: SlicedWork): Steps<MaybePromise<DeleteRangeResponse>> {
+    const previous: MaybePromise<KeyValue[]>[] = [];
+    let deleted = 0;
+    for (const part of this.#store.deleteInSteps(keyRange(request.key, request.rangeEnd), work.keysMax)) {
+      deleted += part.length;
+      if (request.prevKv && work.isAnswered) previous.push(this.#previousKvs(part));
+      // A read may fail before anybody waits for it.
+      Promise.resolve(previous.at(-1)).catch(() => undefined);
+      yield;
+    }
+    const header = this.#header();
+    return whenAll(previous, (parts) => ({ header, deleted, prevKvs: ([] as KeyValue[]).concat(...parts) }));
+  }
+
   /**
    * Runs a transaction. Its comparisons, including nested ones, see the state before it. May throw
    * `answerTooLarge` after the transaction has taken effect.
    */
   txn(request: TxnRequest, work: Work): MaybePromise<TxnResponse> {
+    const { fits, plan } = this.#begin(request, work);
+    return this.#end(this.#executePlan(plan, fits ? work : { ...work, isAnswered: false }), fits);
+  }
+
+  /** Like `txn`, with its deletions in steps. */
+  *txnInSteps(request: TxnRequest, work: SlicedWork): Steps<MaybePromise<TxnResponse>> {
+    const { fits, plan } = this.#begin(request, work);
+    return this.#end(yield* this.#executeInSteps(plan, fits ? work : { ...work, isAnswered: false }), fits);
+  }
+
+  #begin(request: TxnRequest, work: Work): { readonly plan: Plan; readonly fits: boolean } {
     this.#store.counts.txns++;
     const plan = this.#plan(request, work.fetched);
     this.#checkPlan(plan);
-    if (work.isAnswered && !rangesFit(this.#store, rangesOf(plan))) {
-      this.#executePlan(plan, { ...work, isAnswered: false });
-      throw apiError('answerTooLarge');
-    }
-    const answer = this.#executePlan(plan, work);
+    return { plan, fits: !work.isAnswered || rangesFit(this.#store, rangesOf(plan)) };
+  }
+
+  #end(answer: MaybePromise<TxnResponse>, fits: boolean): MaybePromise<TxnResponse> {
+    if (!fits) throw apiError('answerTooLarge');
     const header = this.#header();
     return when(answer, (response) => ({ ...response, header }));
   }
@@ -162,10 +189,25 @@ export class KvApply {
   // ---- changes
 
   #executePlan(plan: Plan, work: Work): MaybePromise<TxnResponse> {
-    const responses = plan.ops.map(({ op, nested }) => this.#executeOp(op, nested, work));
-    return whenAll(responses, (all) =>
-      TxnResponse.create({ header: ResponseHeader.create(), succeeded: plan.succeeded, responses: all }),
+    return answerOf(
+      plan,
+      plan.ops.map(({ op, nested }) => this.#executeOp(op, nested, work)),
     );
+  }
+
+  *#executeInSteps(plan: Plan, work: SlicedWork): Steps<MaybePromise<TxnResponse>> {
+    const responses: MaybePromise<ResponseOp>[] = [];
+    for (const { op, nested } of plan.ops) {
+      if (op.requestDeleteRange !== undefined) {
+        const deletion = yield* this.deleteInSteps(op.requestDeleteRange, work);
+        responses.push(when(deletion, (responseDeleteRange) => ResponseOp.create({ responseDeleteRange })));
+      } else if (nested !== undefined) {
+        const answer = yield* this.#executeInSteps(nested, work);
+        responses.push(when(answer, (responseTxn) => ResponseOp.create({ responseTxn })));
+      } else responses.push(this.#executeOp(op, nested, work));
+      Promise.resolve(responses.at(-1)).catch(() => undefined);
+    }
+    return answerOf(plan, responses);
   }
 
   #executeOp(op: RequestOp, nested: Plan | undefined, work: Work): MaybePromise<ResponseOp> {
@@ -201,7 +243,7 @@ export class KvApply {
   }
 
   /** The previous states of keys; values that are no longer in memory are read together. */
-  #previousKvs(changed: readonly { key: string; previous: PreviousValue }[]): MaybePromise<KeyValue[]> {
+  #previousKvs(changed: readonly Deleted[]): MaybePromise<KeyValue[]> {
     const { rows } = this.#store;
     const missing: { readonly main: number; readonly sub: number; readonly at: number }[] = [];
     const kvs = changed.map(({ key, previous }, at): KeyValue => {
@@ -233,10 +275,20 @@ export interface Work {
   readonly isAnswered: boolean;
 }
 
+export interface SlicedWork extends Work {
+  readonly keysMax: number;
+}
+
 /** A transaction whose branches have been selected. */
 interface Plan {
   readonly succeeded: boolean;
   readonly ops: readonly { readonly op: RequestOp; readonly nested: Plan | undefined }[];
+}
+
+function answerOf({ succeeded }: Plan, responses: MaybePromise<ResponseOp>[]): MaybePromise<TxnResponse> {
+  return whenAll(responses, (all) =>
+    TxnResponse.create({ header: ResponseHeader.create(), succeeded, responses: all }),
+  );
 }
 
 /** The ranges that the selected branches read. */

@@ -129,6 +129,12 @@ export class AuthStore {
     return this.#users.get(name);
   }
 
+  /** The records that decide what the user may do. Each change replaces one of them. */
+  recordsOf(name: string): readonly (User | Role | undefined)[] {
+    const user = this.#users.get(name);
+    return [user, ...(user?.roles ?? []).map((role) => this.#roles.get(role))];
+  }
+
   /** What the user may read and write; undefined if there is no such user. */
   rangesOf(name: string): UserRanges | undefined {
     let ranges = this.#ranges.get(name);

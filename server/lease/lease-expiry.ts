@@ -57,6 +57,10 @@ export class LeaseExpiry {
     return ttl !== null && lease !== undefined && lease.checkpointToUndo !== 0 ? this.#renewCheckpointed(lease) : ttl;
   }
 
+  has(id: bigint): boolean {
+    return this.#options.lessor.lookup(id) !== undefined;
+  }
+
   /** A keepalive has arrived. The lease must not expire while its answer waits for a majority. */
   heard(id: bigint): void {
     this.#options.lessor.extend(id, this.#options.clock.monotonicMs());

@@ -3,7 +3,15 @@
 // when they are read. Yields in between.
 
 import type { KeyValueStore } from '../storage/key-value-store.ts';
-import { changesAfter, decodeRevisionKey, decodeSafeU64, encodeMetaKey, metaRange } from '../storage/keys.ts';
+import {
+  changesAfter,
+  decodeRevisionKey,
+  decodeSafeU64,
+  encodeMetaKey,
+  metaRange,
+  revisionRange,
+} from '../storage/keys.ts';
+import { rowsAheadKey } from '../storage/row-store.ts';
 import type { IndexedChange } from './index-page.ts';
 import { everyKey, keyString } from './key-range.ts';
 import type { KeyRecord } from './key-record.ts';
@@ -23,9 +31,13 @@ export async function loadMeta(store: KeyValueStore): Promise<MetaFacts> {
   return facts;
 }
 
+function nameOf(metaKey: Buffer): string {
+  return metaKey.toString('utf8', encodeMetaKey('').length);
+}
+
 /** The number stored under `metaKey` (an encoded meta key); 0 if absent. */
 export function metaNumber(facts: MetaFacts, metaKey: Buffer): number {
-  const name = metaKey.toString('utf8', encodeMetaKey('').length);
+  const name = nameOf(metaKey);
   const value = facts.get(name);
   return value === undefined ? 0 : decodeSafeU64(value, `the stored fact ${JSON.stringify(name)}`);
 }
@@ -35,6 +47,13 @@ export async function loadMvcc(mvcc: MvccStore, store: KeyValueStore, facts: Met
   mvcc.currentRevision = Math.max(1, metaNumber(facts, currentRevisionKey));
   mvcc.compactRevision = metaNumber(facts, compactRevisionKey);
   mvcc.size.compact(mvcc.compactRevision);
+  // The log still has the entries of these rows, unless it was replaced.
+  if (facts.has(nameOf(rowsAheadKey))) {
+    await store.write([
+      { kind: 'deleteRange', ...revisionRange(mvcc.currentRevision + 1) },
+      { kind: 'delete', key: rowsAheadKey },
+    ]);
+  }
   await mvcc.pages.load(mvcc.compactRevision, (change) => replay(mvcc, change));
   await loadRows(mvcc, store);
   const scrubbed = metaNumber(facts, scrubbedRevisionKey);

@@ -46,6 +46,11 @@ export class PreviousValue {
   }
 }
 
+export interface Deleted {
+  readonly key: string;
+  readonly previous: PreviousValue;
+}
+
 /** One change, as watches see it. */
 export interface StoreEvent {
   readonly type: 'put' | 'delete';
@@ -94,6 +99,8 @@ export class MvccStore {
   readonly counts: MvccCounts = { ranges: 0, puts: 0, putBytes: 0, deletes: 0, txns: 0 };
   /** Size of keys and history, equal on every member. */
   size = new LogicalSize();
+  /** Set while an entry is interrupted, and resolves at its end. Only reads at a revision are right meanwhile. */
+  whenWhole: Promise<void> | undefined;
   #events: StoreEvent[] = [];
 
   constructor(options: MvccOptions) {
@@ -117,14 +124,15 @@ export class MvccStore {
 
   /**
    * The revision that reads inside the transaction see: one higher once it has changed something.
+   * While it is interrupted, only others can read, and they see nothing of it.
    */
   get readRevision(): number {
-    return this.#events.length > 0 ? this.currentRevision + 1 : this.currentRevision;
+    return this.#events.length > 0 && this.whenWhole === undefined ? this.currentRevision + 1 : this.currentRevision;
   }
 
-  /** Number of changes in the open transaction. */
-  get changes(): number {
-    return this.#events.length;
+  /** The changes of the open transaction. */
+  get changes(): readonly StoreEvent[] {
+    return this.#events;
   }
 
   /**
@@ -179,7 +187,7 @@ export class MvccStore {
    * Deletes the live keys of a range within the open transaction. Returns them with their previous
    * states.
    */
-  deleteRange(range: KeyRange): { key: string; previous: PreviousValue }[] {
+  deleteRange(range: KeyRange): Deleted[] {
     this.counts.deletes++;
     const found: KeyRecord[] = [];
     this.keys.visit(range, (record) => {
@@ -187,6 +195,22 @@ export class MvccStore {
       return true;
     });
     return found.map((record) => ({ key: record.key, previous: this.#deleteRecord(record) }));
+  }
+
+  /** Like `deleteRange`, for the keys with this lease if one is given. Each step looks at `keysMax` keys. */
+  *deleteInSteps(range: KeyRange, keysMax: number, lease?: bigint): Generator<Deleted[]> {
+    this.counts.deletes++;
+    for (let start: string | undefined = range.start; start !== undefined; ) {
+      const [rest, found] = [{ ...range, start }, [] as KeyRecord[]];
+      let looked = 0;
+      start = undefined;
+      this.keys.visit(rest, (record) => {
+        if (looked++ === keysMax) start = record.key;
+        else if (record.live && (lease ?? record.lease) === record.lease) found.push(record);
+        return start === undefined;
+      });
+      yield found.map((record) => ({ key: record.key, previous: this.#deleteRecord(record) }));
+    }
   }
 
   #deleteRecord(record: KeyRecord): PreviousValue {

@@ -38,6 +38,10 @@ export interface NodeBudgets {
   readonly retainedEntries: number;
   /** Changes kept in memory for watchers that are slightly behind. */
   readonly recentEventsMax: number;
+  /** An entry that deletes more keys is applied, and sent to watchers, over several turns. */
+  readonly manyKeys: number;
+  /** How much of each turn it takes. */
+  readonly sliceMs: number;
 }
 
 export const defaultBudgets: NodeBudgets = {
@@ -50,6 +54,8 @@ export const defaultBudgets: NodeBudgets = {
   /** etcd: 5,000. */
   retainedEntries: 5_000,
   recentEventsMax: 4_096,
+  manyKeys: 2_000,
+  sliceMs: 10,
 };
 
 /** Settings that `serverConfig` derives from the server's options. */

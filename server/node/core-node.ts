@@ -153,6 +153,7 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
     progressIntervalMs: options.progressNotifyMs,
     recent: { eventsMax: budgets.recentEventsMax, bytesMax: recentBytesMax },
     watchersMax,
+    manyEvents: budgets.manyKeys,
     fragmentBytes: options.requestBytesMax,
     onFailure,
   });

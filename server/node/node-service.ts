@@ -21,6 +21,7 @@ import type { Raft } from '../raft/raft.ts';
 import type { Replica } from '../replica/replica.ts';
 import { admittedService } from '../service/admitted-service.ts';
 import { authCalls } from '../service/auth-service.ts';
+import { BackgroundTick } from '../service/background-tick.ts';
 import { Callers } from '../service/callers.ts';
 import { Clients } from '../service/client-limits.ts';
 import { ClientShares } from '../service/client-shares.ts';
@@ -31,7 +32,6 @@ import { LeaseService } from '../service/lease-service.ts';
 import { localService } from '../service/local-service.ts';
 import { MaintenanceService } from '../service/maintenance-service.ts';
 import { ReadTurns } from '../service/read-turns.ts';
-import { RenewalRounds } from '../service/renewal-rounds.ts';
 import { LeaderRequirement } from '../service/require-leader.ts';
 import { SnapshotService } from '../service/snapshot-service.ts';
 import { WatchCalls } from '../service/watch-calls.ts';
@@ -107,7 +107,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
   const admission = new Admission({ limits: { ...admissionDefaults, ...options.admission }, pathOf });
   const shares = new ClientShares(clock, (call) => clients.nameOf(call));
   const turns = new ReadTurns(clock, { pathOf, charge: (call, cost) => shares.charge(call, cost) });
-  const rounds = new RenewalRounds(clock, () => lessor.size);
+  const tick = new BackgroundTick(clock, () => lessor.size);
   const service = localService({
     kv: new KvService({ callers, store, lessor, replica, compactor, alarms, quota, headers, turns, txnOpsMax }),
     lease: new LeaseService({
@@ -120,7 +120,8 @@ export function nodeService(parts: NodeServiceParts): NodeService {
       ttlSecondsMin,
       turns,
       clients,
-      rounds,
+      store,
+      tick,
     }),
     cluster: new ClusterService({ raft, replica, membership, clusterToken, clock, guard, headers }),
     maintenance: new MaintenanceService({
@@ -159,7 +160,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
     isLearner: () => membership.learners.includes(identity.memberId),
   });
   const { audit } = options;
-  const admitted = admittedService(service, { admission, shares, store, lessor, clock, log });
+  const admitted = admittedService(service, { admission, shares, store, lessor, tick, clock, log });
   const served = clients.over(leaderRequirement.over(admitted));
   return {
     service: audit === undefined ? served : auditedService(served, { ...audit, userOf }),

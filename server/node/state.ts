@@ -36,6 +36,7 @@ export interface StateOptions {
   readonly indexPageBytes: number;
   readonly unwrittenBytesMax: number;
   readonly gatherMs: number;
+  readonly manyKeys: number;
   readonly leaseCheckpointMs: number;
   readonly onFailure: (error: Error) => void;
 }
@@ -67,6 +68,7 @@ export class State {
       writtenRevision: Math.max(1, metaNumber(facts, currentRevisionKey)),
       pendingBytesMax: options.unwrittenBytesMax,
       gatherMs: options.gatherMs,
+      rowsPerWrite: 4 * options.manyKeys,
       onFailure: options.onFailure,
     });
     this.lessor = new Lessor(this.rows, options.leaseCheckpointMs);

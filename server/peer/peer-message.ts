@@ -84,6 +84,9 @@ export type DriverMessage =
 
 export type PeerMessage = Message | DriverMessage;
 
+/** The question that stands for many `KeepAlive` messages. */
+export const renewalsName = 'renewals';
+
 /** Maximum length of a question's name, and of an error key. */
 export const nameBytesMax = 256;
 
@@ -99,9 +102,10 @@ export function isBulk(message: PeerMessage): boolean {
     case 'commit':
     case 'proposal':
     case 'proposalDone':
+      return true;
     case 'question':
     case 'answer':
-      return true;
+      return message.name !== renewalsName;
     default:
       return false;
   }

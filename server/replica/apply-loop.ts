@@ -1,25 +1,31 @@
 // Applies committed entries one by one, in order, and resumes by itself after waiting for values or
 // for the store. Applies nothing while a snapshot is being installed, and skips entries that the
-// snapshot already contains.
+// snapshot already contains. An entry that deletes many keys takes several turns. Between them,
+// readers see its open transaction not at all, and none of its rows is written.
 
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Fifo } from '../../common/runtime/fifo.ts';
+import { type Steps, stepFor } from '../../common/runtime/steps.ts';
 import type { Applier, CommandResult, PreparedBatch } from '../apply/applier.ts';
+import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Entry } from '../raft/types.ts';
-import type { RowStore } from '../storage/row-store.ts';
 
 /** After this much applying, the loop lets heartbeats and keepalives through. */
 const runMsMax = 20;
 
 export interface ApplyLoopOptions {
   readonly applier: Applier;
-  readonly rows: RowStore;
+  readonly store: Pick<MvccStore, 'rows' | 'whenWhole'>;
+  /** How long such an entry may take in one turn. */
+  readonly sliceMs: number;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
   /** Whether a caller on this member waits for the answers to the entry's commands. */
   readonly isAnswered: (entry: Entry) => boolean;
   /** Called before an entry is applied that takes long. */
   readonly onLong: () => void;
+  /** Called whenever such an entry is interrupted. Some of its commands may have taken effect. */
+  readonly onInterrupted: () => void;
   /** Called after such an entry, with the time that it took. */
   readonly onLongOver: (tookMs: number) => void;
   /** Called when the entry has been applied. */
@@ -29,9 +35,20 @@ export interface ApplyLoopOptions {
   readonly onFailure: (error: Error) => void;
 }
 
+/** An entry that is being applied in steps. */
+interface LongEntry {
+  readonly entry: Entry;
+  readonly steps: Steps<readonly CommandResult[]>;
+  readonly beganMs: number;
+  readonly over: Promise<void>;
+  readonly end: () => void;
+}
+
 export class ApplyLoop {
   readonly #options: ApplyLoopOptions;
   readonly #queue = new Fifo<Entry>();
+  readonly #revoked = new WeakMap<Entry, ReadonlySet<bigint>>();
+  #long: LongEntry | undefined;
   #running = false;
   #held = false;
   #stopped = false;
@@ -43,6 +60,25 @@ export class ApplyLoop {
   push(entries: readonly Entry[]): void {
     this.#queue.pushAll(entries);
     this.#next();
+  }
+
+  get isInterrupted(): boolean {
+    return this.#long !== undefined;
+  }
+
+  /** Whether an entry that is not applied yet revokes this lease. */
+  mayRevoke(lease: bigint): boolean {
+    const revokes = (entry: Entry): boolean => {
+      if (entry.kind === 'membership' || entry.data.length === 0) return false;
+      if (!this.#revoked.has(entry)) this.#revoked.set(entry, this.#options.applier.revokedBy(entry.data));
+      return this.#revoked.get(entry)!.has(lease);
+    };
+    return (this.#long !== undefined && revokes(this.#long.entry)) || this.#queue.some(revokes);
+  }
+
+  /** Applies the rest of an interrupted entry now, however long that takes. */
+  finishEntry(): void {
+    this.#goOn(Number.POSITIVE_INFINITY);
   }
 
   /** Stops applying: a snapshot is about to replace the state. */
@@ -62,7 +98,8 @@ export class ApplyLoop {
 
   #next(): void {
     if (this.#running || this.#held || this.#stopped) return;
-    const { applier, clock, rows } = this.#options;
+    const { applier, clock, store } = this.#options;
+    const { rows } = store;
     const untilMs = this.#queue.length > 1 ? clock.monotonicMs() + runMsMax : undefined;
     this.#running = true;
     while (this.#queue.length > 0) {
@@ -79,13 +116,15 @@ export class ApplyLoop {
       const batch = applier.prepare(entry.data);
       if (batch.loading !== undefined) {
         this.#resumeAfter(
-          batch.loading.then(() => {
-            if (!this.isSuperseded(entry)) this.#apply(entry, batch);
-          }),
+          batch.loading.then(() => (this.isSuperseded(entry) || this.#stopped ? undefined : this.#apply(entry, batch))),
         );
         return;
       }
-      this.#apply(entry, batch);
+      const rest = this.#apply(entry, batch);
+      if (rest !== undefined) {
+        this.#resumeAfter(rest);
+        return;
+      }
     }
     this.#running = false;
   }
@@ -98,12 +137,36 @@ export class ApplyLoop {
     return this.#held || index <= this.#options.appliedIndex();
   }
 
-  #apply(entry: Entry, batch: PreparedBatch): void {
-    const { applier, clock, isAnswered, onApplied, onLong, onLongOver } = this.#options;
-    const beganMs = applier.takesLong(batch) ? clock.monotonicMs() : undefined;
-    if (beganMs !== undefined) onLong();
-    onApplied(entry, applier.apply(batch, entry.term, isAnswered(entry)));
-    if (beganMs !== undefined) onLongOver(clock.monotonicMs() - beganMs);
+  /** Returns a promise if the entry takes more than this turn. */
+  #apply(entry: Entry, batch: PreparedBatch): Promise<void> | undefined {
+    const { applier, clock, isAnswered, onApplied, onLong, sliceMs } = this.#options;
+    if (!applier.takesLong(batch)) return void onApplied(entry, applier.apply(batch, entry.term, isAnswered(entry)));
+    onLong();
+    let end = (): void => {};
+    const over = new Promise<void>((resolve) => (end = resolve));
+    const steps = applier.applyInSteps(batch, entry.term, isAnswered(entry));
+    this.#long = { entry, steps, beganMs: clock.monotonicMs(), over, end };
+    this.#goOn(sliceMs);
+    return this.#long === undefined ? undefined : over;
+  }
+
+  #goOn(forMs: number): void {
+    const { clock, onApplied, onInterrupted, onLongOver, sliceMs, store } = this.#options;
+    const long = this.#long;
+    if (long === undefined) return;
+    store.whenWhole = undefined;
+    const step = stepFor(long.steps, clock, forMs);
+    if (step.done === true) {
+      this.#long = undefined;
+      onApplied(long.entry, step.value);
+      onLongOver(clock.monotonicMs() - long.beganMs);
+      long.end();
+      return;
+    }
+    store.whenWhole = long.over;
+    store.rows.entryInterrupted();
+    onInterrupted();
+    clock.atTurnEnd(() => this.#long === long && this.#goOn(sliceMs));
   }
 
   #resumeAfter(wait: Promise<void>): void {

@@ -17,6 +17,7 @@ import {
   RemainingTtlAnswer,
   RemainingTtlQuestion,
 } from '../commands/generated/commands.ts';
+import { renewalsName } from '../peer/peer-message.ts';
 import {
   encodeOutcome,
   ForwardedAnswers,
@@ -26,6 +27,7 @@ import {
   withoutAnswer,
 } from './forwarded-results.ts';
 import type { DriverMessage, Peers } from './peers.ts';
+import { answerRenewals } from './renewal-batches.ts';
 
 const remainingName = 'remainingTtl';
 
@@ -43,7 +45,7 @@ export interface LeaderWork {
    */
   propose(commands: readonly Command[], settle: (place: number, outcome: Outcome) => void): boolean;
   /** Returns the TTL in seconds, or null if the lease does not exist. */
-  renew(lease: bigint): MaybePromise<number | null>;
+  readonly renew: (lease: bigint) => MaybePromise<number | null>;
   remaining(lease: bigint): MaybePromise<number | null>;
   /**
    * Called before `member` is sent the result of a command: it passes the result on only after
@@ -93,7 +95,11 @@ export class Forwarder {
   constructor(options: ForwarderOptions) {
     this.#options = options;
     this.#nextId = options.random.bits64();
-    this.#answers = new Map([...options.answers, [remainingName, (body) => this.#answerRemaining(body)]]);
+    this.#answers = new Map([
+      ...options.answers,
+      [remainingName, (body) => this.#answerRemaining(body)],
+      [renewalsName, (body) => answerRenewals(body, options.work.renew)],
+    ]);
   }
 
   // ---- requesting
@@ -168,7 +174,8 @@ export class Forwarder {
       this.#nextId = BigInt.asUintN(64, id + 1n);
       const deadlineMs = this.#options.clock.monotonicMs() + this.#options.requestTimeoutMs;
       const message = request(id);
-      const waiting = { to, deadlineMs, weight, isRenewal: message.kind === 'keepAlive', take, done, fail };
+      const isRenewal = message.kind === 'keepAlive' || (message.kind === 'question' && message.name === renewalsName);
+      const waiting = { to, deadlineMs, weight, isRenewal, take, done, fail };
       this.#waiting.set(id, waiting);
       this.#weight += weight;
       if (this.#options.peers.sendDriver(to, message)) return;

@@ -6,20 +6,23 @@ import type { MaybePromise } from '../../common/wire/api/call.ts';
 import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Forwarder, LeaderWork } from './forwarder.ts';
+import { RenewalBatches } from './renewal-batches.ts';
 
 export interface LeaderLeases extends Pick<LeaderWork, 'renew' | 'remaining'> {
   heard(lease: bigint): void;
+  has(lease: bigint): boolean;
 }
 
 export interface LeaderQuestionsOptions {
   readonly raft: Raft;
   readonly clock: Clock;
   readonly leases: LeaderLeases;
-  readonly forwarder: Pick<Forwarder, 'renew' | 'remaining'>;
+  readonly forwarder: Pick<Forwarder, 'question' | 'renew' | 'remaining'>;
   readonly requestTimeoutMs: number;
   /** How long to wait before asking the next leader. */
   readonly retryMs: number;
-  readonly linearize: () => MaybePromise<void>;
+  /** With a lease, the read may see an older state of everything else. */
+  readonly linearize: (lease?: bigint) => MaybePromise<void>;
   /** Whether this member is the leader and has applied the first entry of its term. */
   readonly isLeading: () => boolean;
   readonly isStopped: () => boolean;
@@ -27,8 +30,10 @@ export interface LeaderQuestionsOptions {
 
 export class LeaderQuestions {
   readonly #options: LeaderQuestionsOptions;
+  readonly #batches: RenewalBatches;
 
   constructor(options: LeaderQuestionsOptions) {
+    this.#batches = new RenewalBatches(options.forwarder, options.clock);
     this.#options = options;
   }
 
@@ -38,7 +43,7 @@ export class LeaderQuestions {
   renew(lease: bigint): Promise<number | null> {
     return this.#ask(
       () => this.renewFor(lease),
-      (leader) => this.#options.forwarder.renew(leader, lease),
+      (leader) => this.#batches.renew(leader, this.#options.raft.currentTerm, lease),
     );
   }
 
@@ -85,7 +90,7 @@ export class LeaderQuestions {
 
   renewFor(lease: bigint): Promise<number | null> {
     if (this.#options.isLeading()) this.#options.leases.heard(lease);
-    return this.#confirmed(() => this.#options.leases.renew(lease));
+    return this.#confirmed(() => this.#options.leases.renew(lease), lease);
   }
 
   remainingFor(lease: bigint): Promise<number | null> {
@@ -98,9 +103,9 @@ export class LeaderQuestions {
    * it, and a lease that it renewed would still expire at the next leader (etcd's LeaseRenew,
    * ensureLeadership).
    */
-  async #confirmed<T>(work: () => MaybePromise<T>): Promise<T> {
+  async #confirmed<T>(work: () => MaybePromise<T>, renewed?: bigint): Promise<T> {
     if (this.#options.raft.role !== 'leader') throw apiError('notLeader');
-    await this.#options.linearize();
+    await this.#options.linearize(renewed);
     return this.#inOffice(work);
   }
 

@@ -26,6 +26,8 @@ export class ReadRound {
   index = Number.POSITIVE_INFINITY;
   /** Settles for all readers at once. */
   readonly over: Promise<void>;
+  /** Called when the leader has confirmed it. */
+  readonly onConfirmed: (() => void)[] = [];
   #resolve!: () => void;
   #reject!: (error: Error) => void;
 
@@ -77,6 +79,11 @@ export class ReadRounds {
     return round;
   }
 
+  /** Resolves when the round that was joined last is confirmed, which may be before it is over. */
+  nextConfirmed(): Promise<void> {
+    return new Promise((resolve) => this.#unasked.at(-1)!.onConfirmed.push(resolve));
+  }
+
   /** Number of waiting reads. */
   get size(): number {
     return this.#readers;
@@ -121,6 +128,7 @@ export class ReadRounds {
     if (round === undefined || round.isConfirmed) return;
     this.#unconfirmed--;
     round.index = read.index;
+    for (const listener of round.onConfirmed) listener();
     if (read.index <= appliedIndex) this.#finish(round);
   }
 

@@ -4,6 +4,7 @@ import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { Applier } from '../apply/applier.ts';
+import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Position } from '../raft/types.ts';
 import type { RowStore } from '../storage/row-store.ts';
@@ -34,6 +35,9 @@ export interface ReplicaOptions {
   readonly raft: Raft;
   readonly log: WriteAheadLog;
   readonly rows: RowStore;
+  readonly store: MvccStore;
+  /** See `NodeBudgets`. */
+  readonly sliceMs: number;
   readonly applier: Applier;
   readonly peers: Peers;
   readonly snapshots: Snapshots;

@@ -49,7 +49,7 @@ export class Replica {
   readonly #applyLoop: ApplyLoop;
   readonly #commitNews: CommitNews;
   readonly #timers: Timer[] = [];
-  /** After a long entry, the other members may still be applying it, so their silence does not count. */
+  /** Members of 0.3.0 are silent while they apply a long entry, and that does not count. */
   #patientTicks = 0;
   #readsScheduled = false;
   #stopped = false;
@@ -63,11 +63,13 @@ export class Replica {
     this.#commitNews = new CommitNews(clock, (message) => options.peers.sendMessage(message));
     this.#applyLoop = new ApplyLoop({
       applier,
-      rows,
+      store: options.store,
+      sliceMs: options.sliceMs,
       clock,
       appliedIndex: () => raft.log.appliedIndex,
       isAnswered: (entry) => this.#proposer.isAwaited(entry),
       onLong: () => this.#sendCommitBeforeLongEntry(),
+      onInterrupted: options.onApplied,
       onLongOver: (tookMs) => {
         this.#patientTicks = Math.min(patienceMsMax, this.#patientTicks * options.tickMs + 2 * tookMs) / options.tickMs;
       },
@@ -90,7 +92,7 @@ export class Replica {
       ...options,
       forwarder,
       retryMs,
-      linearize: () => this.linearize(),
+      linearize: (lease) => (lease === undefined ? this.linearize() : this.#linearizeLease(lease)),
       isLeading: () => this.leading,
       isStopped: () => this.#stopped,
     });
@@ -175,6 +177,15 @@ export class Replica {
     return round.over;
   }
 
+  /** Like `linearize`. It does not wait for a large deletion, unless an entry may change whether the lease exists. */
+  #linearizeLease(lease: bigint): MaybePromise<void> {
+    const over = this.linearize();
+    if (over === undefined || !this.#applyLoop.isInterrupted) return over;
+    const isUnaffected = (): boolean =>
+      this.#applyLoop.isInterrupted && this.options.leases.has(lease) && !this.#applyLoop.mayRevoke(lease);
+    return Promise.race([over, this.#reads.nextConfirmed().then(() => (isUnaffected() ? undefined : over))]);
+  }
+
   /** Reads of the same turn share a round. */
   #scheduleReads(): void {
     if (this.#readsScheduled) return;
@@ -226,6 +237,7 @@ export class Replica {
   /** Offers a received snapshot to the core; it must be complete and durable. */
   offerSnapshot(position: Position, voters: readonly bigint[], learners: readonly bigint[]): boolean {
     if (this.#stopped) return false;
+    this.#applyLoop.finishEntry();
     const result = this.#raft.restore(position, voters, learners);
     this.#pump();
     return result === 'restored';
@@ -261,6 +273,7 @@ export class Replica {
 
   /** Rejects all pending calls; entries in the log stay there. */
   async stop(): Promise<void> {
+    this.#applyLoop.finishEntry();
     this.#stopped = true;
     this.leading = false;
     this.#applyLoop.stop();
@@ -280,7 +293,7 @@ export class Replica {
   #tick(): void {
     if (this.#stopped) return;
     this.#stepDownIfDiskStalls();
-    this.#raft.tick(this.#patientTicks >= 1);
+    this.#raft.tick(this.#patientTicks >= 1 || this.#applyLoop.isInterrupted);
     this.#patientTicks = Math.max(0, this.#patientTicks - 1);
     this.#pump();
   }

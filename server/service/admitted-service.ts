@@ -1,16 +1,20 @@
 // Puts the writes of clients through admission (common/port/serve/admission.ts), and charges every call to
 // its client. What a member proposes itself, Raft's messages and keepalives do not come here, so they
-// never wait for more than the window. Long reads take turns in read-turns.ts.
+// never wait for more than the window. Long reads take turns in read-turns.ts. Background calls wait for
+// the next tick, and their writes are refused while others wait.
 
 import type { Logger } from '../../common/log.ts';
 import type { Admission } from '../../common/port/serve/admission.ts';
 import { baseCost, type Sizes, writeCostOf } from '../../common/port/serve/call-cost.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import type { Call } from '../../common/wire/api/call.ts';
-import type { Service } from '../../common/wire/api/generated/service.ts';
+import { isBackground } from '../../common/wire/api/background-call.ts';
+import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
+import { apiError } from '../../common/wire/api/errors.ts';
+import type { MethodName, Service } from '../../common/wire/api/generated/service.ts';
 import type { Lessor } from '../lease/lessor.ts';
 import { keyRange } from '../mvcc/key-range.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
+import type { BackgroundTick } from './background-tick.ts';
 import type { ClientShares } from './client-shares.ts';
 import { decorated } from './decorated-service.ts';
 
@@ -19,18 +23,20 @@ const countedKeysMax = 4_096;
 /** The log names the busiest client when this many calls wait, but not too often. */
 const crowdedCalls = 200;
 const linePeriodMs = 60_000;
+const backgroundCalls: ReadonlySet<MethodName> = new Set(['range', 'put', 'txn', 'memberList']);
 
 export interface AdmittedOptions {
   readonly admission: Admission;
   readonly shares: ClientShares;
   readonly store: MvccStore;
   readonly lessor: Lessor;
+  readonly tick: BackgroundTick;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
 export function admittedService(service: Service, options: AdmittedOptions): Service {
-  const { admission, clock, log, shares } = options;
+  const { admission, clock, log, shares, tick } = options;
   const sizes = sizesOf(options);
   let nextLineMs = 0;
   const complain = (): void => {
@@ -43,12 +49,18 @@ export function admittedService(service: Service, options: AdmittedOptions): Ser
     stream: (open) => open,
     unary: (handler, name) => {
       const costOf = writeCostOf(name, sizes);
-      return (request: unknown, call: Call) => {
+      const admit = (request: unknown, call: Call): MaybePromise<unknown> => {
         const cost = costOf?.(request as never);
         shares.charge(call, cost ?? baseCost);
         if (cost === undefined) return handler(request, call);
+        if (admission.waiting > 0 && isBackground(call)) throw apiError('tooManyRequests');
         if (admission.waiting >= crowdedCalls) complain();
         return admission.run(call, cost, () => handler(request, call));
+      };
+      if (!backgroundCalls.has(name)) return admit;
+      return (request, call) => {
+        const ticked = isBackground(call) ? tick.next() : undefined;
+        return ticked === undefined ? admit(request, call) : ticked.then(() => admit(request, call));
       };
     },
   });

@@ -149,6 +149,8 @@ export class KvService implements Pick<Service, 'range' | 'rangeStream' | 'put' 
     const fetched: FetchedValues = new Map();
     let isAdmitted = false;
     for (let round = 0; round < readRoundsMax; round++) {
+      // Comparisons look at the newest state of each key.
+      while (store.whenWhole !== undefined) await store.whenWhole;
       const needed = new NeededValues(store, fetched);
       needed.txn(request);
       const loading = needed.fetch();

@@ -2,7 +2,7 @@
 // leader extends its own deadline and answers once a majority has confirmed that it leads.
 
 import type { Random } from '../../common/runtime/random.ts';
-import type { Call, Inbound, Outbound } from '../../common/wire/api/call.ts';
+import type { Call, Inbound, MaybePromise, Outbound } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
 import {
   type LeaseGrantRequest,
@@ -21,16 +21,18 @@ import type { Quota } from '../cluster/quota.ts';
 import { emptyCommand } from '../commands/empty-command.ts';
 import { type Lessor, leaseTtlSecondsMax } from '../lease/lessor.ts';
 import { keyBytes } from '../mvcc/key-range.ts';
+import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import type { Replica } from '../replica/replica.ts';
+import type { BackgroundTick } from './background-tick.ts';
 import type { Callers } from './callers.ts';
 import type { Clients } from './client-limits.ts';
 import type { Headers } from './headers.ts';
 import type { ReadTurns } from './read-turns.ts';
-import type { RenewalRounds } from './renewal-rounds.ts';
 
 export interface LeaseParts {
   readonly callers: Callers;
   readonly lessor: Lessor;
+  readonly store: Pick<MvccStore, 'whenWhole'>;
   readonly replica: Replica;
   readonly headers: Headers;
   readonly quota: Quota;
@@ -39,7 +41,7 @@ export interface LeaseParts {
   readonly ttlSecondsMin: number;
   readonly turns: ReadTurns;
   readonly clients: Clients;
-  readonly rounds: RenewalRounds;
+  readonly tick: BackgroundTick;
 }
 
 /** Approximate size of a lease or of a key's name in a response. */
@@ -87,7 +89,8 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
      * still pending.
      */
     let last: Promise<void> | undefined;
-    const roundOf = this.#parts.rounds.forStream();
+    const { lessor, tick } = this.#parts;
+    const tickOf = tick.forKeepAlives();
     call.onCancel(() => {
       open = false;
     });
@@ -108,7 +111,8 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
         if (!open) return;
         // All renewals start immediately, so that they share rounds. Only the responses wait for
         // one another.
-        const renewing = roundOf()?.then(() => this.#renew(id, call)) ?? this.#renew(id, call);
+        const ticked = tickOf(lessor.lookup(id)?.ttlSeconds ?? 0);
+        const renewing = ticked?.then(() => this.#renew(id, call)) ?? this.#renew(id, call);
         // A failure is reported when its turn comes; until then it must not count as unhandled.
         renewing.catch(() => undefined);
         later(async () => {
@@ -142,7 +146,7 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
   }
 
   async leaseTimeToLive(request: LeaseTimeToLiveRequest, call: Call): Promise<LeaseTimeToLiveResponse> {
-    const { lessor, headers, replica, turns, callers } = this.#parts;
+    const { lessor, headers, replica, store, turns, callers } = this.#parts;
     // Only the leader knows the deadline; every member knows the keys attached to the lease.
     const ttl = await replica.remainingTtl(request.id);
     await callers.admit(call, (permissions, requester) => {
@@ -153,13 +157,15 @@ export class LeaseService implements Pick<Service, LeaseCalls> {
     if (lease === undefined || ttl === null) {
       return LeaseTimeToLiveResponse.create({ header: headers.now(), id: request.id, ttl: -1 });
     }
-    return turns.list(call, request.keys ? lease.keys.size * listedBytes : 0, () => ({
-      header: headers.now(),
-      id: lease.id,
-      ttl,
-      grantedTtl: lease.ttlSeconds,
-      keys: request.keys ? [...lease.keys].sort().map(keyBytes) : [],
-    }));
+    const list = (): MaybePromise<LeaseTimeToLiveResponse> =>
+      store.whenWhole?.then(list) ?? {
+        header: headers.now(),
+        id: lease.id,
+        ttl,
+        grantedTtl: lease.ttlSeconds,
+        keys: request.keys ? [...lease.keys].sort().map(keyBytes) : [],
+      };
+    return turns.list(call, request.keys ? lease.keys.size * listedBytes : 0, list);
   }
 
   async leaseLeases(call: Call): Promise<LeaseLeasesResponse> {

@@ -45,7 +45,7 @@ export class ReadTurns {
   }
 
   /** For lists that are created in one turn; `bytes` is the approximate size of the response. */
-  list<T>(call: Call, bytes: number, make: () => T): MaybePromise<T> {
+  list<T>(call: Call, bytes: number, make: () => MaybePromise<T>): MaybePromise<T> {
     if (bytes <= sliceLimits.bytesMax) return this.begin(call, make);
     return this.next(call, bytes).then(make);
   }

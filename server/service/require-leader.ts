@@ -5,6 +5,7 @@
 // the error from every member that has just restarted. (etcd serves no clients before it knows a
 // leader.)
 
+import { Backlog } from '../../common/runtime/backlog.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import { apiError } from '../../common/wire/api/errors.ts';
@@ -25,10 +26,12 @@ export class LeaderRequirement {
   readonly #options: LeaderRequirementOptions;
   readonly #streams = new Set<BoundStream>();
   readonly #timer: Timer;
+  readonly #endings: Backlog;
   #timeoutsWithout = 0;
 
   constructor(options: LeaderRequirementOptions) {
     this.#options = options;
+    this.#endings = new Backlog(options.clock);
     this.#timer = options.clock.every(options.electionMs, () => this.#look());
   }
 
@@ -71,7 +74,11 @@ export class LeaderRequirement {
   #look(): void {
     this.#timeoutsWithout = this.#options.hasLeader() ? 0 : this.#timeoutsWithout + 1;
     if (!this.#isLost) return;
-    for (const stream of [...this.#streams]) stream.stop(apiError('noLeader'));
+    const error = apiError('noLeader');
+    for (const stream of this.#streams) {
+      // A stream may have hundreds of watches, and would bring them all back to the next leader.
+      this.#endings.push(() => this.#options.hasLeader() || !this.#streams.has(stream) || stream.stop(error));
+    }
   }
 }
 

@@ -55,6 +55,8 @@ class CallingOwner implements WatchOwner {
   #password: Buffer | undefined;
   /** Why the client could not be identified. */
   #unknown: Error | undefined;
+  /** Its user and roles when all its watches were checked; undefined without authentication. */
+  #records: readonly unknown[] | undefined;
 
   constructor(options: WatchCallsOptions, call: Call) {
     this.#options = options;
@@ -88,6 +90,15 @@ class CallingOwner implements WatchOwner {
     this.#requester = requester;
     this.#password = this.#options.store.find(requester?.user ?? '')?.password;
     this.#unknown = undefined;
+    if (this.#client === undefined) this.hasChanged();
+  }
+
+  hasChanged(): boolean {
+    const { store } = this.#options;
+    const [before, now] = [this.#records, store.enabled ? store.recordsOf(this.#requester?.user ?? '') : undefined];
+    this.#records = now;
+    if (this.#unknown !== undefined || now === undefined || now.length !== before?.length) return true;
+    return now.some((record, at) => record !== before[at]);
   }
 
   takeWatch(): boolean {

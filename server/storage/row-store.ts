@@ -2,14 +2,19 @@
 // once (the overlay) and reach RocksDB later, in large atomic batches off the hot path. Each batch
 // ends with the index of the last entry applied in it, so that a restart replays from exactly there
 // (etcd-io/etcd#13766). One batch is being written while the next one fills.
+//
+// The binding takes a batch in one turn. So the revision rows of a very large one are written ahead, in parts,
+// under a mark that the rest of the batch removes. Nobody reads rows beyond the stored revision.
 
 import { assert } from '../../common/runtime/assert.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { KeyValueStore, RowChange } from './key-value-store.ts';
-import { encodeMetaKey, encodeRevisionKey, encodeSafeU64 } from './keys.ts';
+import { encodeMetaKey, encodeRevisionKey, encodeSafeU64, revisionRange } from './keys.ts';
 
 export const appliedIndexKey = encodeMetaKey('appliedIndex');
 export const appliedTermKey = encodeMetaKey('appliedTerm');
+/** If it exists, a start must delete the rows beyond the stored revision. */
+export const rowsAheadKey = encodeMetaKey('rowsAhead');
 
 export interface RowStoreOptions {
   readonly store: KeyValueStore;
@@ -25,6 +30,8 @@ export interface RowStoreOptions {
    * has the rows.
    */
   readonly gatherMs: number;
+  /** A batch with more rows is written in parts. Default: none is. */
+  readonly rowsPerWrite?: number;
   /** A failed write is fatal for the node. */
   readonly onFailure: (error: Error) => void;
 }
@@ -50,6 +57,8 @@ export class RowStore {
   #scheduled = false;
   #gathering: Timer | undefined;
   #failed = false;
+  /** The batch that is filling has only a part of an entry. */
+  #isMidEntry = false;
   /** Batches handed to the store, and batches that it has completed. */
   #batchesBegun = 0;
   #batchesWritten = 0;
@@ -112,8 +121,14 @@ export class RowStore {
     this.#filling.bytes += key.length + changeOverheadBytes;
   }
 
+  /** Call this before an entry is interrupted. Nothing is written until it has been applied. */
+  entryInterrupted(): void {
+    this.#isMidEntry = true;
+  }
+
   /** Call this when all changes of the entry at `index` have been made. */
   entryApplied(index: number, term: number): void {
+    this.#isMidEntry = false;
     this.appliedIndex = index;
     this.appliedTerm = term;
     this.#scheduleSoon();
@@ -143,7 +158,7 @@ export class RowStore {
   }
 
   #writeNext(): void {
-    if (this.#writing !== null || this.#failed) return;
+    if (this.#writing !== null || this.#failed || this.#isMidEntry) return;
     if (this.#filling.changes.length === 0 && !this.#indexDue) return;
     this.#gathering?.cancel();
     this.#gathering = undefined;
@@ -155,7 +170,7 @@ export class RowStore {
     this.#batchesBegun++;
     batch.changes.push({ kind: 'put', key: appliedIndexKey, value: encodeSafeU64(this.appliedIndex) });
     batch.changes.push({ kind: 'put', key: appliedTermKey, value: encodeSafeU64(this.appliedTerm) });
-    this.#backing.write(batch.changes).then(
+    this.#write(batch).then(
       () => {
         this.#writing = null;
         this.#batchesWritten++;
@@ -169,6 +184,24 @@ export class RowStore {
         this.#wake();
       },
     );
+  }
+
+  #write({ changes, lastRevision }: Batch): Promise<void> {
+    const { rowsPerWrite = Number.POSITIVE_INFINITY } = this.#options;
+    const isLarge = changes.length > rowsPerWrite && lastRevision > 0;
+    return isLarge ? this.#writeInParts(changes, rowsPerWrite) : this.#backing.write(changes);
+  }
+
+  async #writeInParts(changes: readonly RowChange[], rowsPerWrite: number): Promise<void> {
+    const rest: RowChange[] = [];
+    const [revisionSpace] = revisionRange().gte;
+    for (let start = 0; start < changes.length; start += rowsPerWrite) {
+      const ahead: RowChange[] = [{ kind: 'put', key: rowsAheadKey, value: Buffer.alloc(0) }];
+      for (const change of changes.slice(start, start + rowsPerWrite))
+        (change.kind === 'put' && change.key[0] === revisionSpace ? ahead : rest).push(change);
+      await this.#backing.write(ahead);
+    }
+    await this.#backing.write([...rest, { kind: 'delete', key: rowsAheadKey }]);
   }
 
   #wake(): void {
@@ -187,7 +220,7 @@ export class RowStore {
 
   /**
    * Resolves once everything handed over so far is in the store (not yet flushed to disk), even if
-   * more changes keep arriving. Rejects if the store has failed; `onFailure` has reported it.
+   * more changes keep arriving. Until the end of that turn, the store has only whole batches. Rejects if the store has failed; `onFailure` has reported it.
    */
   async settled(): Promise<void> {
     // Entries that change no row advance the applied index too. It must be written: the log may be

@@ -4,9 +4,12 @@
 // matter how many watchers there are or how many events are theirs.
 
 import type { Clock } from '../../common/runtime/clock.ts';
+import { inTurns } from '../../common/runtime/steps.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { type HistoryChunk, previousInMemory, readOverlayHistory, readPrevious, readStoredHistory } from './history.ts';
 import { HistoryStep } from './history-step.ts';
+import { LargeStep } from './large-step.ts';
+import type { Previous } from './range-events.ts';
 import type { RangeGroup } from './range-group.ts';
 import { findChanges, type RangeChanges, readChanges } from './range-history.ts';
 import type { RecentEvents } from './recent-events.ts';
@@ -35,6 +38,9 @@ export interface CatchUpOptions {
   readonly store: MvccStore;
   readonly recent: RecentEvents;
   readonly clock: Clock;
+  /** A step with more events is prepared over several turns. */
+  readonly manyEvents: number;
+  readonly fragmentBytes: number;
   /**
    * Called when the watcher has received everything and is no longer behind: apply feeds it from
    * now on.
@@ -52,6 +58,7 @@ interface Search extends RangeChanges {
 interface Delivery {
   readonly from: number;
   readonly step: HistoryStep;
+  readonly large: LargeStep | undefined;
   readonly watchers: readonly Watcher[];
 }
 
@@ -258,6 +265,8 @@ export class CatchUp {
     const chunk = isStored
       ? await readStoredHistory(this.#store, from, historyStep)
       : readOverlayHistory(this.#store, from, historyStep);
+    // A large revision is read from the store, which gives it in parts.
+    if (!isStored && chunk.next === from) return this.#store.rows.settled().then(() => this.#turnEnd());
     const delivery = await this.#prepare(from, chunk, far);
     this.#sweptTo = chunk.next;
     await this.#deliverAll([delivery]);
@@ -265,13 +274,16 @@ export class CatchUp {
 
   async #prepare(from: number, chunk: HistoryChunk, watchers: readonly Watcher[]): Promise<Delivery> {
     const wantsPrevious = watchers.some((watcher) => watcher.prevKv);
-    const previous = wantsPrevious ? await readPrevious(this.#store, chunk.events) : undefined;
-    return { from, watchers, step: new HistoryStep(chunk, (event) => previous?.get(event)) };
+    const { fragmentBytes, manyEvents } = this.#options;
+    const read = wantsPrevious ? await readPrevious(this.#store, chunk.events, () => this.#turnEnd()) : undefined;
+    const previous: Previous = (event) => read?.get(event);
+    const large = chunk.events.length > manyEvents ? new LargeStep(chunk.events, previous, fragmentBytes) : undefined;
+    return { from, watchers, large, step: new HistoryStep(chunk, previous) };
   }
 
   async #deliverAll(deliveries: readonly Delivery[]): Promise<void> {
     let work = 0;
-    for (const { from, step, watchers } of deliveries) {
+    for (const { from, large, step, watchers } of deliveries) {
       for (const watcher of watchers) {
         if (work >= workPerTurn) {
           work = 0;
@@ -280,7 +292,8 @@ export class CatchUp {
         if (this.#stopped) return;
         if (!this.#mayTake(watcher, from, step.chunk)) continue;
         this.#wantStore.delete(watcher);
-        work += this.#deliver(watcher, step);
+        work +=
+          large === undefined ? this.#deliver(watcher, step) : await this.#deliverLarge(watcher, large, step.chunk);
         // If it is still behind, the others come first.
         if (this.#behind.delete(watcher)) this.#behind.add(watcher);
       }
@@ -329,6 +342,15 @@ export class CatchUp {
     if (events.length > 0) watcher.stream.deliver(watcher, events, next - 1);
     if (this.#skip(watcher)) this.#done(watcher);
     return work + Math.ceil(events.length / sentPerWork);
+  }
+
+  async #deliverLarge(watcher: Watcher, step: LargeStep, { next }: HistoryChunk): Promise<number> {
+    const parts = await inTurns(step.responsesFor(watcher), this.#options.clock);
+    if (this.#stopped || !this.#behind.has(watcher)) return workPerTurn;
+    watcher.nextRevision = next;
+    watcher.stream.deliverParts(watcher, parts, next - 1);
+    if (this.#skip(watcher)) this.#done(watcher);
+    return workPerTurn;
   }
 
   #done(watcher: Watcher): void {

@@ -7,22 +7,31 @@ import { delimitedSize } from '../../common/wire/protobuf/wire.ts';
 /** Largest size of a response without its events: header (four numbers), watch id, flags. */
 const answerOverheadBytes = 64;
 
-/** Returns at least one part. Each has at least one event, so a single huge event is not split. */
-export function splitEvents(events: readonly Event[], bytesMax: number): Event[][] {
-  const parts: Event[][] = [];
-  let part: Event[] = [];
-  let bytes = answerOverheadBytes;
-  for (const event of events) {
+export class Fragments {
+  /** Each has at least one event, so a single huge event is not split. */
+  readonly parts: Event[][] = [];
+  readonly #bytesMax: number;
+  #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  add(event: Event): void {
     // The size in the response, including its one-byte tag and its length.
     const size = 1 + delimitedSize(Event.size(event));
-    if (part.length > 0 && bytes + size > bytesMax) {
-      parts.push(part);
-      part = [];
-      bytes = answerOverheadBytes;
+    if (this.parts.length === 0 || this.#bytes + size > this.#bytesMax) {
+      this.parts.push([]);
+      this.#bytes = answerOverheadBytes;
     }
-    part.push(event);
-    bytes += size;
+    this.parts.at(-1)!.push(event);
+    this.#bytes += size;
   }
-  parts.push(part);
-  return parts;
+}
+
+/** Returns at least one part. If one is enough, it is the same array, which the codec recognizes. */
+export function splitEvents(events: readonly Event[], bytesMax: number): readonly (readonly Event[])[] {
+  const fragments = new Fragments(bytesMax);
+  for (const event of events) fragments.add(event);
+  return fragments.parts.length > 1 ? fragments.parts : [events];
 }

@@ -7,6 +7,8 @@ import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
 import { decodeRow, isTombstone } from '../mvcc/revision-row.ts';
 import { decodeRevisionKey, revisionRange } from '../storage/keys.ts';
 
+const rowsPerRead = 1024;
+
 export interface HistoryChunk {
   readonly events: StoreEvent[];
   /** The first revision after the chunk. */
@@ -47,13 +49,17 @@ export async function readStoredHistory(store: MvccStore, from: number, limits: 
   return { events, next };
 }
 
-/** Reads changes from `from` on, in this turn. `from` must be newer than the written revisions. */
+/**
+ * Reads changes from `from` on, in this turn. `from` must be newer than the written revisions. Ends before a
+ * revision with more than `rowsMax` changes, even if that is the first.
+ */
 export function readOverlayHistory(store: MvccStore, from: number, limits: StepLimits): HistoryChunk {
   const events: StoreEvent[] = [];
   let bytes = 0;
   let main = from;
   for (; main <= store.currentRevision && events.length < limits.rowsMax && bytes < limits.bytesMax; main++) {
     const rows = store.rows.overlayRows(main) ?? [];
+    if (rows.length > limits.rowsMax) break;
     for (let sub = 0; sub < rows.length; sub++) {
       events.push(storedEvent(decodeRow(rows[sub]!), rows[sub]!, { main, sub }));
       bytes += rows[sub]!.length;
@@ -95,12 +101,19 @@ export function previousInMemory(store: MvccStore, event: StoreEvent): KeyValue 
 export async function readPrevious(
   store: MvccStore,
   events: readonly StoreEvent[],
+  turnEnd: () => Promise<void>,
 ): Promise<Map<StoreEvent, KeyValue | undefined>> {
-  const refs = events.map((event) => {
-    if (event.revision - 1 < store.compactRevision) return null;
-    return store.keys.get(event.key)?.at(event.revision - 1) ?? null;
-  });
-  const rows = await store.rows.fetch(refs.filter((ref) => ref !== null));
-  let next = 0;
-  return new Map(events.map((event, i) => [event, refs[i] === null ? undefined : decodeRow(rows[next++]!)]));
+  const previous = new Map<StoreEvent, KeyValue | undefined>();
+  for (let start = 0; start < events.length; start += rowsPerRead) {
+    const part = events.slice(start, start + rowsPerRead);
+    const refs = part.map((event) => {
+      if (event.revision - 1 < store.compactRevision) return null;
+      return store.keys.get(event.key)?.at(event.revision - 1) ?? null;
+    });
+    const rows = await store.rows.fetch(refs.filter((ref) => ref !== null));
+    let next = 0;
+    for (const [i, event] of part.entries()) if (refs[i] !== null) previous.set(event, decodeRow(rows[next++]!));
+    if (start + rowsPerRead < events.length) await turnEnd();
+  }
+  return previous;
 }

@@ -3,12 +3,16 @@
 // there (catch-up.ts). No events are buffered for any watcher, so a slow client costs nothing but
 // its reads.
 
+import { Backlog } from '../../common/runtime/backlog.ts';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Random } from '../../common/runtime/random.ts';
+import { turnMsMax } from '../../common/runtime/shared-turns.ts';
+import { eachInSteps, type Steps } from '../../common/runtime/steps.ts';
 import type { Inbound } from '../../common/wire/api/call.ts';
-import type { WatchRequest } from '../../common/wire/api/generated/messages.ts';
+import type { Event, WatchRequest } from '../../common/wire/api/generated/messages.ts';
 import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
 import { CatchUp } from './catch-up.ts';
+import { splitEvents } from './fragment.ts';
 import { previousInMemory } from './history.ts';
 import { type Previous, RangeEvents } from './range-events.ts';
 import type { RangeGroup } from './range-group.ts';
@@ -16,6 +20,9 @@ import { RecentEvents, type RecentLimits } from './recent-events.ts';
 import { WatchStream, type WatchStreamOptions } from './watch-stream.ts';
 import type { Watcher } from './watcher.ts';
 import { WatcherIndex } from './watcher-index.ts';
+
+/** After so many, a flush looks at the clock. When its time is up, the other watchers catch up. */
+const watchersPerLook = 64;
 
 export interface WatchHubOptions {
   readonly store: MvccStore;
@@ -27,6 +34,8 @@ export interface WatchHubOptions {
   readonly recent: RecentLimits;
   /** Limit for watches; further ones are refused. */
   readonly watchersMax: number;
+  /** The watchers of a revision with more events read them from the history, which takes turns. */
+  readonly manyEvents: number;
   /** Size limit for the responses of watches with `fragment` (the request limit). */
   readonly fragmentBytes: number;
   /** Called when history cannot be read, which is fatal for the node. */
@@ -42,6 +51,10 @@ export class WatchHub {
   readonly #behind: CatchUp;
   /** Ranges with changes since the last flush. */
   #dirty: RangeGroup[] = [];
+  /** The ranges in which the open transaction has changes, if it has many. */
+  #foreseen: Set<RangeGroup> | undefined;
+  #split: { readonly events: readonly Event[]; readonly parts: readonly (readonly Event[])[] } | undefined;
+  readonly #chores: Backlog;
   /** The error that ended the streams, once the node is stopping. */
   #stopped: Error | undefined;
   readonly #progressTimer: Timer;
@@ -54,11 +67,14 @@ export class WatchHub {
     this.#options = options;
     this.#store = options.store;
     const { store, clock, onFailure } = options;
+    this.#chores = new Backlog(clock);
     this.#recent = new RecentEvents(options.recent, this.currentRevision + 1);
     this.#behind = new CatchUp({
       store,
       recent: this.#recent,
       clock,
+      manyEvents: options.manyEvents,
+      fragmentBytes: options.fragmentBytes,
       synced: (watcher) => this.#synced(watcher),
       onFailure,
     });
@@ -70,8 +86,11 @@ export class WatchHub {
     return this.#store.currentRevision;
   }
 
-  get fragmentBytes(): number {
-    return this.#options.fragmentBytes;
+  /** The watchers of a range get the same array one after the other. */
+  fragmentsOf(events: readonly Event[]): readonly (readonly Event[])[] {
+    if (events !== this.#split?.events)
+      this.#split = { events, parts: splitEvents(events, this.#options.fragmentBytes) };
+    return this.#split.parts;
   }
 
   get streamCount(): number {
@@ -127,6 +146,7 @@ export class WatchHub {
   add(watcher: Watcher): void {
     this.watcherCount++;
     this.#index.add(watcher);
+    this.#foreseen?.add(watcher.group!);
     if (this.#behind.skipsToPresent(watcher)) watcher.synced = true;
     else this.fallBehind(watcher);
   }
@@ -138,9 +158,22 @@ export class WatchHub {
     watcher.synced = false;
   }
 
+  /** Does the work of `publish` for a transaction that is still open, if it has many events. */
+  *foresee(events: readonly StoreEvent[]): Steps {
+    if (events.length <= this.#options.manyEvents) return;
+    const groups = new Set<RangeGroup>();
+    const add = (group: RangeGroup): void => void groups.add(group);
+    this.#foreseen = groups;
+    yield* eachInSteps(events, ({ key }) => this.#index.visit(key, add));
+  }
+
   /** Collects the events of one transaction, in apply order. `flush` sends them. */
   publish(events: readonly StoreEvent[]): void {
     if (events.length === 0) return;
+    if (this.#foreseen !== undefined) {
+      this.#publishForeseen(this.#foreseen, events[0]!.revision);
+      return;
+    }
     // Without watchers, keeping events would only make work for the garbage collector.
     if (this.watcherCount === 0) {
       this.#recent.reset(events[0]!.revision + 1);
@@ -155,6 +188,16 @@ export class WatchHub {
     }
   }
 
+  #publishForeseen(groups: ReadonlySet<RangeGroup>, revision: number): void {
+    this.#foreseen = undefined;
+    this.#recent.reset(revision + 1);
+    for (const group of groups) {
+      group.changedAt = revision;
+      const fromRevision = group.take()[0]?.revision ?? revision;
+      for (const watcher of group.watchers) if (watcher.synced) this.fallBehind(watcher, fromRevision);
+    }
+  }
+
   /**
    * Sends what `publish` has collected since the last flush. Call it after applying each log entry.
    */
@@ -162,9 +205,18 @@ export class WatchHub {
     const dirty = this.#dirty;
     if (dirty.length === 0) return;
     this.#dirty = [];
+    const { clock } = this.#options;
+    const untilMs = clock.monotonicMs() + turnMsMax;
+    let [fed, isLate] = [0, false];
     for (const group of dirty) {
+      if (group.pending === 0) continue;
       const events = new RangeEvents(group.take(), this.#previous);
-      for (const watcher of group.watchers) if (watcher.synced) this.#feed(watcher, events);
+      for (const watcher of group.watchers) {
+        if (!watcher.synced) continue;
+        if (isLate) this.fallBehind(watcher, events.firstRevision);
+        else this.#feed(watcher, events);
+        isLate ||= ++fed % watchersPerLook === 0 && clock.monotonicMs() > untilMs;
+      }
     }
   }
 
@@ -215,11 +267,13 @@ export class WatchHub {
 
   #sendPeriodicProgress(): void {
     for (const stream of this.#streams) {
-      for (const watcher of stream.watchers.values()) {
-        if (!watcher.progressNotify || !watcher.synced || !stream.writable || this.startsLater(watcher)) continue;
-        if (!watcher.eventsSinceProgress) stream.progress(watcher);
-        watcher.eventsSinceProgress = false;
-      }
+      this.#chores.push(() => {
+        for (const watcher of stream.watchers.values()) {
+          if (!watcher.progressNotify || !watcher.synced || !stream.writable || this.startsLater(watcher)) continue;
+          if (!watcher.eventsSinceProgress) stream.progress(watcher);
+          watcher.eventsSinceProgress = false;
+        }
+      });
     }
   }
 }

@@ -11,7 +11,6 @@ import type {
   WatchResponse,
 } from '../../common/wire/api/generated/messages.ts';
 import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
-import { splitEvents } from './fragment.ts';
 import type { WatchHub } from './watch-hub.ts';
 import { Watcher } from './watcher.ts';
 
@@ -27,6 +26,8 @@ export interface WatchOwner {
   refusal(range: KeyRange): string | undefined;
   /** The error to end the stream with if its client must prove again who it is. */
   ended(): Error | undefined;
+  /** False if its own rights are what they were at the last call. */
+  hasChanged(): boolean;
   /** Counts one more watch. Returns false if the owner has too many. */
   takeWatch(): boolean;
   releaseWatches(count: number): void;
@@ -148,6 +149,7 @@ export class WatchStream implements Inbound<WatchRequest> {
 
   /** Ends the watches that the owner may no longer have. (etcd lets them continue.) */
   permissionsChanged(): void {
+    if (!this.owner.hasChanged()) return;
     const end = this.owner.ended();
     if (end !== undefined) {
       this.fail(end);
@@ -182,13 +184,15 @@ export class WatchStream implements Inbound<WatchRequest> {
 
   /** Sends events of whole revisions, up to and including `revision`. */
   deliver(watcher: Watcher, events: readonly Event[], revision: number): void {
-    watcher.eventsSinceProgress = true;
-    this.#hub.eventsSent += events.length;
-    if (!watcher.fragment) {
-      this.#sendEvents(watcher, events, revision, false);
+    if (watcher.fragment) {
+      this.deliverParts(watcher, this.#hub.fragmentsOf(events), revision);
       return;
     }
-    const parts = splitEvents(events, this.#hub.fragmentBytes);
+    this.#sendEvents(watcher, events, revision, false);
+  }
+
+  /** The same for events that are split already. Clients expect nothing between two fragments. */
+  deliverParts(watcher: Watcher, parts: readonly (readonly Event[])[], revision: number): void {
     for (let i = 0; i < parts.length; i++) this.#sendEvents(watcher, parts[i]!, revision, i < parts.length - 1);
   }
 
@@ -216,10 +220,12 @@ export class WatchStream implements Inbound<WatchRequest> {
   }
 
   /** On the hot path, so the message is a literal. */
-  #sendEvents({ id }: Watcher, events: readonly Event[], revision: number, fragment: boolean): void {
+  #sendEvents(watcher: Watcher, events: readonly Event[], revision: number, fragment: boolean): void {
+    watcher.eventsSinceProgress = true;
+    this.#hub.eventsSent += events.length;
     this.#out.send({
       header: this.#header(revision),
-      watchId: id,
+      watchId: watcher.id,
       created: false,
       canceled: false,
       compactRevision: 0,

@@ -160,7 +160,8 @@ export class Invariants {
   private checkApplied(member: SimMember): void {
     const { raft, store, lessor, membership, alarms } = member.node!;
     const expected = this.truth.summaryAt(raft.log.appliedIndex);
-    if (expected === undefined) return;
+    // Between two steps of an entry, only the answers to clients can be judged.
+    if (expected === undefined || store.whenWhole !== undefined) return;
     const found = summary({
       revision: store.currentRevision,
       compactRevision: store.compactRevision,

@@ -12,6 +12,7 @@ import { type SnapshotSink, SnapshotTransferFailed } from '../../server/peer/sna
 import { clientLimitDefaults } from '../../server/service/client-limits.ts';
 import { MemorySpool } from '../harness/memory-spool.ts';
 import { testPasswords } from '../harness/test-passwords.ts';
+import { BusyProcess } from './busy-process.ts';
 import { type Ending, SimDataDirectory } from './data-directory.ts';
 import { DelayedLogDisk, Device, storeSchedule } from './devices.ts';
 import { type Journal, JournalLogger } from './journal.ts';
@@ -110,7 +111,8 @@ export class SimMember implements Station {
     const { timeline, world, journal } = this.around;
     const { drift } = world.faults;
     const rate = 1 + (2 * this.random.next() - 1) * drift;
-    const process = new SimProcess({ timeline, rate, originMs: this.random.below(1_000_000) });
+    const options = { timeline, rate, originMs: this.random.below(1_000_000) };
+    const process = world.turnMs > 0 ? new BusyProcess(options, world.turnMs) : new SimProcess(options);
     this.process = process;
     this.life++;
     this.logDevice.reset();

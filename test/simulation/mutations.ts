@@ -312,12 +312,8 @@ export const mutations: readonly SimulatedMutation[] = [
     title: 'an expiry that a leader of an earlier term decided is executed',
     seed: 17,
     target: Applier,
-    member: 'leaseRevoke',
-    mutate: (original) =>
-      function (this: Inside, ...args: never[]) {
-        const [{ id }, term] = args as unknown as [{ id: bigint }, number];
-        return original.apply(this, [{ id, expiryTerm: 0 }, term] as unknown as never[]);
-      },
+    member: 'checkExpiry',
+    mutate: () => () => {},
     world: leasesEndInTransfers,
   },
   {

@@ -73,6 +73,10 @@ export interface WorldOptions {
   readonly secured: boolean;
   /** How many clients keep hundreds of transactions in flight. */
   readonly greedyClients: number;
+  /** How many hosts watch, and all return at once when the leader is lost. */
+  readonly crowd: number;
+  /** What a turn of a member's event loop costs. With 0, nothing can come between two turns. */
+  readonly turnMs: number;
   /** How often clients make each kind of call, relative to the others. */
   readonly calls: Readonly<Record<CallKind, number>>;
   readonly network: NetworkOptions;
@@ -128,7 +132,7 @@ export function worldOf(seed: number, overrides: WorldOverrides = {}): WorldOpti
     everyMs: pick(random, [400, 1_500, 4_000]),
     lastsMs: pick(random, [300, 1_500, 5_000]),
   };
-  const drawn: Omit<NodeBudgets, 'indexPageBytes'> = {
+  const drawn: Omit<NodeBudgets, 'indexPageBytes' | 'manyKeys' | 'sliceMs'> = {
     valueCacheBytesMax: pick(random, [0, 60, 1_000_000]),
     gatherMs: pick(random, [0, 100]),
     unwrittenBytesMax: pick(random, [200, 2_000, 1_000_000]),
@@ -138,7 +142,13 @@ export function worldOf(seed: number, overrides: WorldOverrides = {}): WorldOpti
     recentEventsMax: pick(random, [0, 3, 4_096]),
   };
   // Not random, so that seeds from before there were pages still produce the same worlds.
-  const budgets: NodeBudgets = { ...drawn, indexPageBytes: drawn.segmentBytes === 2_048 ? 40 : 65_536 };
+  const takesTurns = drawn.recentEventsMax === 3 && drawn.gatherMs === 0;
+  const budgets: NodeBudgets = {
+    ...drawn,
+    indexPageBytes: drawn.segmentBytes === 2_048 ? 40 : 65_536,
+    manyKeys: takesTurns ? 1 : 2_000,
+    sliceMs: takesTurns ? 0 : 10,
+  };
   const calls = { ...usualCalls };
   for (const kind of Object.keys(calls) as CallKind[]) calls[kind] *= pick(random, [0.2, 1, 1, 3]);
   return {
@@ -151,6 +161,8 @@ export function worldOf(seed: number, overrides: WorldOverrides = {}): WorldOpti
     proxied: false,
     secured: false,
     greedyClients: 0,
+    crowd: 0,
+    turnMs: takesTurns ? 0.5 : 0,
     progressNotifyMs: pick(random, [700, 600_000]),
     strictReconfigCheck: maybe(),
     leaseCheckpointMs: pick(random, [300, 1_500, 300_000]),
@@ -203,3 +215,13 @@ export function greedyWorld(seed: number): WorldOverrides {
   const calm = { faults: noFaults, network: { delayMsMax: 10, lossRate: 0, straggleRate: 0 } };
   return { greedyClients: 1 + (seed % 3), quotaBytes: undefined, ...(seed % 2 === 0 && calm) };
 }
+
+/** A calm world of three members, with a crowd that costs them far more than an election timeout. */
+export const crowdedWorld: WorldOverrides = {
+  members: 3,
+  crowd: 300,
+  turnMs: 0.5,
+  faults: noFaults,
+  quotaBytes: undefined,
+  network: { delayMsMax: 10, lossRate: 0, straggleRate: 0 },
+};

@@ -1,4 +1,4 @@
-// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--edge] [--sites] [--join]:
+// npm run simulate -- --seed N [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--sites] [--join]:
 // runs seeds N, N+1, …, with a proxy in front of the cluster, with users, with agents and readers,
 // with two sites of those, or with machines that join.
 // Prints what happened in them and, for the first failure, the reason, the last events and the
@@ -8,11 +8,11 @@ import { developerOptions, wholeNumber } from '../harness/developer-options.ts';
 import { type EdgeOutcome, simulateEdge } from './edge/simulation.ts';
 import type { JoinOutcome } from './join/simulation.ts';
 import { simulateJoin } from './join/simulation.ts';
-import { greedyWorld, proxiedWorld, securedWorld } from './options.ts';
+import { crowdedWorld, greedyWorld, proxiedWorld, securedWorld } from './options.ts';
 import { defaultSteps, type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
 const values = developerOptions(
-  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--edge] [--sites] [--join] [--keep-going]',
+  'npm run simulate -- [--seed N] [--steps M] [--count K] [--proxied] [--secured] [--greedy] [--crowd] [--edge] [--sites] [--join] [--keep-going]',
   {
     seed: { type: 'string', default: '1' },
     steps: { type: 'string', default: String(defaultSteps) },
@@ -20,6 +20,7 @@ const values = developerOptions(
     proxied: { type: 'boolean', default: false },
     secured: { type: 'boolean', default: false },
     greedy: { type: 'boolean', default: false },
+    crowd: { type: 'boolean', default: false },
     edge: { type: 'boolean', default: false },
     sites: { type: 'boolean', default: false },
     join: { type: 'boolean', default: false },
@@ -29,11 +30,15 @@ const values = developerOptions(
 const seed = wholeNumber('seed', values.seed);
 const steps = wholeNumber('steps', values.steps);
 const count = wholeNumber('count', values.count);
-const world = { ...(values.proxied ? proxiedWorld : {}), ...(values.secured ? securedWorld : {}) };
+const world = {
+  ...(values.proxied ? proxiedWorld : {}),
+  ...(values.secured ? securedWorld : {}),
+  ...(values.crowd && crowdedWorld),
+};
 const isEdge = values.edge || values.sites || values.join;
 const flags = isEdge
   ? ` --${values.join ? 'join' : values.sites ? 'sites' : 'edge'}`
-  : ` --steps ${steps}${values.proxied ? ' --proxied' : ''}${values.secured ? ' --secured' : ''}${values.greedy ? ' --greedy' : ''}`;
+  : ` --steps ${steps}${values.proxied ? ' --proxied' : ''}${values.secured ? ' --secured' : ''}${values.greedy ? ' --greedy' : ''}${values.crowd ? ' --crowd' : ''}`;
 const coreTotals = {
   /** Number of runs with an election, and with a crash. */
   withElection: 0,
@@ -50,6 +55,7 @@ const coreTotals = {
   userChanges: 0,
   lateRefusals: 0,
   modestAnswers: 0,
+  resumedHosts: 0,
 };
 const totals = {
   runs: 0,

@@ -8,6 +8,7 @@ import { Caller, call } from './caller.ts';
 import { SimClient } from './client.ts';
 import { SimCluster } from './cluster.ts';
 import { Credentials } from './credentials.ts';
+import { Crowd } from './crowd.ts';
 import { Faults } from './faults.ts';
 import { GreedyClients } from './greedy-clients.ts';
 import { Healing } from './healing.ts';
@@ -55,6 +56,8 @@ export interface RunOutcome {
   readonly lateRefusals: number;
   /** Number of answers that a modest client got beside greedy ones. */
   readonly modestAnswers: number;
+  /** Number of times that a host of the crowd got all its watches back. */
+  readonly resumedHosts: number;
 }
 
 export class SimulationFailure extends Error {
@@ -96,6 +99,7 @@ class Run {
   private readonly clients: readonly SimClient[];
   private readonly watchers: readonly WatchClient[];
   private readonly greedy: GreedyClients | undefined;
+  private readonly crowd: Crowd | undefined;
 
   constructor(options: RunOptions) {
     this.options = options;
@@ -177,12 +181,14 @@ class Run {
     const isCalm = JSON.stringify(world.faults) === JSON.stringify({ ...world.faults, ...noFaults });
     const greedy = { count: world.greedyClients, isCalm, servers: serversOf(0).servers, cluster, caller, timeline };
     this.greedy = greedy.count > 0 ? new GreedyClients({ ...greedy, random: draw() }) : undefined;
+    this.crowd =
+      world.crowd > 0 ? new Crowd({ size: world.crowd, cluster, caller, timeline, random: draw() }) : undefined;
   }
 
   async play(): Promise<RunOutcome> {
     const { timeline, caller, cluster, watchers, administrator } = this;
     const steps = this.options.steps ?? defaultSteps;
-    while (timeline.happened < steps) await this.step();
+    while (timeline.happened < steps || this.crowd?.isOver === false) await this.step();
     for (const client of this.clients) client.stop();
     this.greedy?.stop();
     this.operator.stop();
@@ -218,6 +224,7 @@ class Run {
       userChanges: cluster.truth.users.changes,
       lateRefusals: cluster.truth.refusals,
       modestAnswers: this.greedy?.modestAnswers ?? 0,
+      resumedHosts: this.crowd?.resumed ?? 0,
     };
   }
 

@@ -2,6 +2,7 @@
 // header is encoded only when it changes. Events are encoded once and copied into every later
 // response that has the same array. The bytes are identical to those of the generated codec.
 
+import { eachInSteps, type Steps } from '../../runtime/steps.ts';
 import { type Codec, encode } from '../protobuf/codec.ts';
 import { delimitedSize, varintSize, writeVarint } from '../protobuf/wire.ts';
 import { Event, ResponseHeader, WatchResponse } from './generated/messages.ts';
@@ -24,6 +25,18 @@ interface Encoded {
   writtenAt: number;
 }
 
+/** Long arrays of events with their bytes. */
+const encodedAhead = new WeakMap<readonly Event[], Buffer>();
+
+/** Makes a later response with this array cost almost nothing. */
+export function* encodeAhead(events: readonly Event[]): Steps {
+  let [bytes, at] = [0, 0];
+  yield* eachInSteps(events, (event) => (bytes += 1 + delimitedSize(Event.size(event))));
+  const target = Buffer.allocUnsafe(bytes);
+  yield* eachInSteps(events, (event) => (at = writeEvent(event, target, at)));
+  encodedAhead.set(events, target);
+}
+
 /** Bytes that `write` has written must not be modified afterwards: later calls copy from them. */
 export class WatchResponseCodec implements Codec<WatchResponse> {
   readonly name = WatchResponse.name;
@@ -33,9 +46,13 @@ export class WatchResponseCodec implements Codec<WatchResponse> {
   #current = unwritten([]);
   readonly #kept: Encoded[] = [this.#current];
   #keptNext = 0;
+  /** Those of the message that is about to be written, if it has any. */
+  #ahead: Buffer | undefined;
 
   size(message: WatchResponse): number {
     const { header, watchId, events } = message;
+    this.#ahead = events === this.#current.events || events.length === 0 ? undefined : encodedAhead.get(events);
+    if (this.#ahead !== undefined) return WatchResponse.size({ ...message, events: [] }) + this.#ahead.length;
     if (header === undefined || !carriesEventsOnly(message)) return WatchResponse.size(message);
     if (!sameHeader(header, this.#header)) {
       this.#header = header;
@@ -53,8 +70,17 @@ export class WatchResponseCodec implements Codec<WatchResponse> {
     return encoded;
   }
 
+  pieces(message: WatchResponse): readonly Buffer[] | undefined {
+    const ahead = this.#ahead;
+    this.#ahead = undefined;
+    // The events are the last field.
+    return ahead && [encode(WatchResponse, { ...message, events: [] }), ahead];
+  }
+
   /** As for every codec, call this directly after `size` of the same message. */
   write(message: WatchResponse, target: Buffer, offset: number): number {
+    const pieces = this.pieces(message);
+    if (pieces !== undefined) return pieces.reduce((at, piece) => at + piece.copy(target, at), offset);
     if (message.header === undefined || !carriesEventsOnly(message))
       return WatchResponse.write(message, target, offset);
     const header = this.#headerField;
@@ -74,10 +100,7 @@ export class WatchResponseCodec implements Codec<WatchResponse> {
       return offset + bytes;
     }
     let at = offset;
-    for (const event of events) {
-      target[at++] = tag.event;
-      at = Event.write(event, target, writeVarint(target, at, Event.size(event)));
-    }
+    for (const event of events) at = writeEvent(event, target, at);
     if (bytes <= keptBytesMax) {
       this.#current.written = target;
       this.#current.writtenAt = offset;
@@ -88,6 +111,11 @@ export class WatchResponseCodec implements Codec<WatchResponse> {
   read(source: Buffer, start: number, end: number): WatchResponse {
     return WatchResponse.read(source, start, end);
   }
+}
+
+function writeEvent(event: Event, target: Buffer, offset: number): number {
+  target[offset] = tag.event;
+  return Event.write(event, target, writeVarint(target, offset + 1, Event.size(event)));
 }
 
 function carriesEventsOnly(message: WatchResponse): boolean {

@@ -18,8 +18,18 @@ export function sendMessage<T>(
   { message, size, endStream }: { message: T; size: number; endStream: boolean },
 ): void {
   const offset = stream.reserveData(prefixBytes + size, endStream);
-  if (offset >= 0) writeMessage(codec, message, size, stream.host.sender.output.chunk, offset);
-  else stream.sendData(frameMessage(codec, message, size), endStream);
+  if (offset >= 0) {
+    writeMessage(codec, message, size, stream.host.sender.output.chunk, offset);
+    return;
+  }
+  const pieces = codec.pieces?.(message);
+  if (pieces === undefined) {
+    stream.sendData(frameMessage(codec, message, size), endStream);
+    return;
+  }
+  const prefix = Buffer.alloc(prefixBytes);
+  writeUint32(prefix, 1, size);
+  for (const piece of [prefix, ...pieces]) stream.sendData(piece, endStream && piece === pieces.at(-1));
 }
 
 /** Encodes a message with its prefix into a buffer of its own. */

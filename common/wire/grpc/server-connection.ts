@@ -11,8 +11,8 @@ import type { Method } from '../api/method.ts';
 import { type ApiError, Status } from '../api/status.ts';
 import { ByteBudget } from '../byte-budget.ts';
 import { type ConnectionEvents, Http2Connection } from '../http2/connection.ts';
+import type { ConnectionTurns } from '../http2/connection-turns.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
-import type { InputTurns } from '../http2/input-turns.ts';
 import type { Http2Limits } from '../http2/limits.ts';
 import { type Http2Stream, type StreamReceiver, silentReceiver } from '../http2/stream.ts';
 import { Http2Transport, type TransportTimes } from '../http2/transport.ts';
@@ -64,7 +64,7 @@ export interface ServerConnectionParts {
   readonly gathered: ByteBudget;
   readonly unsent: ByteBudget;
   readonly intake: IntakeBudgets;
-  readonly inputTurns: InputTurns;
+  readonly connectionTurns: ConnectionTurns;
   readonly refusal: ((head: RequestHead) => ApiError | undefined) | undefined;
   readonly largeAnswers: LargeAnswers;
   /** The turns in which long responses are encoded. */
@@ -113,7 +113,7 @@ export class GrpcServerConnection implements ConnectionEvents, Occupant {
     const nowMs = () => parts.clock.monotonicMs();
     const { http2: limits, unsent } = parts;
     this.connection = new Http2Connection({ role: 'server', limits, events: this, nowMs, unsent });
-    this.#transport = new Http2Transport(this.connection, socket, parts.clock, parts.times, parts.inputTurns);
+    this.#transport = new Http2Transport(this.connection, socket, parts.clock, parts.times, parts.connectionTurns);
   }
 
   start(alreadyRead?: Buffer): void {

@@ -9,8 +9,8 @@ import { LargeAnswers } from '../api/large-answers.ts';
 import type { Method } from '../api/method.ts';
 import type { ApiError } from '../api/status.ts';
 import { ByteBudget } from '../byte-budget.ts';
+import { ConnectionTurns } from '../http2/connection-turns.ts';
 import type { RequestHead } from '../http2/header-rules.ts';
-import { InputTurns } from '../http2/input-turns.ts';
 import { type Http2Limits, serverLimits } from '../http2/limits.ts';
 import type { TransportTimes } from '../http2/transport.ts';
 import type { Occupant } from '../occupant.ts';
@@ -154,7 +154,7 @@ class Server implements GrpcServer {
       gathered: new ByteBudget(options.gatherBytesTotalMax ?? totalBytesMaxDefault),
       unsent: new ByteBudget(options.unsentBytesTotalMax ?? totalBytesMaxDefault),
       intake: intakeBudgets(),
-      inputTurns: new InputTurns(options.clock),
+      connectionTurns: new ConnectionTurns(options.clock),
       refusal: options.refusal,
       largeAnswers: options.largeAnswers ?? new LargeAnswers(),
       turns: new SharedTurns(options.clock),

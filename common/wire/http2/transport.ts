@@ -6,8 +6,8 @@ import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../runtime/clock.ts';
 import { UnreadOutput, unreadSweeps } from '../unread-output.ts';
 import type { Http2Connection } from './connection.ts';
+import type { ConnectionTurns } from './connection-turns.ts';
 import { ErrorCode } from './error-code.ts';
-import type { InputTurns } from './input-turns.ts';
 
 export interface TransportTimes {
   /** Time limit from the start until the peer's SETTINGS arrive. */
@@ -45,14 +45,20 @@ export class Http2Transport {
   /** The socket is not read while a chunk waits for its turn, or while the receiver has too much. */
   #awaitsTurn = false;
   #isPaused = false;
-  readonly #turns: InputTurns | undefined;
+  readonly #turns: ConnectionTurns | undefined;
   readonly #output: UnreadOutput;
   readonly #flushTask = (): void => {
     this.#flushScheduled = false;
     this.flush();
   };
 
-  constructor(connection: Http2Connection, socket: Duplex, clock: Clock, times: TransportTimes, turns?: InputTurns) {
+  constructor(
+    connection: Http2Connection,
+    socket: Duplex,
+    clock: Clock,
+    times: TransportTimes,
+    turns?: ConnectionTurns,
+  ) {
     this.#turns = turns;
     this.#connection = connection;
     this.#socket = socket;
@@ -67,14 +73,17 @@ export class Http2Transport {
   /** Starts the connection, and processes `alreadyRead` before anything that the socket reads. */
   start(alreadyRead?: Buffer): void {
     const socket = this.#socket;
-    socket.on('error', (error: Error) => this.#lost(error.message));
-    socket.on('close', () => this.#lost(closedByPeer));
-    socket.on('end', () => {
-      // HTTP/2 has no half-open connections: once the peer has ended its side, nothing can be
-      // answered.
-      this.#connection.transportLost(closedByPeer);
-      socket.end();
-    });
+    const inTurn = (end: () => void): void => (this.#turns === undefined ? end() : this.#turns.ends.run(end));
+    socket.on('error', (error: Error) => inTurn(() => this.#lost(error.message)));
+    socket.on('close', () => inTurn(() => this.#lost(closedByPeer)));
+    socket.on('end', () =>
+      inTurn(() => {
+        // HTTP/2 has no half-open connections: once the peer has ended its side, nothing can be
+        // answered.
+        this.#connection.transportLost(closedByPeer);
+        socket.end();
+      }),
+    );
     socket.on('drain', () => this.#drained());
     this.#connection.start();
     if (alreadyRead !== undefined && alreadyRead.length > 0) this.#read(alreadyRead);
@@ -97,11 +106,12 @@ export class Http2Transport {
     else if (!this.#awaitsTurn) this.#socket.resume();
   }
 
-  /** Flushes at the end of this turn. */
+  /** Flushes at the end of this turn, or soon after it if many connections do. */
   flushLater(): void {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
-    this.#clock.atTurnEnd(this.#flushTask);
+    if (this.#turns === undefined) this.#clock.atTurnEnd(this.#flushTask);
+    else this.#turns.writes.push(this.#flushTask);
   }
 
   /**

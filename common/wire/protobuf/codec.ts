@@ -16,6 +16,8 @@ export interface Codec<T> {
    * bytes.
    */
   write(message: T, target: Buffer, offset: number): number;
+  /** In the place of `write`: the bytes in pieces, if a long one exists already. Nobody may modify them. */
+  pieces?(message: T): readonly Buffer[] | undefined;
   /**
    * Reads the message in `source[start, end)`. Byte fields are views of `source`, not copies, so a
    * caller that keeps one must copy it. Unknown fields are skipped. Throws `WireError` on malformed

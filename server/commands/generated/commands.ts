@@ -1500,6 +1500,178 @@ export const RemainingTtlAnswer: MessageType<RemainingTtlAnswer> = {
   },
 };
 
+export interface RenewalsQuestion {
+  leases: bigint[];
+}
+
+export const RenewalsQuestion: MessageType<RenewalsQuestion> = {
+  name: 'commandpb.RenewalsQuestion',
+  fields: [
+    { name: 'leases', jsonName: 'leases', key: 'leases', kind: 'int64', repeated: true, asNumber: false, oneof: undefined, enumNames: undefined, messageType: undefined },
+  ],
+  create(init?: Partial<RenewalsQuestion>): RenewalsQuestion {
+    return {
+      leases: init?.leases ?? [],
+    };
+  },
+  size(m: RenewalsQuestion): number {
+    let n = 0;
+    for (const v of m.leases) n += 1 + w.varintSize64(v);
+    return n;
+  },
+  write(m: RenewalsQuestion, b: Buffer, offset: number): number {
+    let p = offset;
+    for (const v of m.leases) {
+      b[p++] = 8;
+      p = w.writeVarint64(b, p, v);
+    }
+    return p;
+  },
+  read(b: Buffer, start: number, end: number): RenewalsQuestion {
+    w.enter('commandpb.RenewalsQuestion', start);
+    let p = start;
+    const f1: bigint[] = [];
+    while (p < end) {
+      const tag = w.readLength(b, p, end, 'commandpb.RenewalsQuestion');
+      p = w.position;
+      switch (tag) {
+        case 8: {
+          f1.push(w.readInt64Big(b, p, end, 'commandpb.RenewalsQuestion.leases'));
+          p = w.position;
+          break;
+        }
+        case 10: {
+          const size = w.readDelimited(b, p, end, 'commandpb.RenewalsQuestion.leases');
+          p = w.position;
+          for (const stop = p + size; p < stop; p = w.position) {
+            f1.push(w.readInt64Big(b, p, stop, 'commandpb.RenewalsQuestion.leases'));
+          }
+          break;
+        }
+        default:
+          p = w.skip(b, p, end, tag, 'commandpb.RenewalsQuestion');
+      }
+    }
+    w.leave();
+    return { leases: f1 };
+  },
+};
+
+export interface RenewalsAnswer {
+  renewals: Renewal[];
+}
+
+export const RenewalsAnswer: MessageType<RenewalsAnswer> = {
+  name: 'commandpb.RenewalsAnswer',
+  fields: [
+    { name: 'renewals', jsonName: 'renewals', key: 'renewals', kind: 'message', repeated: true, asNumber: false, oneof: undefined, enumNames: undefined, messageType: () => Renewal as MessageType<unknown> },
+  ],
+  create(init?: Partial<RenewalsAnswer>): RenewalsAnswer {
+    return {
+      renewals: init?.renewals ?? [],
+    };
+  },
+  size(m: RenewalsAnswer): number {
+    let n = 0;
+    for (const v of m.renewals) n += 1 + w.delimitedSize(Renewal.size(v));
+    return n;
+  },
+  write(m: RenewalsAnswer, b: Buffer, offset: number): number {
+    let p = offset;
+    for (const v of m.renewals) {
+      b[p++] = 10;
+      p = w.writeVarint(b, p, Renewal.size(v));
+      p = Renewal.write(v, b, p);
+    }
+    return p;
+  },
+  read(b: Buffer, start: number, end: number): RenewalsAnswer {
+    w.enter('commandpb.RenewalsAnswer', start);
+    let p = start;
+    const f1: Renewal[] = [];
+    while (p < end) {
+      const tag = w.readLength(b, p, end, 'commandpb.RenewalsAnswer');
+      p = w.position;
+      switch (tag) {
+        case 10: {
+          const size = w.readDelimited(b, p, end, 'commandpb.RenewalsAnswer.renewals');
+          p = w.position;
+          f1.push(Renewal.read(b, p, p + size));
+          p += size;
+          break;
+        }
+        default:
+          p = w.skip(b, p, end, tag, 'commandpb.RenewalsAnswer');
+      }
+    }
+    w.leave();
+    return { renewals: f1 };
+  },
+};
+
+export interface Renewal {
+  ttlSeconds: number;
+  error: string;
+}
+
+export const Renewal: MessageType<Renewal> = {
+  name: 'commandpb.Renewal',
+  fields: [
+    { name: 'ttl_seconds', jsonName: 'ttlSeconds', key: 'ttlSeconds', kind: 'int64', repeated: false, asNumber: true, oneof: undefined, enumNames: undefined, messageType: undefined },
+    { name: 'error', jsonName: 'error', key: 'error', kind: 'string', repeated: false, asNumber: false, oneof: undefined, enumNames: undefined, messageType: undefined },
+  ],
+  create(init?: Partial<Renewal>): Renewal {
+    return {
+      ttlSeconds: init?.ttlSeconds ?? 0,
+      error: init?.error ?? '',
+    };
+  },
+  size(m: Renewal): number {
+    let n = 0;
+    if (m.ttlSeconds !== 0) n += 1 + w.varintSize(m.ttlSeconds);
+    if (m.error !== '') n += 1 + w.delimitedSize(Buffer.byteLength(m.error));
+    return n;
+  },
+  write(m: Renewal, b: Buffer, offset: number): number {
+    let p = offset;
+    if (m.ttlSeconds !== 0) {
+      b[p++] = 8;
+      p = w.writeVarint(b, p, m.ttlSeconds);
+    }
+    if (m.error !== '') {
+      b[p++] = 18;
+      p = w.writeString(b, p, m.error);
+    }
+    return p;
+  },
+  read(b: Buffer, start: number, end: number): Renewal {
+    w.enter('commandpb.Renewal', start);
+    let p = start;
+    let f1: number = 0;
+    let f2: string = '';
+    while (p < end) {
+      const tag = w.readLength(b, p, end, 'commandpb.Renewal');
+      p = w.position;
+      switch (tag) {
+        case 8: {
+          f1 = w.readInt64(b, p, end, 'commandpb.Renewal.ttl_seconds');
+          p = w.position;
+          break;
+        }
+        case 18: {
+          f2 = w.readString(b, p, end, 'commandpb.Renewal.error');
+          p = w.position;
+          break;
+        }
+        default:
+          p = w.skip(b, p, end, tag, 'commandpb.Renewal');
+      }
+    }
+    w.leave();
+    return { ttlSeconds: f1, error: f2 };
+  },
+};
+
 export interface HashQuestion {
   revision: number;
   compactRevision: number;

@@ -1,0 +1,35 @@
+// When a server reads, writes and ends its connections. The event loop serves all ready sockets before it
+// looks at any of them again. With thousands of busy clients that takes seconds, in which Raft's messages
+// and timers would wait. So each kind of work gets a few milliseconds of a turn, and the rest waits.
+
+import { Backlog } from '../../runtime/backlog.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { SharedTurns } from '../../runtime/shared-turns.ts';
+
+/** Room for the renewal of a lease and a few control frames. */
+const tinyBytesMax = 64;
+/** A larger chunk may have dozens of requests. It must not delay the small ones. */
+const smallBytesMax = 512;
+/** A starved process would otherwise take one small chunk in each turn. */
+const chunksPerTurnMin = 16;
+
+export class ConnectionTurns {
+  /** Each end of a connection ends all its calls and watches. */
+  readonly ends: SharedTurns;
+  readonly writes: Backlog;
+  readonly #tiny: SharedTurns;
+  readonly #small: SharedTurns;
+  readonly #large: SharedTurns;
+
+  constructor(clock: Clock) {
+    this.ends = new SharedTurns(clock);
+    this.writes = new Backlog(clock);
+    this.#tiny = new SharedTurns(clock, chunksPerTurnMin);
+    this.#small = new SharedTurns(clock, chunksPerTurnMin);
+    this.#large = new SharedTurns(clock);
+  }
+
+  forChunk(bytes: number): SharedTurns {
+    return bytes <= tinyBytesMax ? this.#tiny : bytes <= smallBytesMax ? this.#small : this.#large;
+  }
+}
