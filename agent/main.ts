@@ -7,6 +7,7 @@ import { hostname } from 'node:os';
 import type { ClusterClient } from '../common/client/cluster-client.ts';
 import { chosenAddress, followHostAddress } from '../common/client/host-address.ts';
 import { OpenSockets } from '../common/client/open-sockets.ts';
+import type { Pace } from '../common/client/pace.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
@@ -59,6 +60,7 @@ interface Setup extends RoleEnvironment, AgentSettings {
   readonly joined: JoinedAccess | undefined;
   readonly closers: Closers;
   readonly acls: HostAcls | undefined;
+  readonly pace: Pace;
   readonly onLease: ((leaseId: bigint | undefined) => void) | undefined;
 }
 
@@ -91,6 +93,7 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
         joined,
         registry: new RegistryReader(registry, environment.clock),
         closers: new Closers(),
+        pace: registry.pace,
         onLease: registry.offerLease(values.leaseTtl),
       }),
   };
@@ -170,6 +173,7 @@ function openServices(setup: Setup, { address }: HttpListener): OpenedAgent {
     service: client,
     leaseTtlMs: values.leaseTtl,
     onLease: setup.onLease,
+    pace: setup.pace,
     joined: setup.joined,
     dropExpired: values.dropExpired,
     hasFiles: values.configDir !== '',

@@ -9,6 +9,7 @@ import { agentHolder, type HolderPlace } from '../registry/model/lease-record.ts
 import { taskProblems } from '../registry/model/task-problems.ts';
 import { deniedProblems } from '../registry/publish/denied-key.ts';
 import { Registrar } from '../registry/publish/registrar.ts';
+import type { RegistrarOptions } from '../registry/publish/registrar-options.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { FileContent } from './definitions/definition-files.ts';
@@ -30,6 +31,7 @@ export interface OpenAgentOptions
   readonly leaseTtlMs: number;
   /** See `RegistrarOptions`. */
   readonly onLease?: ((leaseId: bigint | undefined) => void) | undefined;
+  readonly pace?: RegistrarOptions['pace'];
   /** Its instances are never held. */
   readonly dropExpired: boolean;
   /** Whether `setFiles` will be called. */

@@ -1,11 +1,11 @@
 // The use of services for the pages of one process. It reads the reports of hosts only on request,
 // and keeps what it has derived from them for as long as the cache keeps the reports.
 
+import { inSteps } from '../common/runtime/steps.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
 import { type ClusterUsage, proxyingHosts } from '../registry/usage/cluster-usage.ts';
 import type { UsageCache } from '../registry/usage/usage-cache.ts';
 import type { RegistryView } from './dashboard.ts';
-import { inSteps } from './in-steps.ts';
 import { type ClientRights, TrafficLooks, type TrafficLooksOptions } from './traffic-looks.ts';
 import type { ServiceTraffic } from './usage-messages.ts';
 import { UsageView } from './usage-view.ts';

@@ -1,10 +1,10 @@
 // One reading of the reports of all hosts, as pages get it: the callers of a service, and the map.
 // Each answer has a bounded size, and is computed once however many pages ask. Pure.
 
+import type { Steps } from '../common/runtime/steps.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import { type Caller, UsageIndex } from '../registry/usage/callers.ts';
 import type { ClusterUsage } from '../registry/usage/cluster-usage.ts';
-import type { Steps } from './in-steps.ts';
 import { wholeDrawing } from './map-drawing.ts';
 import { neighborhoodOf } from './neighborhood.ts';
 import { type CallerRow, listed, type ServiceCallers, type ServiceMap, type UsageLimits } from './usage-messages.ts';

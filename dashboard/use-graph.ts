@@ -7,11 +7,11 @@
 //     web -calls-> api -runs-> [2 hosts: api, worker] -asks-> db
 //               worker -runs-^
 
+import type { Steps } from '../common/runtime/steps.ts';
 import { labelOfService, nameMark } from '../registry/model/dns-label.ts';
 import type { Use } from '../registry/model/usage-record.ts';
 import type { MissingName } from '../registry/usage/callers.ts';
 import type { HostReport } from '../registry/usage/cluster-usage.ts';
-import type { Steps } from './in-steps.ts';
 import { listed, type MapEdge, type MapNode, type NameNode } from './usage-messages.ts';
 
 /** Further arrows are left out. Ten thousand hosts with 20 services and 20 uses each need 400,000. */

@@ -174,7 +174,7 @@ async function serve(
     );
     // Makes health correct from the first request on. If the cluster is unavailable, this takes no
     // longer than any other call.
-    await probe.look(values.dialTimeout);
+    if (parts.isUpstreamSeparate !== true) await probe.look(values.dialTimeout);
     const stop = async (): Promise<void> => {
       // For a server in proxy mode.
       await keepForNext();

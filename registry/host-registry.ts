@@ -2,6 +2,7 @@
 // for the keeper, and one record for drains. Agent, DNS responder and proxy get it as an argument,
 // so in one process they share it, and cannot disagree.
 
+import { Pace } from '../common/client/pace.ts';
 import { readUserText } from '../common/files/user-file.ts';
 import type { RoleEnvironment } from '../common/runtime/role.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
@@ -57,6 +58,8 @@ export interface Answering {
 export class HostRegistry {
   readonly resolver: Resolver;
   readonly home: Datacenter;
+  /** For all bulk work of this process in its own cluster. */
+  readonly pace: Pace;
   readonly datacenters: Datacenters;
   /** Resolves with whether there may be a saved copy. */
   readonly hasCopy: Promise<boolean>;
@@ -75,7 +78,7 @@ export class HostRegistry {
   readonly #kept = new Set<string>();
   /** What the keeper and the record for drains have been told. */
   #toldKeeper: boolean | undefined;
-  #toldPosition: { readonly followed: string; readonly marks: readonly number[] } = { followed: '0', marks: [0] };
+  #toldPosition: Readonly<Record<'followed' | 'marks', readonly number[]>> = { followed: [0], marks: [0] };
   #isReading = false;
   /** An agent shows the tasks that fail in the record of its node. */
   #hasAgent = false;
@@ -95,8 +98,19 @@ export class HostRegistry {
     const files = { directory: values.datacenterDir, readFile: readUserText };
     const { follow, staleFor: staleForMs } = values;
     this.#options = options;
+    this.pace = new Pace(options);
     this.hasCopy = copy.then((opened) => opened !== undefined);
-    this.home = new Datacenter({ ...options, name, layouts, follow, staleForMs, copy, isCandidate, onChange });
+    this.home = new Datacenter({
+      ...options,
+      name,
+      layouts,
+      follow,
+      staleForMs,
+      copy,
+      isCandidate,
+      onChange,
+      pace: this.pace,
+    });
     this.datacenters = new Datacenters(this.home, { access: (it) => remoteAccess(it, files), ...options, onChange });
     this.resolver = new Resolver({
       ...options,
@@ -116,7 +130,7 @@ export class HostRegistry {
     const reporter = reporterNamed(options.name);
     options.tasks?.onChange(() => this.#setProblems(this.#hasAgent ? [] : taskProblems(options.tasks)));
     this.#reporter = values.reportUsage
-      ? new UsageReporter({ ...options, prefix, reporter, datacenter: name })
+      ? new UsageReporter({ ...options, prefix, reporter, datacenter: name, jitterMs: () => this.home.jitterMs })
       : undefined;
     this.usage = this.#reporter?.usage;
   }
@@ -160,11 +174,12 @@ export class HostRegistry {
     this.read();
     if (this.#answering.push(role) === 1) this.#presence.start();
     else this.#presence.changed();
+    if (this.#options.values.follow === 'used') this.#presence.adds();
   }
 
   /** A role's `complaints` have changed. */
   complain(): void {
-    this.#presence.changed();
+    this.#presence.report();
   }
 
   /** Starts writing what `usage` counts. */
@@ -233,6 +248,7 @@ export class HostRegistry {
     await this.leave();
     this.resolver.close();
     this.datacenters.close();
+    this.pace.close();
   }
 
   #changed(): void {
@@ -256,10 +272,13 @@ export class HostRegistry {
     const all = [this.home, ...this.datacenters.remotes.values()];
     const told = this.#toldPosition;
     const marks = all.map(({ catalog }) => catalog.drains.version);
-    const followed = all.map(({ positionVersion }, i) => positionVersion - marks[i]!).join();
+    const followed = all.map(({ positionVersion }, i) => positionVersion - marks[i]!);
     this.#toldPosition = { followed, marks };
-    if (followed !== told.followed) {
-      this.#presence.changed();
+    if (followed.join() !== told.followed.join()) {
+      const rest = (position: typeof told): string => `${position.followed.slice(1)} ${position.marks}`;
+      const isAddition = !this.isWhole && rest(this.#toldPosition) === rest(told);
+      if (isAddition) this.#presence.adds();
+      else this.#presence.changed();
       return;
     }
     const spreads = all.filter((_, i) => marks[i] !== told.marks[i]).map(({ catalog }) => catalog.drains.spreadMs);

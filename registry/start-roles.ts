@@ -107,7 +107,11 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
     const needsSecond = prepared.length > 1 && prepared.some((role) => role.forwardsCalls === true);
     const upstream = needsSecond
       ? closers.own(
-          createRoleClient(values, { ...options, log: log.child({ role: 'proxy' }) }, upstreamOptions(clientOptions)),
+          createRoleClient(
+            values,
+            { ...options, log: log.child({ role: 'proxy' }) },
+            upstreamOptions(clientOptions, own),
+          ),
         )
       : own;
     const guarded = withFormatGuard(closers.own(joined)?.over(own) ?? own, { ...options, prefix });
@@ -142,7 +146,7 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
     registerTaskMetrics(metrics, options);
     const isStarting = (): boolean => prepared.length > 1 && running.length < prepared.length;
     const parts = {
-      upstream,
+      upstream: needsSecond ? reportingAs(own, upstream) : own,
       isUpstreamSeparate: needsSecond,
       client,
       registry,
@@ -181,8 +185,17 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
 }
 
 /** Only one client of a process saves the members of the cluster. */
-function upstreamOptions(options: Partial<ClientOptions>): Partial<ClientOptions> {
+function upstreamOptions(options: Partial<ClientOptions>, own: ClusterClient): Partial<ClientOptions> {
   const { memory } = options;
-  const quiet = { ...options, announcedPeriodMs: upstreamMembersMs };
+  // It connects at its first use, when the members of the settings may all have been replaced.
+  const find = async (): Promise<readonly string[]> => own.endpointStatus().map(({ endpoint }) => endpoint);
+  const found = own.endpoints.length === 0 ? {} : { discovery: { name: 'the members that this host knows', find } };
+  const quiet = { ...options, ...found, announcedPeriodMs: upstreamMembersMs };
   return memory === undefined ? quiet : { ...quiet, memory: { last: memory.last, save: () => {} } };
+}
+
+/** Until `unused` has connected, only `used` knows which endpoints work. */
+function reportingAs(used: ClusterClient, unused: ClusterClient): ClusterClient {
+  const hasConnected = (): boolean => unused.endpointStatus().some(({ state }) => state !== 'idle');
+  return { ...unused, endpointStatus: () => (hasConnected() ? unused : used).endpointStatus() };
 }

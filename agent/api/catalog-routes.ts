@@ -141,7 +141,7 @@ export function addCatalogRoutes(
       const isShared = other === undefined && source.hasRevisions && lostForMs === 0 && !filtered.has(answer);
       const common = { 'Content-Type': 'application/json; charset=utf-8', Vary: 'Accept-Encoding' };
       // A host that follows only some services learns that an absent one has come only when it is asked again.
-      if (isShared && services?.length !== 0) {
+      if (isShared && services?.length !== 0 && source.isWatched()) {
         hot.add(context.req.url ?? '', catalog, {
           answer,
           services,

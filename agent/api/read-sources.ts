@@ -43,6 +43,8 @@ export interface ReadSource {
   subscribe(listener: () => void): () => void;
   /** Its indexes are revisions of the catalog, so clients may bring those of other agents. */
   readonly hasRevisions: boolean;
+  /** Whether every change of the answer will reach the catalog. */
+  isWatched(): boolean;
   /** Absent unless the read is about one service. */
   readonly question?: Query;
 }
@@ -66,6 +68,7 @@ function listSource(registry: RegistrySource, { name, read }: Asked, datacenter:
   let catalog: Catalog;
   return {
     hasRevisions: true,
+    isWatched: () => true,
     async prepare() {
       await registry.ownChanges(datacenter === resolver.home.datacenter ? need : 'routing');
       await settled((mayWait) => resolver.list(need, datacenter, mayWait));
@@ -81,12 +84,14 @@ function listSource(registry: RegistrySource, { name, read }: Asked, datacenter:
   };
 }
 
-function serviceSource(registry: RegistrySource, { name, read }: Asked, query: Query): ReadSource {
+function serviceSource(registry: RegistrySource, { name, query: { index }, read }: Asked, query: Query): ReadSource {
   const { resolver } = registry;
   const { datacenter, service } = query;
   let catalog: Catalog;
+  let isWatched = true;
   return {
     hasRevisions: datacenter !== undefined,
+    isWatched: () => isWatched,
     question: query,
     async prepare() {
       await registry.ownChanges(
@@ -97,8 +102,8 @@ function serviceSource(registry: RegistrySource, { name, read }: Asked, query: Q
       const [{ tiers }] = await Promise.all([resolver.settle(query), failed]);
       const [first, ...others] = new Set(tiers.map(({ place }) => place.source));
       // A failover must not wait for them.
-      for (const source of others) void readNodes(resolver, source, service);
-      if (first !== undefined) await readNodes(resolver, first, service);
+      for (const source of others) void readNodes(resolver, source, service, index === 0);
+      if (first !== undefined) isWatched = await readNodes(resolver, first, service, index === 0);
       this.state();
     },
     state() {
@@ -114,8 +119,17 @@ function serviceSource(registry: RegistrySource, { name, read }: Asked, query: Q
   };
 }
 
-/** Has the nodes of a service's instances followed, and waits for those that are new. */
-export async function readNodes(resolver: Resolver, { catalog, name }: Source, service: string): Promise<void> {
+/**
+ * Waits for the nodes of a service's instances. With `isGlance`, those that nobody has asked for lately are only
+ * read. Resolves with whether all are watched.
+ */
+export async function readNodes(
+  resolver: Resolver,
+  source: Source,
+  service: string,
+  isGlance = false,
+): Promise<boolean> {
+  const { catalog, name } = source;
   const label = labelOfService(service);
   const entries = [...(catalog.service(label)?.whole().members() ?? []), ...catalog.failed.instances(label)];
   const nodes = [...new Set(entries.map(({ instance }) => instance.node))].filter((node) => node !== '');
@@ -125,9 +139,10 @@ export async function readNodes(resolver: Resolver, { catalog, name }: Source, s
   };
   // Copied nodes come only with all others.
   const hasCopies = entries.some(({ instance }) => instance.sourceNode !== undefined);
-  if (hasCopies || nodes.length > singleNodesMax) return read(['nodes']);
-  await read(nodes.map((node) => ({ node })));
+  if (hasCopies || nodes.length > singleNodesMax) return read(['nodes']).then(() => true);
+  await read(nodes.map((node) => ({ node, isGlance })));
   await read(nodes.filter((node) => catalog.node(node) === undefined).map((node) => ({ node, isFailed: true })));
+  return !nodes.some((node) => source.isUnwatched?.(node));
 }
 
 function known<T extends { readonly kind: 'found' | 'absent' }>(resolver: Resolver, answer: T | Unavailable): T {

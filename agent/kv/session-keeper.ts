@@ -4,6 +4,7 @@
 
 import { followKeys } from '../../common/client/follow-keys.ts';
 import type { Mirror } from '../../common/client/mirror.ts';
+import { WatchStream } from '../../common/client/watch-stream.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
@@ -22,6 +23,8 @@ const renewTimeoutMs = 5000;
  */
 const settlingMs = 30_000;
 /** By default, an agent may not read sessions, and asks again after this time. */
+/** The keepalives of the agent notice a dead member. */
+const silenceMs = 60_000;
 const deniedPauseMs = 300_000;
 
 export interface SessionKeeperOptions extends TaskEnvironment {
@@ -111,6 +114,8 @@ export class SessionKeeper {
     const followed = followKeys({
       ...this.#options,
       deniedPauseMs,
+      // It reads again after each loss, so its stream need not ask how far it has got.
+      stream: new WatchStream(this.#options.service, { ...this.#options, silenceMs }),
       prefix: Buffer.from(nodeSessionsPrefix(this.#options.node), 'latin1'),
       parse: (kv) => readSession({ ...kv, key: kv.key.toString('latin1') }),
       onChange: (names) => {

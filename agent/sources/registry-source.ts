@@ -24,8 +24,8 @@ const attemptsMax = 5;
 /** An overload passes, so its refusals count for less. */
 const overloadWeight = 1 / 8;
 /** The keeper decides within ten seconds, or nobody does. */
-const heldPauseMs = 2_000;
-const heldRounds = 6;
+/** The pauses after the searches for holds. A new host hardly ever has one, and a whole fleet may be new. */
+const heldPausesMs = { damaged: [2_000, 2_000, 2_000, 2_000, 2_000, 2_000], new: [5_000, 5_000, 2_000] } as const;
 
 export interface RecoveryOptions {
   readonly table: ServiceTable;
@@ -105,11 +105,11 @@ export async function recoverRegistrations(options: RecoveryOptions): Promise<Re
     const leaseId = changed.size > 0 ? facts.leaseId : undefined;
     const leaseIds = leaseId === undefined ? last.leaseIds : [...new Set([...(last.leaseIds ?? []), leaseId])];
     recover(await find(() => previousInstances(service, { ...last, leaseIds })));
-    followed = followHeld(options, findHeld, recover);
+    followed = followHeld(options, heldPausesMs.damaged, findHeld, recover);
   } else if (isNew) {
     const successor = { node: last.node, address: () => knownAddress(hostAddress), isRunning };
     recover(await find(() => inheritedInstances(service, successor)));
-    followed = followHeld(options, findHeld, (held) =>
+    followed = followHeld(options, heldPausesMs.new, findHeld, (held) =>
       recover(held.filter(({ address, onHostAddress }) => onHostAddress && address === hostAddress.current)),
     );
   }
@@ -128,13 +128,15 @@ function knownAddress({ current, problem }: HostAddress): string {
  */
 async function followHeld(
   { clock, isStopped }: RecoveryOptions,
+  pausesMs: readonly number[],
   find: () => Promise<readonly Instance[]>,
   recover: (held: readonly Instance[]) => void,
 ): Promise<void> {
-  for (let round = 0; round < heldRounds && !isStopped(); round++) {
+  for (const pauseMs of pausesMs) {
+    if (isStopped()) return;
     const held = await find();
     if (!isStopped()) recover(held);
-    await new Promise<void>((resolve) => clock.after(heldPauseMs, resolve));
+    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
   }
 }
 

@@ -7,6 +7,7 @@ import { messageOf } from '../runtime/error-text.ts';
 import type { Random } from '../runtime/random.ts';
 import type { TaskEnvironment } from '../runtime/task.ts';
 import { Task } from '../runtime/task.ts';
+import { inBackground } from '../wire/api/background-call.ts';
 import type { Member, MemberListResponse } from '../wire/api/generated/messages.ts';
 import type { Service } from '../wire/api/generated/service.ts';
 import type { ClusterGuard, KnownCluster } from './cluster-guard.ts';
@@ -98,13 +99,16 @@ export class ClusterTracker {
     };
     news?.onChange(() => {
       const delayMs = pace.afterNews(news.text);
-      if (delayMs !== undefined) this.#follower.readIn(delayMs);
+      // A client that has never been used reads the list when it has connected.
+      const isUsed = options.pool.endpoints.some(({ state }) => state !== 'idle');
+      if (delayMs !== undefined && isUsed) this.#follower.readIn(delayMs);
     });
     // A member that was cut off from the others must not report members that were removed long ago.
     this.#follower = new MemberFollower({
       service,
       ...environment,
       linearizable: true,
+      metadata: inBackground,
       onList,
       retry: pausesAfterFailure,
     });

@@ -184,7 +184,10 @@ class SingleLeaseKeeper implements LeaseKeeper {
     this.#isInDoubt = false;
     this.#setTtl(ttlSeconds);
     this.#renewed(sentMs);
-    this.#stream.open();
+    // The grant counts as the first renewal.
+    const dueMs = sentMs + this.#ttlMs / 3 - this.#options.clock.monotonicMs();
+    if (!this.#stream.isOpen)
+      this.#keepAliveTimer = this.#options.clock.after(Math.max(0, dueMs), () => this.#stream.open());
     this.#options.onGranted(id, ttlSeconds);
   }
 

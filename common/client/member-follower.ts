@@ -14,6 +14,7 @@ export interface MemberFollowerOptions extends TaskEnvironment, Pick<TaskOptions
   readonly service: Pick<Service, 'memberList'>;
   /** Otherwise any member answers, also without a leader, but its list may be old. */
   readonly linearizable: boolean;
+  readonly metadata?: ReadonlyMap<string, string>;
   /** Returns the pause before the next read, in ms. It is not called after `close`. */
   readonly onList: (response: MemberListResponse) => MaybePromise<number>;
 }
@@ -21,10 +22,10 @@ export interface MemberFollowerOptions extends TaskEnvironment, Pick<TaskOptions
 export class MemberFollower {
   readonly #task: Task;
 
-  constructor({ linearizable, onList, service, ...options }: MemberFollowerOptions) {
+  constructor({ linearizable, metadata, onList, service, ...options }: MemberFollowerOptions) {
     const run = async (): Promise<number | undefined> => {
       const request = MemberListRequest.create({ linearizable });
-      const response = await service.memberList(request, outgoingCall({ timeoutMs }));
+      const response = await service.memberList(request, outgoingCall({ metadata, timeoutMs }));
       return this.#task.isStopped ? undefined : onList(response);
     };
     this.#task = new Task(options, { ...options, name: 'read the member list', run });

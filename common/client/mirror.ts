@@ -19,6 +19,7 @@ import { CatchUpWait } from './catch-up-wait.ts';
 import { copyOfEvent, copyOfKeyValue } from './event-copy.ts';
 import { advanceMark, type HistoryMark, historyIsBroken, judgeHeader } from './history-check.ts';
 import { isDenied } from './is-denied.ts';
+import { type MirrorReads, pageKeysDefault, readTimeoutMs } from './mirror-reads.ts';
 import { type OutgoingCall, outgoingCall } from './outgoing-call.ts';
 import type { Pace } from './pace.ts';
 import { type KeyRange, prefixRange } from './prefix-range.ts';
@@ -31,8 +32,6 @@ import { createWatcher, requireLeader, type Watcher } from './watcher.ts';
  */
 export type MirrorState = 'loading' | 'live' | 'lost';
 
-const pageKeysDefault = 1_000;
-const requestTimeoutMs = 10_000;
 const reloadMinMs = 100;
 const reloadMaxMs = 5_000;
 /** A snapshot of this age is as current as a watch, so its watch need not prove that it has caught up. */
@@ -54,6 +53,10 @@ export interface MirrorOptions extends TaskEnvironment {
   readonly silenceMs?: number;
   /** A stream that is shared with other mirrors; default: one of its own. */
   readonly stream?: WatchStream | undefined;
+  /** Shared with other mirrors. It makes the first read of each load, with the default metadata and page size. */
+  readonly reads?: MirrorReads | undefined;
+  /** It delivers one snapshot and watches nothing. */
+  readonly isOnce?: boolean | undefined;
   /** Each load, and the return after an outage, waits until the cluster has room. */
   readonly pace?: Pace | undefined;
   /** For keys that a user may well lack the right to read: the longest pause after a denial. */
@@ -174,7 +177,8 @@ class PrefixMirror implements Mirror {
   async #readPages(generation: number, pace: Pace | undefined): Promise<Snapshot | undefined> {
     if (pace !== undefined) await pace.room(this.#key);
     if (generation !== this.#generation) return undefined;
-    const first = await this.#readPage(this.#key, 0);
+    const range = { key: this.#key, rangeEnd: this.#rangeEnd };
+    const first = await (this.#options.reads?.firstPage(range) ?? this.#readPage(this.#key, 0));
     const readAtMs = this.#options.clock.monotonicMs();
     const header = first.header;
     if (header === undefined) throw new Error('the response to a range request has no header');
@@ -195,7 +199,7 @@ class PrefixMirror implements Mirror {
   }
 
   async #readPage(key: Buffer, revision: number): Promise<RangeResponse> {
-    this.#call = outgoingCall({ metadata: this.#metadata, timeoutMs: requestTimeoutMs });
+    this.#call = outgoingCall({ metadata: this.#metadata, timeoutMs: readTimeoutMs });
     const limit = this.#options.pageKeys ?? pageKeysDefault;
     return this.#service.range(RangeRequest.create({ key, rangeEnd: this.#rangeEnd, revision, limit }), this.#call);
   }
@@ -209,7 +213,11 @@ class PrefixMirror implements Mirror {
     this.revision = header.revision;
     this.#options.onSnapshot(kvs, header.revision);
     if (generation !== this.#generation) return;
-    const { clock, random } = this.#options;
+    const { clock, isOnce, random } = this.#options;
+    if (isOnce === true) {
+      this.#live();
+      return;
+    }
     const watcher = createWatcher(this.#service, {
       clock,
       random,
@@ -315,7 +323,7 @@ class PrefixMirror implements Mirror {
 
   #settleDoubt(mark: HistoryMark, header: ResponseHeader): void {
     const generation = this.#generation;
-    const options = { key: this.#key, metadata: this.#metadata, timeoutMs: requestTimeoutMs };
+    const options = { key: this.#key, metadata: this.#metadata, timeoutMs: readTimeoutMs };
     historyIsBroken(this.#service, mark, options).then(
       (broken) => {
         if (generation !== this.#generation) return;

@@ -27,7 +27,7 @@ const proofGraceMs = 1_000;
 /** Keepalives prove the member, but not the stream. So that is probed after this many silences. */
 const provenSilencesMax = 9;
 /** A shorter loss is a change to another member, which must be quick. */
-const outageMs = 5_000;
+export const outageMs = 5_000;
 const noWatchId = -1;
 /**
  * etcd's WithRequireLeader: the server ends the stream with `no leader` instead of going silent.

@@ -9,7 +9,6 @@ export type Steps<T = void> = Generator<void, T, void>;
 /** Visits so many items in a step, which is about a millisecond if each takes a few microseconds. */
 const itemsPerStep = 256;
 
-/** The items may grow meanwhile. */
 export function* eachInSteps<T>(items: Iterable<T>, visit: (item: T) => void): Steps {
   let count = 0;
   for (const item of items) {
@@ -19,7 +18,11 @@ export function* eachInSteps<T>(items: Iterable<T>, visit: (item: T) => void): S
 }
 
 /** Takes at least one step. */
-export function stepFor<T>(steps: Steps<T>, clock: Clock, forMs: number = turnMsMax): IteratorResult<void, T> {
+export function stepFor<T>(
+  steps: Steps<T>,
+  clock: Pick<Clock, 'monotonicMs'>,
+  forMs: number = turnMsMax,
+): IteratorResult<void, T> {
   const untilMs = clock.monotonicMs() + forMs;
   for (;;) {
     const step = steps.next();
@@ -28,7 +31,7 @@ export function stepFor<T>(steps: Steps<T>, clock: Clock, forMs: number = turnMs
 }
 
 /** Begins in this turn. */
-export async function inTurns<T>(steps: Steps<T>, clock: Clock): Promise<T> {
+export async function inSteps<T>(steps: Steps<T>, clock: Pick<Clock, 'atTurnEnd' | 'monotonicMs'>): Promise<T> {
   for (;;) {
     const step = stepFor(steps, clock);
     if (step.done === true) return step.value;

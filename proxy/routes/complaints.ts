@@ -22,6 +22,8 @@ export interface ComplaintsOptions {
   readonly random: Random;
   /** False if the registry already says that clients do not get it. */
   readonly isAvailable: (instance: Instance) => boolean;
+  /** Over which time a large fleet spreads its reports. Default: 0. */
+  readonly jitterMs?: () => number;
   /** `reported` has changed. */
   readonly onChange: () => void;
 }
@@ -61,12 +63,15 @@ export class Complaints {
   }
 
   #review(): void {
-    const { clock, onChange, random } = this.#options;
+    const { clock, jitterMs, onChange, random } = this.#options;
     const nowMs = clock.monotonicMs();
     const complaints = this.#present(nowMs);
     const isNews = headline(complaints) !== headline(this.reported);
     const isBetter = nowMs - this.#reportedAtMs >= this.#refineAfterMs && differs(complaints, this.reported);
-    this.#turnAtMs = isNews || isBetter ? (this.#turnAtMs ?? nowMs + spreadMs * random.next()) : undefined;
+    this.#turnAtMs =
+      isNews || isBetter
+        ? (this.#turnAtMs ?? nowMs + Math.max(spreadMs, jitterMs?.() ?? 0) * random.next())
+        : undefined;
     if (this.#turnAtMs !== undefined && nowMs >= this.#turnAtMs && this.#budget.take(nowMs)) {
       this.#turnAtMs = undefined;
       this.#refineAfterMs = isNews ? refinement.minMs : Math.min(refinement.maxMs, 2 * this.#refineAfterMs);

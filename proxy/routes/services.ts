@@ -33,7 +33,15 @@ export function followServices(
   hosts.follow(resolver.hostNames);
   const probes = new FrozenProbes(clock);
   const isAvailable = (instance: Instance): boolean => /^(passing|warning)$/.test(balancer.statusOf(instance) ?? '');
-  const complaints = usage && new Complaints({ clock, random, isAvailable, onChange: () => registry.complain() });
+  const complaints =
+    usage &&
+    new Complaints({
+      clock,
+      random,
+      isAvailable,
+      jitterMs: () => registry.home.jitterMs,
+      onChange: () => registry.complain(),
+    });
   const traffic = registry.reportTraffic();
   const observe = metrics && registerInstanceMetrics(metrics, () => balancer.services());
   const balancer: Balancer = new Balancer({

@@ -4,6 +4,7 @@
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { inBackground } from '../../common/wire/api/background-call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { eitherOr, hasValue, put } from '../../common/wire/api/txn.ts';
@@ -90,7 +91,7 @@ export class UseReports {
   async #write(): Promise<void> {
     const { reporter, service } = this.#options;
     const run = async (success: m.RequestOp[]): Promise<unknown> =>
-      service.txn(m.TxnRequest.create({ success }), outgoingCall({ timeoutMs }));
+      service.txn(m.TxnRequest.create({ success }), outgoingCall({ metadata: inBackground, timeoutMs }));
     const counted = this.#counted;
     if (counted > this.#written)
       await run([put(denialsPrefix + reporter, JSON.stringify([...this.#denials.values()]))]);

@@ -25,6 +25,8 @@ export interface NodeTopic {
   readonly node: string;
   /** Its record as a failed host is wanted instead. */
   readonly isFailed?: boolean;
+  /** For one answer: a record that is not followed yet is read, but not watched. */
+  readonly isGlance?: boolean;
 }
 
 /** A part of the registry that can be followed. */
@@ -79,6 +81,8 @@ export interface Source {
   catalogFor?(need: Need): Catalog | undefined;
   /** Why there may be instances that the catalog lacks. `isEmpty`: it has none that fits at all. */
   doubtAbout(need: ServiceNeed, isEmpty: boolean): Obstacle | undefined;
+  /** Whether the catalog has this node only from a glance, and so will miss its changes. */
+  isUnwatched?(node: string): boolean;
   /** Has the topic followed until the result is called. */
   subscribe(topic: Topic): () => void;
 }

@@ -17,6 +17,8 @@ export interface CopiedKeysOptions {
 interface Copied {
   readonly range: KeyRange;
   readonly mirror: Mirror;
+  /** It was read, and is not watched. */
+  readonly isOnce: boolean;
   /** By key, in latin1. */
   readonly kvs: Map<string, KeyValue>;
 }
@@ -43,8 +45,8 @@ export class CopiedKeys {
     return [...this.#topics.values()].flat().flatMap(({ kvs }) => [...kvs.values()]);
   }
 
-  /** Does nothing if the topic has this range. A range takes the place of the smaller ones within it. */
-  add(topicKey: string, range: KeyRange): void {
+  /** Does nothing if the topic has this range. A watched range takes the place of the others within it. */
+  add(topicKey: string, range: KeyRange, isOnce = false): void {
     const { onChange, onSnapshot, open } = this.#options;
     const all = this.#topics.get(topicKey) ?? [];
     if (all.some((copied) => copied.range.key.equals(range.key))) return;
@@ -59,16 +61,17 @@ export class CopiedKeys {
     const mirror = open({
       prefix: range.key,
       range,
+      isOnce,
       onChange: apply,
       onSnapshot: (now, revision) => {
-        if (!isOneKey(range)) this.#takeOver(range, kvs);
+        if (!isOnce) this.#takeOver(range, kvs);
         const present = new Set(now.map(({ key }) => key.toString('latin1')));
         const gone = [...kvs].filter(([key]) => !present.has(key));
         apply([...gone.map(([, { key }]) => deletion(key, revision)), ...now.map(putEvent)]);
         onSnapshot(revision);
       },
     });
-    this.#topics.set(topicKey, [...all, { range, mirror, kvs }]);
+    this.#topics.set(topicKey, [...all, { range, mirror, isOnce, kvs }]);
   }
 
   /** Returns the events that take the topic out of the catalog. */
@@ -81,7 +84,8 @@ export class CopiedKeys {
 
   /** Two watches of one key could deliver its changes out of order. Their topics stay, without ranges. */
   #takeOver({ key, rangeEnd }: KeyRange, kvs: Map<string, KeyValue>): void {
-    const isWithin = ({ range }: Copied): boolean => range.key.compare(key) > 0 && range.key.compare(rangeEnd) < 0;
+    const isWithin = ({ isOnce, range }: Copied): boolean =>
+      range.key.compare(key) >= (isOnce ? 0 : 1) && range.key.compare(rangeEnd) < 0;
     for (const [topicKey, all] of this.#topics) {
       const within = all.filter(isWithin);
       if (within.length === 0) continue;
@@ -99,10 +103,6 @@ export class CopiedKeys {
 
 export function oneKey(key: string): KeyRange {
   return { key: Buffer.from(key), rangeEnd: Buffer.from(`${key}\0`) };
-}
-
-function isOneKey({ key, rangeEnd }: KeyRange): boolean {
-  return rangeEnd.length === key.length + 1;
 }
 
 export function putEvent(kv: KeyValue): Event {

@@ -33,7 +33,7 @@ const keeperTickMs = 500;
 export interface DatacenterOptions
   extends RoleEnvironment,
     Pick<CatalogOptions, 'translate'>,
-    Pick<FeedOptions, 'isCandidate'> {
+    Pick<FeedOptions, 'isCandidate' | 'pace'> {
   readonly name: string;
   readonly isRemote?: boolean;
   /** Ours comes first. */
@@ -58,6 +58,8 @@ export class Datacenter implements Source {
   freshness: Freshness = 'loading';
   /** How many values could not be read so far. */
   unreadableValues = 0;
+  /** Over which time to spread a report (report-jitter.ts). */
+  jitterMs = 0;
   readonly #options: DatacenterOptions;
   readonly #ages: ReadonlyMap<KeyLayout, LayoutAge>;
   readonly #loads: SlicedLoads;
@@ -152,6 +154,7 @@ export class Datacenter implements Source {
       isPrepared: this.#started,
       distanceMsMax: isRemote === true ? remoteDistanceMsMax : 0,
       onChange: () => this.#changed(),
+      onJitter: (jitterMs) => (this.jitterMs = jitterMs),
       onConnection: (layout, state, error) => this.#onConnection(layout, state, error),
     });
   }
@@ -189,6 +192,11 @@ export class Datacenter implements Source {
       return this.#obstacle('undecided', this.#hearsKeeper ? need : undefined);
     }
     return isEmpty && !complete ? this.#obstacle('unread') : undefined;
+  }
+
+  isUnwatched(node: string): boolean {
+    const { coverage } = this;
+    return !coverage.has(keyOfTopic({ node })) && !coverage.has(keyOfTopic('nodes'));
   }
 
   subscribe(topic: Topic): () => void {

@@ -4,11 +4,13 @@
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
 import { Pace } from '../../common/client/pace.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { formatRefusal } from '../model/key-format.ts';
-import { formatKey } from '../model/key-kinds.ts';
+import { formatKey, jitterKey } from '../model/key-kinds.ts';
 import type { KeyLayout } from '../model/key-layout.ts';
+import { parseJitterMs } from '../model/report-jitter.ts';
 import { type Coverage, wholeKey } from './coverage.ts';
 import { PartialFeed } from './partial-feed.ts';
 import type { SlicedLoads } from './sliced-loads.ts';
@@ -26,10 +28,13 @@ export interface FeedOptions extends RoleEnvironment {
   readonly isPrepared: Promise<unknown>;
   /** Whether this process tries to become the keeper of this registry. */
   readonly isCandidate?: () => boolean;
+  /** That of the process; default: one of its own. */
+  readonly pace?: Pace | undefined;
   /** See `PaceOptions`. */
   readonly distanceMsMax?: number;
   /** Called after each change of the catalog or its coverage, and when a read has ended. */
   readonly onChange: () => void;
+  readonly onJitter: (jitterMs: number) => void;
   readonly onConnection: (layout: KeyLayout, state: MirrorState, error: Error | undefined) => void;
 }
 
@@ -41,10 +46,13 @@ export class Feed {
   /** Starts reading and returns at once. */
   constructor(options: FeedOptions) {
     const { catalog, clock, coverage, follow, loads, log, onChange, onConnection, random, service } = options;
-    const pace = new Pace(options);
+    const pace = options.pace ?? new Pace(options);
     for (const layout of catalog.layouts) {
       const marker = Buffer.from(formatKey(layout.prefix));
       const { holdsExpired, prefix, range } = layout;
+      const jitter = layout === catalog.layouts[0] ? Buffer.from(jitterKey(prefix)) : undefined;
+      const isJitter = (kv: KeyValue | undefined): boolean =>
+        kv?.key.length === jitter?.length && kv!.key.equals(jitter!);
       const mirrored = {
         clock,
         random,
@@ -57,11 +65,13 @@ export class Feed {
         refusalOf: (kv) => (kv.key.equals(marker) ? formatRefusal(kv) : undefined),
         onPage: (kvs) => catalog.prepare(layout, kvs),
         onSnapshot: (kvs, revision) => {
+          if (jitter !== undefined) options.onJitter(parseJitterMs(kvs.find(isJitter)?.value));
           loads.load(catalog.loadInSteps(layout, kvs, revision));
           loads.after(onChange);
         },
         onChange: (events, revision) =>
           loads.after(() => {
+            for (const { kv } of events) if (isJitter(kv)) options.onJitter(parseJitterMs(kv!.value));
             catalog.apply(layout, events, revision);
             onChange();
           }),
@@ -75,7 +85,7 @@ export class Feed {
       }
     }
     if (this.partial === undefined) coverage.set([wholeKey]);
-    this.#parts.push(pace);
+    if (pace !== options.pace) this.#parts.push(pace);
   }
 
   close(): void {

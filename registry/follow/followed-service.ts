@@ -28,7 +28,9 @@ import { readSlots, type SlotQuestion, type SlotState, type SlotStates, slotsPer
 const pauses = { minMs: 50, maxMs: 1_000 } as const;
 const fallbackMs = 1_500;
 
-export type OpenMirror = (options: Pick<MirrorOptions, 'prefix' | 'range' | 'onSnapshot' | 'onChange'>) => Mirror;
+export type OpenMirror = (
+  options: Pick<MirrorOptions, 'prefix' | 'range' | 'isOnce' | 'onSnapshot' | 'onChange'>,
+) => Mirror;
 
 export interface FollowedServiceOptions {
   readonly name: string;

@@ -1,22 +1,23 @@
 // Finds the names of services that lead to a DNS label, for a reader that follows only a part of the
-// registry. One read asks for the name itself and for the keeper's record of the label; where nobody
-// keeps those, the keys of all services are searched. Random names must not become a read each, so
+// registry. One read gets the keeper's record of the label, and all that following the name needs. Where
+// nobody keeps such records, the keys of all services are searched. Random names must not become a read each, so
 // beyond a budget only those are looked up that the keeper's lists may have (service-directory.ts).
 
+import type { MirrorReads } from '../../common/client/mirror-reads.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
-import { RangeRequest, TxnRequest } from '../../common/wire/api/generated/messages.ts';
+import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
-import { get } from '../../common/wire/api/txn.ts';
 import { labelOfService } from '../model/dns-label.ts';
+import { drainedPrefix } from '../model/drained-instances.ts';
 import { failedPrefix } from '../model/failed-records.ts';
 import { heldPrefix } from '../model/held-record.ts';
 import { labelsPrefix, servicesPrefix } from '../model/key-kinds.ts';
 import { parseKey, servicePrefix } from '../model/key-layout.ts';
 import { parseLabelRecord } from '../model/service-labels.ts';
-import { anyKeyBelow, hasKey } from '../model/service-names.ts';
+import { oneKey } from './copied-keys.ts';
 import { type ServiceDirectory, setName } from './service-directory.ts';
 
 const lookups = { burst: 100, perSecond: 5 } as const;
@@ -30,6 +31,7 @@ export interface NameFinderOptions {
   readonly prefix: string;
   readonly clock: Clock;
   readonly directory: ServiceDirectory;
+  readonly reads: MirrorReads;
   /** A service with this name exists. `isAsked`: a client is waiting for it. */
   readonly onFound: (name: string, isAsked: boolean) => void;
   /** A lookup has ended. */
@@ -95,16 +97,17 @@ export class NameFinder {
   }
 
   async #find(name: string, label: string): Promise<readonly string[]> {
-    const { directory, prefix, service } = this.#options;
-    const requestRange = RangeRequest.create({ key: Buffer.from(labelsPrefix(prefix) + label) });
-    const places = [servicePrefix, heldPrefix, failedPrefix].map((of) => anyKeyBelow(of(name, prefix)));
-    const [{ responses }] = await Promise.all([
-      service.txn(TxnRequest.create({ success: [get(requestRange), ...places] }), outgoingCall({ timeoutMs })),
+    const { directory, prefix, reads } = this.#options;
+    const followed = [servicePrefix, heldPrefix, drainedPrefix].map((of) => prefixRange(of(name, prefix)));
+    const anyFailed = RangeRequest.create({ ...prefixRange(failedPrefix(name, prefix)), limit: 1, keysOnly: true });
+    const [[labels, instances, held, , failed]] = await Promise.all([
+      reads.ahead([oneKey(labelsPrefix(prefix) + label), ...followed], [anyFailed], timeoutMs),
       directory.isUnkept ? this.#searchOnce() : undefined,
     ]);
-    const record = directory.has('labels') ? responses[0]?.responseRange?.kvs[0] : undefined;
+    const record = directory.has('labels') ? labels!.kvs[0] : undefined;
     const listed = (record && parseLabelRecord(record.value)?.names) ?? [];
-    const names = [...new Set([...listed, ...(responses.slice(1).some(hasKey) ? [name] : []), ...this.namesOf(label)])];
+    const exists = [instances, held, failed].some((found) => found!.kvs.length > 0);
+    const names = [...new Set([...listed, ...(exists ? [name] : []), ...this.namesOf(label)])];
     if (names.length > 0) directory.follow(label, listed);
     return names;
   }

@@ -17,6 +17,8 @@ import { countInstances, isSmall } from './registry-size.ts';
 import type { SlicedLoads } from './sliced-loads.ts';
 import { keyOfTopic, type Subscriptions } from './subscriptions.ts';
 
+/** One answer asks for its nodes several times. Any later question has them watched. */
+const glanceMs = 500;
 const sweepMs = 60_000;
 const recountMs = 3_600_000;
 /** Each costs four watches. A host that uses more follows everything. */
@@ -141,10 +143,15 @@ export class PartialFeed {
     return next instanceof PartialMirror ? next : this.#partial;
   }
 
-  #ofNode({ isFailed = false, isTyped, node }: NodeNeed): Possession {
+  #ofNode({ isFailed = false, isGlance, isTyped, node }: NodeNeed): Possession {
     const { catalog, coverage, subscriptions } = this.#options;
     const key = keyOfTopic({ node, isFailed });
     if (!subscriptions.has(key) && subscriptions.nodeCount >= singleNodesMax) return this.possession('nodes');
+    const glance = keyOfTopic({ node, isGlance: true });
+    const mayGlance = isGlance === true && !subscriptions.has(key);
+    if (mayGlance && !subscriptions.has(glance)) subscriptions.use({ node, isGlance }, glance);
+    if (mayGlance && subscriptions.msSinceUse(glance) < glanceMs)
+      return coverage.has(glance) || coverage.has(keyOfTopic('nodes')) ? 'has' : this.#isLost ? 'lacks' : 'reads';
     subscriptions.use({ node, isFailed }, key);
     if (!coverage.has(key) && !coverage.has(keyOfTopic('nodes'))) return this.#isLost ? 'lacks' : 'reads';
     // Only the list of all nodes shows other spellings.

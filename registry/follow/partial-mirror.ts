@@ -3,6 +3,7 @@
 // datacenters and policies; services and nodes are added on demand.
 
 import { createMirror, type Mirror, type MirrorOptions, type MirrorState } from '../../common/client/mirror.ts';
+import { MirrorReads } from '../../common/client/mirror-reads.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { WatchStream } from '../../common/client/watch-stream.ts';
 import { silentLogger } from '../../common/log.ts';
@@ -72,6 +73,7 @@ export class PartialMirror implements Mirror {
   readonly #services = new Map<string, Map<string, FollowedService>>();
   readonly #copies: CopiedKeys;
   readonly #reads: TokenBucket;
+  readonly #firstReads: MirrorReads;
   #isClosed = false;
 
   constructor(options: PartialMirrorOptions) {
@@ -79,6 +81,7 @@ export class PartialMirror implements Mirror {
     this.#options = options;
     this.#stream = new WatchStream(options.service, { ...options, asksProgress: true });
     this.#reads = new TokenBucket(doubtReads, clock.monotonicMs());
+    this.#firstReads = new MirrorReads(options.service, clock);
     const open: OpenMirror = (mirrored) => this.#open(mirrored);
     this.directory = new ServiceDirectory({
       prefix,
@@ -92,7 +95,7 @@ export class PartialMirror implements Mirror {
       onHashes: onLookedFor,
     });
     const onFound: NameFinderOptions['onFound'] = (...found) => this.#isClosed || options.onFound(...found);
-    this.names = new NameFinder({ ...options, directory: this.directory, onFound });
+    this.names = new NameFinder({ ...options, directory: this.directory, reads: this.#firstReads, onFound });
     this.addresses = new AddressFinder(options);
     this.expiries = new UnseenExpiries({
       ...options,
@@ -138,7 +141,8 @@ export class PartialMirror implements Mirror {
       for (const each of prefixes) this.#copies.add(key, prefixRange(each));
     } else if ('node' in topic) {
       const record = topic.isFailed === true ? failedNodesPrefix(prefix) + topic.node : nodeKey(topic.node, prefix);
-      if (!this.#copies.has(keyOfTopic('nodes'))) this.#copies.add(key, oneKey(record));
+      const covering = [keyOfTopic('nodes'), ...(topic.isGlance ? [key, keyOfTopic({ node: topic.node })] : [])];
+      if (!covering.some((other) => this.#copies.has(other))) this.#copies.add(key, oneKey(record), topic.isGlance);
     } else {
       this.#followNames(topic, key);
     }
@@ -235,6 +239,7 @@ export class PartialMirror implements Mirror {
       // The first reads have waited for room already, and later a client waits.
       isAwaited: this.directory.isReady,
       stream: this.#stream,
+      reads: this.#firstReads,
       ...(refusalOf && { refusalOf }),
       onSnapshot: (kvs, revision) => {
         if (revision < reached) return this.#options.onRestart();

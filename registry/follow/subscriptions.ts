@@ -9,11 +9,13 @@ import { labelOfService } from '../model/dns-label.ts';
 const lingerMs = 86_400_000;
 /** The whole registry is costly. This is longer than a blocking query may wait. */
 const wholeLingerMs = 15 * 60_000;
+/** A node that is asked for again within this time is worth a watch. */
+const glanceLingerMs = 60_000;
 
 /** The label of a service. All other keys begin with a colon, which no label has. */
 export function keyOfTopic(topic: Topic): string {
   if (typeof topic === 'string') return `:${topic}`;
-  if ('node' in topic) return `:${topic.isFailed === true ? 'failed-node' : 'node'}:${topic.node}`;
+  if ('node' in topic) return `:${topic.isFailed ? 'failed-node' : topic.isGlance ? 'glance' : 'node'}:${topic.node}`;
   return topic.isFailed === true ? `:failed:${labelOfService(topic.service)}` : labelOfService(topic.service);
 }
 
@@ -66,6 +68,11 @@ export class Subscriptions {
     return this.#byKey.get(key)?.usedAtMs !== undefined;
   }
 
+  /** Infinity if no answer has used it. */
+  msSinceUse(key: string): number {
+    return this.#clock.monotonicMs() - (this.#byKey.get(key)?.usedAtMs ?? Number.NEGATIVE_INFINITY);
+  }
+
   use(topic: Topic, key = keyOfTopic(topic)): void {
     (this.#byKey.get(key) ?? this.#add(key, topic)).usedAtMs = this.#clock.monotonicMs();
   }
@@ -86,7 +93,7 @@ export class Subscriptions {
     const nowMs = this.#clock.monotonicMs();
     const ended: Topic[] = [];
     for (const [key, { holders, topic, usedAtMs = Number.NEGATIVE_INFINITY }] of this.#byKey) {
-      if (holders > 0 || nowMs - usedAtMs <= (topic === 'everything' ? wholeLingerMs : lingerMs)) continue;
+      if (holders > 0 || nowMs - usedAtMs <= lingerMsOf(topic)) continue;
       this.#byKey.delete(key);
       this.#count(topic, -1);
       ended.push(topic);
@@ -106,6 +113,11 @@ export class Subscriptions {
     if (isService(topic)) this.#serviceCount += by;
     else if (typeof topic !== 'string' && 'node' in topic) this.#nodeCount += by;
   }
+}
+
+function lingerMsOf(topic: Topic): number {
+  if (typeof topic === 'string') return topic === 'everything' ? wholeLingerMs : lingerMs;
+  return 'node' in topic && topic.isGlance === true ? glanceLingerMs : lingerMs;
 }
 
 function isService(topic: Topic): topic is ServiceTopic {

@@ -12,10 +12,11 @@ import { Task } from '../../common/runtime/task.ts';
 import { unless } from '../../common/wire/api/errors.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import { get, put, remove } from '../../common/wire/api/txn.ts';
-import { backlogKey, leaseCountKey, leasesPrefix, progressKey } from '../model/key-kinds.ts';
+import { backlogKey, jitterKey, leaseCountKey, leasesPrefix, progressKey } from '../model/key-kinds.ts';
 import { hasPrefix, registryRange } from '../model/key-layout.ts';
 import { formatLeaseCount, formatProgress, progressOf } from '../model/progress.ts';
 import { changesOf, expiries, type RegistryChange } from '../model/registry-change.ts';
+import { jitterMsFor } from '../model/report-jitter.ts';
 import type { ChangeBatch, Decisions, Duty } from './duty.ts';
 import { FollowUp } from './follow-up.ts';
 import { duringTerm, keeperCall, keeperTask, type TermContext } from './keeper-calls.ts';
@@ -55,6 +56,8 @@ export class ChangeStream {
   #saved = 0;
   /** The number of records of leases at `#decided`; undefined until it has been read. */
   #leaseCount: number | undefined;
+  /** What this keeper has told the hosts. */
+  #jitterMs: number | undefined;
   #isCatchingUp = true;
   #unsavedEvents = 0;
   #isSaveDue = false;
@@ -215,6 +218,14 @@ export class ChangeStream {
     });
   }
 
+  #jitterWrites(): readonly m.RequestOp[] {
+    const toldMs = this.#jitterMs;
+    if (this.#leaseCount !== undefined) this.#jitterMs = jitterMsFor(this.#leaseCount, toldMs);
+    if (this.#jitterMs === toldMs) return [];
+    const key = jitterKey(this.#options.prefix);
+    return [this.#jitterMs === 0 ? remove(key) : put(key, String(this.#jitterMs))];
+  }
+
   async #save(): Promise<void> {
     const { clock, prefix, term } = this.#options;
     this.#saveTimer?.cancel();
@@ -230,6 +241,7 @@ export class ChangeStream {
       this.#leaseCount === undefined ? [] : [put(leaseCountKey(prefix), formatLeaseCount(decided, this.#leaseCount))];
     const writes = [
       ...count,
+      ...this.#jitterWrites(),
       ...progressWrites({ decided, followed }, prefix),
       ...(hasCaughtUp ? [term.caughtUp] : []),
     ];

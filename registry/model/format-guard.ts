@@ -7,6 +7,7 @@ import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { isRead } from '../../common/client/retry-policy.ts';
 import { withCalls } from '../../common/client/with-calls.ts';
 import type { Logger } from '../../common/log.ts';
+import { withDeadline } from '../../common/runtime/at-most.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Call, MaybePromise } from '../../common/wire/api/call.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
@@ -46,6 +47,7 @@ class FormatGuard {
   #refusal: NewerKeyFormat | undefined;
   /** When to read the format again, on the monotonic clock; undefined until it has been read. */
   #dueMs: number | undefined;
+  #reading: Promise<void> | undefined;
 
   constructor(service: Service, options: FormatGuardOptions) {
     this.#service = service;
@@ -53,9 +55,8 @@ class FormatGuard {
   }
 
   run<T>(call: Call, send: () => MaybePromise<T>, leewayMs = 0): MaybePromise<T> {
-    // Each of these calls asks with its own deadline, and fails as it would have failed anyway.
     if (this.#dueMs === undefined || this.#refusal !== undefined) {
-      return this.#read(call).then(() => (this.#refusal === undefined ? send() : Promise.reject(this.#refusal)));
+      return this.#readFor(call).then(() => (this.#refusal === undefined ? send() : Promise.reject(this.#refusal)));
     }
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs >= this.#dueMs + leewayMs) {
@@ -64,6 +65,16 @@ class FormatGuard {
       this.#read(outgoingCall({ timeoutMs })).catch(() => {});
     }
     return send();
+  }
+
+  /** Calls share a read, but none waits beyond its deadline. */
+  #readFor(call: Call): Promise<void> {
+    const leftMs = call.timeoutMs ?? timeoutMs;
+    if (leftMs < timeoutMs && this.#reading !== undefined)
+      return withDeadline(this.#options.clock, leftMs, this.#reading);
+    if (leftMs < timeoutMs) return this.#read(call);
+    this.#reading ??= this.#read(outgoingCall({ timeoutMs })).finally(() => (this.#reading = undefined));
+    return this.#reading;
   }
 
   async #read(call: Call): Promise<void> {

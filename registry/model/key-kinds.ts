@@ -212,6 +212,9 @@ export const addressesPrefix = declare('registry/addresses/HEX/KEY', 'empty', ['
 export const indexedPrefix = declare('registry/indexed/INDEX', 'empty', ['keeper'], 'state', {
   content: 'a keeper has written all `labels`, or all `addresses`',
 });
+export const jitterKey = declare('registry/jitter', 'text', ['keeper'], 'state', {
+  content: 'in a large fleet, the milliseconds over which hosts spread their [reports](usage.md)',
+});
 export const formatKey = declare('registry/format', 'text', ['keeper'], 'state', {
   content: 'the [format of the keys](upgrading.md), if it is not 1',
 });

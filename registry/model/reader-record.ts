@@ -67,6 +67,8 @@ export type DnsLack = keyof Pick<ReaderState, 'lacksToken' | 'lacksRights'>;
 export interface ReaderRecord extends ReaderState {
   /** `dns on host-a`. */
   readonly name: string;
+  /** It may have begun to follow further services since it wrote this, and will soon write again. */
+  readonly isAdding?: true;
 }
 
 /** Whether a key under an agent's lease is the record of its process, in a registry of any prefix. */
@@ -100,6 +102,7 @@ export function parseReaderRecord(value: Buffer): ReaderRecord | undefined {
     return there === undefined ? [] : [{ ...there, clusterId: String(remote.clusterId) }];
   };
   const lacks: Partial<ReaderRecord> = {
+    ...(fields.isAdding === true && { isAdding: true }),
     ...(lacksDataDir === true && { lacksDataDir }),
     ...(lacksToken === true && { lacksToken }),
     ...(lacksRights === true && { lacksRights }),

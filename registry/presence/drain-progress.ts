@@ -99,12 +99,18 @@ export async function drainProgress(
     reader.follows === undefined
       ? reader.revision < revision
       : followedBy(reader).some((name) => reader.follows![name]! < marked.get(name)!);
-  const missing = readers.filter(isBehind).map(({ name }) => name);
+  const behind = readers.filter(isBehind).map(({ name }) => name);
+  // Such a reader may have read a service just before its mark.
+  const undecided = (remote === undefined ? kvs : []).flatMap(({ modRevision, value }) => {
+    const record = modRevision < revision && value.includes('"isAdding"') ? parseReaderRecord(value) : undefined;
+    return record?.isAdding && record.follows && followedBy(record).length < names.length ? record.name : [];
+  });
+  const missing = [...behind, ...undecided.filter((name) => !behind.includes(name))];
   const drained = new Set(instances.map(nameOf));
   const open = readers.flatMap(({ name, open = [] }) => open.map((traffic) => ({ ...traffic, reader: name })));
   return {
     open: open.filter((traffic) => drained.has(nameOf(traffic))),
-    confirmed: readers.length - missing.length,
+    confirmed: readers.length - behind.length,
     missing: missing.sort(),
     unable: remote === undefined ? 0 : records.filter(({ remotes }) => remotes === undefined).length,
     ttlSeconds: Math.max(0, ...readers.map(({ ttlSeconds }) => ttlSeconds)),

@@ -11,6 +11,7 @@ import { silentLogger } from '../../common/log.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { inBackground } from '../../common/wire/api/background-call.ts';
 import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { ReaderRecord, ReaderState } from '../model/reader-record.ts';
@@ -21,6 +22,8 @@ const leaseTtlSeconds = 30;
 const callTimeoutMs = 3_000;
 /** A fleet whose users lack the right must not keep the cluster busy. */
 const retry = { minMs: 200, maxMs: 20_000 } as const;
+/** A program that starts asks for several services. A drain may take this much longer. */
+const addingMs = 2_000;
 const recountMs = 500;
 /** Half of the time for which `service drain` waits by default. */
 const spreadMaxMs = 15_000;
@@ -48,6 +51,10 @@ export class ReaderPresence {
   /** Runs until this reader's turn to confirm a mark. */
   #turn: Timer | undefined;
   #spreadMs = 0;
+  /** Runs while the record says that it may lack services. */
+  #adding: Timer | undefined;
+  /** Only complaints have changed since the last write. */
+  #isReport = false;
   /** Runs until the open traffic is counted again. */
   #recount: Timer | undefined;
 
@@ -102,10 +109,27 @@ export class ReaderPresence {
       this.#turn ??= clock.after(random.next() * this.#spreadMs, () => this.changed());
   }
 
+  /** This reader begins to follow another service. One write serves all that it adds in a moment. */
+  adds(): void {
+    if (this.#adding !== undefined || this.#task.isStopped) return;
+    this.#adding = this.#options.clock.after(addingMs, () => {
+      this.#adding = undefined;
+      this.changed();
+    });
+    this.changed();
+  }
+
+  /** Nobody waits for this change. */
+  report(): void {
+    this.#isReport ||= this.#task.isIdle;
+    this.#task.want();
+  }
+
   /** Somebody waits for a change that the answers now contain. */
   changed(): void {
     this.#turn?.cancel();
     this.#turn = undefined;
+    this.#isReport = false;
     this.#task.hurry();
   }
 
@@ -113,8 +137,7 @@ export class ReaderPresence {
   async close(): Promise<void> {
     if (this.#task.isStopped) return;
     const written = this.#task.stop();
-    this.#turn?.cancel();
-    this.#recount?.cancel();
+    for (const timer of [this.#turn, this.#recount, this.#adding]) timer?.cancel();
     await (this.#lease?.revoke(callTimeoutMs) ?? this.#delete(written)).catch(() => {}); // otherwise, it expires
   }
 
@@ -134,11 +157,14 @@ export class ReaderPresence {
     const { clock, name, prefix, service, state } = this.#options;
     this.#recount?.cancel();
     const lease = this.#leaseId!;
-    const record: ReaderRecord = { name, ...state() };
+    const record: ReaderRecord = { name, ...state(), ...(this.#adding && { isAdding: true }) };
     const open = openText(record);
     this.#key = Buffer.from(readerRecordsOf(name, prefix) + lease.toString(16));
     const put = PutRequest.create({ key: this.#key, value: Buffer.from(JSON.stringify(record)), lease });
-    await service.put(put, outgoingCall({ timeoutMs: callTimeoutMs }));
+    await service.put(
+      put,
+      outgoingCall({ metadata: this.#isReport ? inBackground : undefined, timeoutMs: callTimeoutMs }),
+    );
     if (open === '' || this.#task.isStopped) return;
     this.#recount = clock.every(Math.max(recountMs, this.#spreadMs), () => {
       if (this.#turn === undefined && openText(state()) !== open) this.changed();

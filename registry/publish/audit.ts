@@ -2,6 +2,7 @@
 // DESIGN.md says why the agent does not watch its keys instead.
 
 import type { Random } from '../../common/runtime/random.ts';
+import { inBackground } from '../../common/wire/api/background-call.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { judge, type Observation, type Publications } from './reconcile.ts';
 import { areUnchanged, readKeys } from './record-calls.ts';
@@ -38,6 +39,16 @@ export async function auditKeys(
     return findingsOf(new Map(), new Map(), ours());
   const seen = await readKeys(service, [...published.keys()]);
   return findingsOf(published, seen, ours());
+}
+
+/** The usual audit, as a background call. False if only `auditKeys` can tell. Never rejects. */
+export async function seemsIntact(
+  service: Service,
+  published: Publications,
+  ours: ReadonlySet<bigint>,
+): Promise<boolean> {
+  const revisions = revisionsOf(published, ours);
+  return revisions !== undefined && areUnchanged(service, revisions, inBackground).catch(() => false);
 }
 
 /** The revisions of our puts; undefined if a key is in a state that only a read can settle. */

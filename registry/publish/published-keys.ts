@@ -16,7 +16,7 @@ import type { DesiredRecord } from './desired-record.ts';
 import { adviceFor, isSameNode } from './key-conflict.ts';
 import type { LeaseHolder } from './own-lease-record.ts';
 import type { Publication, Publications } from './reconcile.ts';
-import { deleteOwned, keysOfLease, type PutOutcome, putRecord } from './record-calls.ts';
+import { deleteOwned, keysOfLease, type PutOutcome, type RecordPut, recordPutter } from './record-calls.ts';
 import type { RetiredLeases } from './retired-leases.ts';
 import { SharedRecords, type SharedRecordsOptions } from './shared-records.ts';
 import { putSuccessor } from './successor-put.ts';
@@ -62,6 +62,7 @@ export class PublishedKeys {
   /** Keys with a put that has failed. A frozen member may apply it at any later time. */
   readonly #doubtful = new Set<string>();
   readonly #shared: SharedRecords;
+  readonly #putRecord: (put: RecordPut) => Promise<PutOutcome>;
 
   constructor(options: PublishedKeysOptions) {
     this.#options = options;
@@ -69,6 +70,7 @@ export class PublishedKeys {
     for (const [key, known] of this.#known) {
       if (known.kind === 'held') this.#place(known.subject, key, true);
     }
+    this.#putRecord = recordPutter(options.service, options.clock);
     this.#shared = new SharedRecords(options);
   }
 
@@ -149,7 +151,7 @@ export class PublishedKeys {
     const moved = formerKey === key ? undefined : await this.#write(putSuccessor(service, plain, formerKey));
     const outcome = record.isShared
       ? await this.#write(this.#shared.put(key, record, leaseId))
-      : { record, ...(moved ?? (await this.#write(putRecord(service, plain)))) };
+      : { record, ...(moved ?? (await this.#write(this.#putRecord(plain)))) };
     this.#place(record.subject, key, true);
     counters.puts++;
     const { clusterId, modRevision } = outcome;

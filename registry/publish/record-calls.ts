@@ -1,7 +1,10 @@
 // The calls that registration makes, in terms of keys and leases. Each has a deadline and none
 // retries; the loop in registrar.ts does that with its current state.
 
+import { Gatherer } from '../../common/client/gatherer.ts';
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { Call } from '../../common/wire/api/call.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import {
   type Compare,
@@ -34,9 +37,25 @@ export interface RecordPut {
   readonly leaseId: bigint;
 }
 
-export async function putRecord(service: Service, { key, value, leaseId }: RecordPut): Promise<PutOutcome> {
-  const request = PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value), lease: leaseId, prevKv: true });
-  return outcomeOf(await service.put(request, outgoingCall({ timeoutMs: callTimeoutMs })));
+/** The puts of one turn share a transaction. */
+export function recordPutter(service: Service, clock: Clock): (put: RecordPut) => Promise<PutOutcome> {
+  const call = (): Call => outgoingCall({ timeoutMs: callTimeoutMs });
+  const gatherer = new Gatherer<PutRequest, PutOutcome>({
+    clock,
+    one: async (request) => outcomeOf(await service.put(request, call())),
+    async all(requests) {
+      const { header, responses } = await service.txn(TxnRequest.create({ success: requests.map(putWith) }), call());
+      return responses.map(({ responsePut }) => outcomeOf({ header, prevKv: responsePut?.prevKv }));
+    },
+  });
+  return (put) => {
+    const request = requestOf(put);
+    return gatherer.send(request, request.key.length + request.value.length);
+  };
+}
+
+function requestOf({ key, value, leaseId }: RecordPut): PutRequest {
+  return PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value), lease: leaseId, prevKv: true });
 }
 
 function outcomeOf({ header, prevKv }: Pick<PutResponse, 'header' | 'prevKv'>): PutOutcome {
@@ -49,17 +68,8 @@ function outcomeOf({ header, prevKv }: Pick<PutResponse, 'header' | 'prevKv'>): 
 }
 
 /** Undefined if the condition is not met. */
-export async function putIf(
-  service: Service,
-  { key, value, leaseId }: RecordPut,
-  condition: Compare,
-): Promise<PutOutcome | undefined> {
-  const name = Buffer.from(key);
-  const requestPut = PutRequest.create({ key: name, value: Buffer.from(value), lease: leaseId, prevKv: true });
-  const request = TxnRequest.create({
-    compare: [condition],
-    success: [putWith(requestPut)],
-  });
+export async function putIf(service: Service, put: RecordPut, condition: Compare): Promise<PutOutcome | undefined> {
+  const request = TxnRequest.create({ compare: [condition], success: [putWith(requestOf(put))] });
   const { header, responses, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }));
   return succeeded ? outcomeOf({ header, prevKv: responses[0]?.responsePut?.prevKv }) : undefined;
 }
@@ -89,14 +99,18 @@ export async function deleteOwned(
 }
 
 /** Whether all keys have these revisions. The answers have no values. */
-export async function areUnchanged(service: Service, revisions: ReadonlyMap<string, number>): Promise<boolean> {
+export async function areUnchanged(
+  service: Service,
+  revisions: ReadonlyMap<string, number>,
+  metadata?: Call['metadata'],
+): Promise<boolean> {
   const all = Array.from(revisions, ([key, modRevision]) => isUnchanged(key, modRevision));
   for (let start = 0; start < all.length; start += keysPerObservation) {
     const compare = all.slice(start, start + keysPerObservation);
     // Without an operation, etcd would compare with whatever a lagging member has.
     const success = [get({ key: compare[0]!.key, countOnly: true })];
     const request = TxnRequest.create({ compare, success });
-    if (!(await service.txn(request, outgoingCall({ timeoutMs: callTimeoutMs }))).succeeded) return false;
+    if (!(await service.txn(request, outgoingCall({ metadata, timeoutMs: callTimeoutMs }))).succeeded) return false;
   }
   return true;
 }

@@ -1,5 +1,6 @@
 // Dependencies, settings and callbacks for `Registrar`, and what it counts.
 
+import type { Pace } from '../../common/client/pace.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { CallOrder } from './call-order.ts';
@@ -18,6 +19,8 @@ export interface Inheritance {
 export interface RegistrarOptions extends TaskEnvironment {
   readonly service: Service;
   readonly leaseTtlSeconds: number;
+  /** That of the process, which closes it; default: one of its own. */
+  readonly pace?: Pace | undefined;
   readonly journal?: LeaseJournal;
   /** What the last owner has left in the cluster. Records that are still wanted are not put again. */
   readonly inherited?: Inheritance;

@@ -13,6 +13,7 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { ChangeNote } from '../model/change-note.ts';
 import { sayGoodbye } from '../model/lease-announcement.ts';
+import { seemsIntact } from './audit.ts';
 import { AuditSchedule } from './audit-schedule.ts';
 import { allAtOnce } from './call-order.ts';
 import { deniedKeyText } from './denied-key.ts';
@@ -73,9 +74,9 @@ export class Registrar {
   constructor(options: RegistrarOptions) {
     const { clock, log, random, service } = options;
     this.#options = options;
-    this.#pace = new Pace(options);
+    this.#pace = options.pace ?? new Pace(options);
     const leaseTtlSeconds = options.attentionSeconds ?? options.leaseTtlSeconds;
-    this.#audits = new AuditSchedule({ clock, log, random, leaseTtlSeconds, onDue: () => this.#wantAudit() });
+    this.#audits = new AuditSchedule({ clock, log, random, leaseTtlSeconds, onDue: () => void this.#auditAside() });
     this.#delayed = new Task({ clock, log, random }, { name: 'put delayed records', run: async () => this.#wantAll() });
     this.#retired = new RetiredLeases(options.journal ?? noLeaseJournal);
     this.#published = new PublishedKeys({
@@ -230,7 +231,7 @@ export class Registrar {
   #halt(): void {
     void this.#task.stop();
     this.#leaseRecord.close();
-    this.#pace.close();
+    if (this.#pace !== this.#options.pace) this.#pace.close();
     this.#published.close();
     this.#audits.close();
     void this.#delayed.stop();
@@ -280,6 +281,15 @@ export class Registrar {
     this.#leaseId = undefined;
     this.#written.stalled();
     this.#options.onLease?.(undefined);
+  }
+
+  /** The cluster may keep a routine audit waiting, so no change must wait for it. */
+  async #auditAside(): Promise<void> {
+    const isRoutine = this.#task.isIdle && !this.#audits.wantsSweep && !this.#looksForFormer;
+    if (isRoutine && (await seemsIntact(this.#options.service, this.#published.all, this.#retired.all()))) {
+      this.counters.audits++;
+      this.#audits.plan(this.#published.all);
+    } else this.#wantAudit();
   }
 
   #wantAudit(): void {

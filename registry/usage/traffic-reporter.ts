@@ -8,6 +8,7 @@ import { WatchStream } from '../../common/client/watch-stream.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
+import { inBackground } from '../../common/wire/api/background-call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { labelOfService } from '../model/dns-label.ts';
@@ -143,7 +144,7 @@ export class TrafficReporter {
     const key = this.#key;
     for (const [label, report] of [...this.#unsent]) {
       const value = Buffer.from(JSON.stringify(report));
-      await service.put(m.PutRequest.create({ key, value }), outgoingCall({ timeoutMs }));
+      await service.put(m.PutRequest.create({ key, value }), outgoingCall({ metadata: inBackground, timeoutMs }));
       this.#isStored = true;
       if (this.#unsent.get(label) === report) this.#unsent.delete(label);
     }

@@ -7,6 +7,7 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import { inBackground } from '../../common/wire/api/background-call.ts';
 import * as m from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { get, isUnchanged, put } from '../../common/wire/api/txn.ts';
@@ -25,7 +26,7 @@ import { type Counted, HostUsage } from './host-usage.ts';
 import { idleMs } from './use-table.ts';
 
 const sweepMs = 5_000;
-/** A program that starts asks for several services. */
+/** A program that starts asks for several services. The report waits for a pause, or for the next sweep. */
 const gatherMs = 400;
 const newUses = { burst: 5, perSecond: 1 / 20 } as const;
 /** For names that do not exist, and for uses that come back after a pause. */
@@ -43,6 +44,8 @@ export interface UsageReporterOptions extends TaskEnvironment {
   readonly prefix: string;
   readonly reporter: Reporter;
   readonly datacenter: string;
+  /** Over which time the fleet spreads its reports. Default: 0. */
+  readonly jitterMs?: () => number;
 }
 
 interface Written {
@@ -96,16 +99,18 @@ export class UsageReporter {
   #gather(): void {
     const { clock, random } = this.#options;
     if (this.#timer === undefined) return;
-    this.#gathering ??= clock.after(gatherMs * (1 + random.next()), () => {
+    this.#gathering?.cancel();
+    this.#gathering = clock.after(gatherMs * (1 + random.next()), () => {
       this.#gathering = undefined;
       this.#review();
     });
   }
 
   #review(): void {
-    const { clock } = this.#options;
+    const { clock, jitterMs, random } = this.#options;
     const counted = this.usage.sweep(clock.wallMs());
-    if (this.#task.isIdle && this.#isDue(counted)) this.#task.want();
+    const spreadMs = jitterMs?.() ?? 0;
+    if (this.#task.isIdle && this.#isDue(counted)) this.#task.want(spreadMs && spreadMs * random.next());
   }
 
   #isDue(counted: Counted): boolean {
@@ -142,7 +147,8 @@ export class UsageReporter {
       success: [put(key, JSON.stringify(record satisfies UsageRecord))],
       failure: [get(key)],
     });
-    const { header, responses, succeeded } = await service.txn(request, outgoingCall({ timeoutMs: withinMs }));
+    const call = outgoingCall({ metadata: isLast ? undefined : inBackground, timeoutMs: withinMs });
+    const { header, responses, succeeded } = await service.txn(request, call);
     if (!succeeded) {
       this.#takeOver(responses[0]?.responseRange?.kvs[0]);
       return false;

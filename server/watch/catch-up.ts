@@ -4,7 +4,7 @@
 // matter how many watchers there are or how many events are theirs.
 
 import type { Clock } from '../../common/runtime/clock.ts';
-import { inTurns } from '../../common/runtime/steps.ts';
+import { inSteps } from '../../common/runtime/steps.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
 import { type HistoryChunk, previousInMemory, readOverlayHistory, readPrevious, readStoredHistory } from './history.ts';
 import { HistoryStep } from './history-step.ts';
@@ -345,7 +345,7 @@ export class CatchUp {
   }
 
   async #deliverLarge(watcher: Watcher, step: LargeStep, { next }: HistoryChunk): Promise<number> {
-    const parts = await inTurns(step.responsesFor(watcher), this.#options.clock);
+    const parts = await inSteps(step.responsesFor(watcher), this.#options.clock);
     if (this.#stopped || !this.#behind.has(watcher)) return workPerTurn;
     watcher.nextRevision = next;
     watcher.stream.deliverParts(watcher, parts, next - 1);

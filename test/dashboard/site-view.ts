@@ -1,7 +1,7 @@
 // The use of a made-up site as the dashboard reads it, without a cluster.
 
+import { inSteps } from '../../common/runtime/steps.ts';
 import { KeyValue } from '../../common/wire/api/generated/messages.ts';
-import { inSteps } from '../../dashboard/in-steps.ts';
 import { UsageView } from '../../dashboard/usage-view.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { callersPrefix } from '../../registry/model/key-kinds.ts';

@@ -1,7 +1,7 @@
 // What the map and the list of callers claim, and how large they get.
 
 import test from 'ava';
-import { inSteps, type Steps } from '../../dashboard/in-steps.ts';
+import { inSteps, type Steps } from '../../common/runtime/steps.ts';
 import { drawnEdgesMax, drawnNodesMax } from '../../dashboard/map-drawing.ts';
 import type { Listed, Relation, ServiceMap } from '../../dashboard/usage-messages.ts';
 import { nodeText } from '../../ui/model/usage-text.ts';

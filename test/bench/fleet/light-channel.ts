@@ -34,6 +34,12 @@ export function retryMs(failures: number): number {
   return backoffMs(failures, { minMs: reopenMinMs, maxMs: reopenMaxMs, random: systemRandom });
 }
 
+function keysPutBy({ head: { path }, isWrite }: Step, body: Buffer): Buffer[] {
+  if (!isWrite) return [];
+  if (path === methods.put.path) return [decode(methods.put.request, body).key];
+  return decode(methods.txn.request, body).success.flatMap(({ requestPut }) => requestPut?.key ?? []);
+}
+
 export class LightChannel {
   readonly owner: ChannelOwner;
   isClosed = false;
@@ -62,7 +68,7 @@ export class LightChannel {
       message: (message) => {
         revision = revisionOf(message);
         this.owner.sawRevision(revision);
-        if (step.head.path === methods.put.path) this.owner.wrote(decode(methods.put.request, body).key, revision);
+        for (const key of keysPutBy(step, body)) this.owner.wrote(key, revision);
         if (step.kind === 'authenticate') this.#token = decode(methods.authenticate.response, message).token;
       },
       ended: (code, text) => {

@@ -8,6 +8,7 @@ import { realClock } from '../../../common/runtime/real-clock.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
 import { type Event, RangeResponse } from '../../../common/wire/api/generated/messages.ts';
 import { spreadMs as complaintSpreadMs } from '../../../proxy/routes/complaints.ts';
+import { jitterMsFor } from '../../../registry/model/report-jitter.ts';
 import { hostAddress, type Identity } from './layout.ts';
 import { type ChannelOwner, LightChannel, retryMs } from './light-channel.ts';
 import { RenewalStream, WatchesStream, type WatchListener } from './light-streams.ts';
@@ -21,6 +22,8 @@ const restartFailures = 6;
 
 export interface LightOptions {
   readonly script: Script;
+  /** The size of the fleet. */
+  readonly hosts: number;
   /** The members' ports on 127.0.0.1. */
   readonly ports: readonly number[];
   readonly secureContext: SecureContext | undefined;
@@ -103,8 +106,8 @@ export class LightClient implements ChannelOwner, WatchListener {
 
   /** Each write comes at a random moment within the time over which real hosts spread theirs. */
   complain(): void {
-    for (const step of this.#options.script.errors)
-      setTimeout(() => this.#send(step), Math.random() * complaintSpreadMs);
+    const spreadMs = Math.max(complaintSpreadMs, jitterMsFor(this.#options.hosts, undefined));
+    for (const step of this.#options.script.errors) setTimeout(() => this.#send(step), Math.random() * spreadMs);
   }
 
   close(): void {
@@ -141,6 +144,13 @@ export class LightClient implements ChannelOwner, WatchListener {
 
   resumptionOf(stream: number): Resumption | undefined {
     return this.#options.script.resumptions.get(stream);
+  }
+
+  /** Undefined for a stream that the real host resumes at once. */
+  roomFor(stream: number): Promise<unknown> | undefined {
+    const { start } = this.#options.script;
+    const pace = start.find(({ kind }) => kind === 'pace');
+    return pace && start.some((step) => step.stream === stream && step.isCommon) ? this.#waitForRoom(pace) : undefined;
   }
 
   onCommon(events: readonly Event[]): void {

@@ -2,6 +2,7 @@
 // opened again after a random pause, and each watch then resumes at the last revision it has:
 // a host asks for that again, to see that the history is the same.
 
+import { outageMs } from '../../../common/client/watch-stream.ts';
 import type { Event } from '../../../common/wire/api/generated/messages.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import { decode, encode } from '../../../common/wire/protobuf/codec.ts';
@@ -18,6 +19,8 @@ abstract class LightStream {
   #open: { readonly connection: LightConnection; readonly id: number } | undefined;
   #isPausing = false;
   #failures = 0;
+  /** Undefined while the member answers. */
+  #lostAtMs: number | undefined;
 
   constructor(channel: LightChannel, first: Step) {
     this.channel = channel;
@@ -27,6 +30,10 @@ abstract class LightStream {
   protected abstract receive(message: Buffer): void;
   /** Sends what a new stream needs. */
   protected abstract resume(): void;
+  /** What it waits for after an outage. */
+  protected room(): Promise<unknown> | undefined {
+    return undefined;
+  }
 
   /** Drops the message while the stream waits to be opened again. */
   protected write(message: Buffer): void {
@@ -34,6 +41,7 @@ abstract class LightStream {
     this.#open ??= this.channel.open(this.#first, {
       message: (received) => {
         this.#failures = 0;
+        this.#lostAtMs = undefined;
         this.receive(received);
       },
       ended: (code, text) => this.#ended(code, text),
@@ -46,8 +54,11 @@ abstract class LightStream {
     this.#open = undefined;
     this.#isPausing = true;
     this.channel.failed(this.#first, code, text);
+    const lostAtMs = this.#lostAtMs ?? performance.now();
+    this.#lostAtMs = lostAtMs;
     setTimeout(
-      () => {
+      async () => {
+        if (performance.now() - lostAtMs >= outageMs) await this.room();
         this.#isPausing = false;
         this.resume();
       },
@@ -60,12 +71,11 @@ export class RenewalStream extends LightStream {
   readonly #body: Buffer;
   readonly #timer: NodeJS.Timeout;
 
-  /** Renews at once, and then in each period. */
+  /** Renews in each period. */
   constructor(channel: LightChannel, step: Step, periodMs: number) {
     super(channel, step);
     this.#body = channel.owner.bodyOf(step);
     this.#timer = setInterval(() => (channel.isClosed ? clearInterval(this.#timer) : this.resume()), periodMs);
-    this.resume();
   }
 
   protected receive(message: Buffer): void {
@@ -86,6 +96,7 @@ interface Watch {
 
 export interface WatchListener {
   resumptionOf(stream: number): Resumption | undefined;
+  roomFor(stream: number): Promise<unknown> | undefined;
   /** A watch is created, and no other waits for that. */
   onWatching(): void;
   /** For the events of the service that all hosts use. */
@@ -94,6 +105,7 @@ export interface WatchListener {
 
 export class WatchesStream extends LightStream {
   readonly #listener: WatchListener;
+  readonly #stream: number;
   readonly #resumption: Resumption | undefined;
   readonly #watches = new Map<number, Watch>();
   #uncreated = 0;
@@ -105,6 +117,7 @@ export class WatchesStream extends LightStream {
   constructor(channel: LightChannel, first: Step, listener: WatchListener) {
     super(channel, first);
     this.#listener = listener;
+    this.#stream = first.stream;
     this.#resumption = listener.resumptionOf(first.stream);
   }
 
@@ -124,6 +137,10 @@ export class WatchesStream extends LightStream {
       this.#uncreated++;
       this.#create(step, watch.next);
     }
+  }
+
+  protected override room(): Promise<unknown> | undefined {
+    return this.#listener.roomFor(this.#stream);
   }
 
   protected resume(): void {

@@ -92,6 +92,7 @@ async function start({
   const layout = new FleetLayout(hosts);
   const options: LightOptions = {
     script,
+    hosts,
     ports: access.endpoints.map((endpoint) => Number(new URL(endpoint).port)),
     secureContext: access.cacert === undefined ? undefined : createSecureContext({ ca: readFileSync(access.cacert) }),
     // Real hosts draw their pauses at random, so their idle calls are spread evenly.

@@ -30,8 +30,8 @@ import { Relay, type Traffic } from './relay.ts';
 
 export const recordedIdentity = separateIdentity(90_000);
 const keeperIdentity = separateIdentity(91_000);
-/** A phase ends after this long without traffic. */
-const quietMs = { start: 1_000, changes: 100, reconnect: 1_200 };
+/** A phase ends after this long without traffic. A host lists the services that it uses after two seconds. */
+const quietMs = { start: 2_500, changes: 100, reconnect: 1_200 };
 /** A host audits its keys up to this much later than a minute. That must fall into the idle minute. */
 const auditJitterMs = 6_000;
 
@@ -135,7 +135,10 @@ export class Rehearsal {
     for (const isPassing of [false, true])
       for (let slot = 0; slot < instancesPerHost; slot++) {
         const name = slotName(slot);
-        const written = this.#relay.next(`a change of ${name}`, ({ body, answer }) => body.includes(name) && !!answer);
+        const written = this.#relay.next(
+          `a change of ${name}`,
+          ({ answer, body, path }) => path === methods.put.path && body.includes(name) && !!answer,
+        );
         await Promise.all([written, actor.setHealth(slot, isPassing)]);
       }
     for (const [slot, service] of used.entries())
@@ -150,7 +153,7 @@ export class Rehearsal {
       await Promise.all([nodeRecord(nodeName(host), hostAddress(host)), ...instances].map((r) => this.#put(r)));
     }
     // The keeper writes what it derives from them.
-    await pause(quietMs.start);
+    await pause(1_000);
   }
 
   #instance(

@@ -2,6 +2,7 @@
 // API, but none of a host's keys: what a host reads, writes and watches comes from the recording.
 // A script is plain data, so that it can be sent to other processes.
 
+import { isRead } from '../../../common/client/retry-policy.ts';
 import { methods } from '../../../common/wire/api/generated/service.ts';
 import type { HeaderField } from '../../../common/wire/http2/header-field.ts';
 import { decode } from '../../../common/wire/protobuf/codec.ts';
@@ -32,6 +33,8 @@ export interface Step {
   readonly patches: readonly Patch[];
   /** For a call: the real host got no answer either, for example because it had no token yet. */
   readonly wasRefused: boolean;
+  /** It is a put, or a transaction that writes. */
+  readonly isWrite: boolean;
   /** From the beginning of its phase. */
   readonly atMs: number;
   /** In the start: the steps whose answers the real host received just before it sent this one. */
@@ -77,6 +80,9 @@ export function scriptOf(recording: Recording): Script {
     body: request.body,
     patches: patchesOf(request.body, recordedIdentity, leases),
     wasRefused: request.answer === undefined,
+    isWrite:
+      request.path === methods.put.path ||
+      (request.path === methods.txn.path && !isRead('txn', decode(methods.txn.request, request.body))),
     atMs: request.atMs - begunMs,
     needs: [],
   });
@@ -102,7 +108,10 @@ export function scriptOf(recording: Recording): Script {
     idle: idle.requests.filter(isReplayed).map((request) => stepOf(request, idle.begunMs)),
     idleMs: idle.lastedMs,
     changes: Array.from({ length: instancesPerHost }, (_, slot) => {
-      const writes = changes.requests.filter(({ body }) => body.includes(slotName(slot)));
+      // An audit names every slot too.
+      const writes = changes.requests.filter(
+        ({ body, path }) => path === methods.put.path && body.includes(slotName(slot)),
+      );
       if (writes.length !== 2) throw new Error(`two changes of ${slotName(slot)} took ${writes.length} requests`);
       return { fail: stepOf(writes[0]!, 0), pass: stepOf(writes[1]!, 0) };
     }),

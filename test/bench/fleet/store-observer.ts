@@ -19,6 +19,7 @@ const timeoutMs = 15_000;
 export class StoreObserver {
   instancesLost = 0;
   keepersElected = 0;
+  lastTerm = 0;
   readonly #client: ClusterClient;
   /** Set if a watch has ended, after which the counts would be too low. */
   #failure: string | undefined;
@@ -62,6 +63,12 @@ export class StoreObserver {
     } catch (error) {
       return String(error);
     }
+  }
+
+  /** The Raft term, which each election raises. */
+  async term(): Promise<number> {
+    this.lastTerm = Number((await this.#read(keeperKey(), true)).header!.raftTerm);
+    return this.lastTerm;
   }
 
   /** Undefined if at least so many hosts report errors. */

@@ -72,6 +72,7 @@ async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promi
   const scene: Scene = { figures, layout, target, store: new StoreObserver(access, cleanup), light, real: [] };
   // Starting the workers is not part of the measurement.
   await light.refresh();
+  await scene.store.term();
 
   const hasStarted = await phase(scene, 'cold start', async (title) => {
     const begunMs = machineMs();
@@ -146,6 +147,7 @@ async function phase(
     seconds: machineMs() / 1000,
   });
   const before = meter();
+
   const problem = await work(title);
   const after = meter();
   await light.refresh();
@@ -153,6 +155,8 @@ async function phase(
   const largest = (field: 'VmRSS' | 'VmHWM') => Math.max(...members.map(({ pid }) => residentBytes(pid, field))) / 1e6;
   figures.record(`${title}: instances lost`, units.count, store.instancesLost);
   figures.record(`${title}: leases that light clients lost`, units.times, light.leasesLost);
+  const [termBefore, term] = [store.lastTerm, await store.term()];
+  figures.record(`${title}: terms begun`, units.times, term - termBefore);
   figures.record(`${title}: keepers elected`, units.times, store.keepersElected);
   figures.record(`${title}: all members, processor time`, units.seconds, after.members - before.members);
   figures.record(`${title}: all members, busy`, units.cores, cores('members'));
