@@ -46,6 +46,11 @@ export interface Office {
   readonly vacancyWarning: string;
   /** Gets each denial, if every candidate should have the right. */
   readonly status?: TaskStatus;
+  /**
+   * All that the holder does goes through `Term.write`. So if no renewal was answered in time, the term lasts
+   * for this much longer while the process finds out whether its lease has survived. Default: 0.
+   */
+  readonly doubtMs?: number;
   /** Further fields of the key's value: for the whole term, and until `Term.caughtUp` is written. */
   readonly fields?: Readonly<Record<'always' | 'atFirst', object>>;
 }
@@ -55,6 +60,8 @@ function keeperOffice(prefix: string): Office {
     key: keeperKey(prefix),
     title: 'the keeper of the registry',
     leaseTtlSeconds: 3,
+    // A new keeper reads the whole registry, and every host is told of it.
+    doubtMs: 6_000,
     vacancyWarning:
       'no process keeps the registry: there is no journal, and instances of unreachable agents are dropped; ' +
       'run "rollcall auth setup --keeper" for a few hosts, or start "rollcall dns" with its user',
@@ -145,7 +152,7 @@ export class Election {
     if (!this.#isStarted || this.#closed || this.#isDenied) return;
     if (this.#lease !== undefined) {
       // Without a lease, this process cannot have written the key.
-      if (exists && this.#lease.leaseId === undefined) this.#giveUp();
+      if (exists && this.#lease.leaseId === undefined && this.#term === undefined) this.#giveUp();
     } else if (exists) {
       this.#stopLooking();
       this.#backoff.reset();
@@ -232,13 +239,25 @@ export class Election {
 
   #campaign(): void {
     const { clock, random, service } = this.#options;
+    const { doubtMs = 0 } = this.#office;
+    let granted: bigint | undefined;
     this.#lease = createLeaseKeeper(service, {
       clock,
       random,
       log: silentLogger,
       ttlSeconds: this.#office.leaseTtlSeconds,
-      onGranted: (leaseId) => void this.#write(leaseId),
-      onLost: () => this.#giveUp(),
+      resumes: doubtMs > 0,
+      onGranted: (leaseId) => {
+        if (granted === undefined) void this.#write(leaseId);
+        else if (leaseId === granted) this.#stopLooking();
+        else this.#giveUp();
+        granted = leaseId;
+      },
+      onLost: (_leaseId, reason) => {
+        if (reason === 'expired' || doubtMs === 0 || this.#term === undefined) return this.#giveUp();
+        this.#stopLooking();
+        this.#timer = clock.after(doubtMs, () => this.#giveUp());
+      },
     });
   }
 

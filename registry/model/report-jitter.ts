@@ -1,9 +1,9 @@
 // Over which time hosts spread a report that all of them may want to write at once. The keeper derives it from
-// the number of leases, so the whole fleet writes at most 500 reports of a kind in a second. Pure.
+// the number of leases, so the whole fleet writes at most 250 reports of a kind in a second. Pure.
 //
-// Worked example: 10,000 leases -> "32768". It stays until there are more than 16,384, or fewer than 4,096.
+// Worked example: 10,000 leases -> "65536". It stays until there are more than 16,384, or fewer than 4,096.
 
-const msPerLease = 2;
+const msPerLease = 4;
 /** A smaller fleet has no such key. */
 const leasesMin = 512;
 const jitterMsMax = 600_000;

@@ -10,6 +10,7 @@ import { IndexPages } from './index-pages.ts';
 import type { KeyRange } from './key-range.ts';
 import type { KeyRecord, RevisionRef } from './key-record.ts';
 import { LogicalSize, rowKeyBytes } from './logical-size.ts';
+import { PageCounts } from './page-counts.ts';
 import { decodeRow, encodePutRow, encodeTombstoneRow } from './revision-row.ts';
 import { SortedKeys } from './sorted-keys.ts';
 import { type Slab, ValueCache } from './value-cache.ts';
@@ -97,6 +98,7 @@ export class MvccStore {
   /** Number of live keys. */
   liveKeys = 0;
   readonly counts: MvccCounts = { ranges: 0, puts: 0, putBytes: 0, deletes: 0, txns: 0 };
+  readonly pageCounts = new PageCounts();
   /** Size of keys and history, equal on every member. */
   size = new LogicalSize();
   /** Set while an entry is interrupted, and resolves at its end. Only reads at a revision are right meanwhile. */

@@ -7,7 +7,7 @@ import { isApiError } from '../../common/wire/api/errors.ts';
 import type { KeyValue, RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { emptyBytes } from '../../common/wire/protobuf/wire.ts';
 import { keyOverheadBytes } from '../apply/ranges-fit.ts';
-import { keyRange } from '../mvcc/key-range.ts';
+import { type KeyRange, keyRange } from '../mvcc/key-range.ts';
 import type { KeyRecord } from '../mvcc/key-record.ts';
 import { KvSlice, sliceLimits } from '../mvcc/kv-slice.ts';
 import {
@@ -22,6 +22,7 @@ import {
   selectRecords,
 } from '../mvcc/mvcc-reader.ts';
 import type { MvccStore } from '../mvcc/mvcc-store.ts';
+import type { PageCounts } from '../mvcc/page-counts.ts';
 import { RangeChunks } from '../mvcc/range-chunks.ts';
 import type { SlicedWork } from './read-turns.ts';
 import { sortedAtOnceMax, sortInSlices } from './sliced-sort.ts';
@@ -58,26 +59,40 @@ function readInOrder(store: MvccStore, work: SlicedWork, request: RangeRequest):
   const { revision, keysOnly, limit } = request;
   store.counts.ranges++;
   const revisionNow = store.readRevision;
-  const chunks = new RangeChunks({ store, range: keyRange(request.key, request.rangeEnd), revision, keysOnly });
+  const range = keyRange(request.key, request.rangeEnd);
+  const chunks = new RangeChunks({ store, range, revision, keysOnly });
   const kvs = chunks.next(limit > 0 ? limit : Number.POSITIVE_INFINITY);
   if (chunks.done && !(kvs instanceof Promise)) return { kvs, more: false, count: kvs.length, revision: revisionNow };
-  return readOn(chunks, work, { first: kvs, limit, revisionNow });
+  return readOn(chunks, work, { first: kvs, limit, revisionNow, range, counts: store.pageCounts });
+}
+
+interface Page {
+  readonly first: MaybePromise<KeyValue[]>;
+  readonly limit: number;
+  readonly revisionNow: number;
+  readonly range: KeyRange;
+  readonly counts: PageCounts;
 }
 
 async function readOn(
   chunks: RangeChunks,
   work: SlicedWork,
-  { first, limit, revisionNow }: { first: MaybePromise<RangeResult['kvs']>; limit: number; revisionNow: number },
+  { first, limit, revisionNow, range, counts }: Page,
 ): Promise<RangeResult> {
   const kvsMax = limit > 0 ? limit : Number.POSITIVE_INFINITY;
   const kvs = await gather(first, work, {
     hasMore: (length) => !chunks.done && length < kvsMax,
     next: (length) => chunks.next(kvsMax - length),
   });
-  let count = kvs.length;
-  while (!chunks.done) {
+  const known = counts.take(range, chunks.revision);
+  let count = known ?? kvs.length;
+  while (known === undefined && !chunks.done) {
     count += chunks.count();
     if (!chunks.done) await work.next(0);
+  }
+  if (count > kvs.length) {
+    const start = `${kvs.at(-1)!.key.toString('latin1')}\0`;
+    counts.leave({ ...range, start }, chunks.revision, count - kvs.length);
   }
   return { kvs, more: count > kvs.length, count, revision: revisionNow };
 }

@@ -23,6 +23,11 @@ const historyStep = { rowsMax: 1024, bytesMax: 1024 * 1024 };
  */
 const workPerTurn = 2_048;
 const sentPerWork = 8;
+/**
+ * Each stream that gets something costs a write to its socket, of about 40 microseconds. If a change for all hosts
+ * were handed over faster than it is written, every later change would wait behind it.
+ */
+export const streamsPerTurn = 128;
 /** Number of steps through recent events to keep. */
 const recentStepsMax = 4;
 /** A search of the key index that is cheap enough to make for each watcher. */
@@ -154,7 +159,7 @@ export class CatchUp {
     while (!this.#stopped) {
       this.#sortOut();
       const more = this.#serveRecent();
-      const far = [...this.#behind].filter((watcher) => watcher.stream.writable && this.#isFar(watcher));
+      const far = [...this.#behind].filter((watcher) => this.#isFar(watcher) && watcher.stream.writable);
       if (far.length > 0) await this.#serveFar(far);
       else if (more) await this.#turnEnd();
       else break;
@@ -183,12 +188,20 @@ export class CatchUp {
 
   /** Returns true if there is more to do than fits into one turn. */
   #serveRecent(): boolean {
+    const streams = new Set<Watcher['stream']>();
     let work = 0;
+    // The watchers of a range fall behind together, so they follow each other.
+    let last: { readonly group: RangeGroup; readonly from: number; readonly step: HistoryStep } | undefined;
     for (const watcher of this.#behind) {
       while (this.#behind.has(watcher) && watcher.stream.writable && !this.#isFar(watcher)) {
-        if (work >= workPerTurn) return true;
-        const own = this.#recentSteps.has(watcher.nextRevision) ? undefined : this.#ownStep(watcher);
-        work += ownSearchWork + this.#deliver(watcher, own ?? this.#recentStep(watcher.nextRevision));
+        if (work >= workPerTurn || streams.add(watcher.stream).size > streamsPerTurn) return true;
+        const [group, from] = [watcher.group!, watcher.nextRevision];
+        if (last?.group !== group || last.from !== from) {
+          const own = this.#recentSteps.has(from) ? undefined : this.#ownStep(watcher);
+          last = { group, from, step: own ?? this.#recentStep(from) };
+          work += ownSearchWork;
+        }
+        work += this.#deliver(watcher, last.step);
       }
     }
     return false;

@@ -11,7 +11,7 @@ import { eachInSteps, type Steps } from '../../common/runtime/steps.ts';
 import type { Inbound } from '../../common/wire/api/call.ts';
 import type { Event, WatchRequest } from '../../common/wire/api/generated/messages.ts';
 import type { MvccStore, StoreEvent } from '../mvcc/mvcc-store.ts';
-import { CatchUp } from './catch-up.ts';
+import { CatchUp, streamsPerTurn } from './catch-up.ts';
 import { splitEvents } from './fragment.ts';
 import { previousInMemory } from './history.ts';
 import { type Previous, RangeEvents } from './range-events.ts';
@@ -21,7 +21,7 @@ import { WatchStream, type WatchStreamOptions } from './watch-stream.ts';
 import type { Watcher } from './watcher.ts';
 import { WatcherIndex } from './watcher-index.ts';
 
-/** After so many, a flush looks at the clock. When its time is up, the other watchers catch up. */
+/** After so many, a flush looks at the clock. When its turn is used up, the other watchers catch up. */
 const watchersPerLook = 64;
 
 export interface WatchHubOptions {
@@ -208,6 +208,7 @@ export class WatchHub {
     const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + turnMsMax;
     let [fed, isLate] = [0, false];
+    let streams: Set<WatchStream> | undefined;
     for (const group of dirty) {
       if (group.pending === 0) continue;
       const events = new RangeEvents(group.take(), this.#previous);
@@ -215,7 +216,9 @@ export class WatchHub {
         if (!watcher.synced) continue;
         if (isLate) this.fallBehind(watcher, events.firstRevision);
         else this.#feed(watcher, events);
-        isLate ||= ++fed % watchersPerLook === 0 && clock.monotonicMs() > untilMs;
+        if (isLate || ++fed < watchersPerLook) continue;
+        streams = (streams ?? new Set<WatchStream>()).add(watcher.stream);
+        isLate = streams.size >= streamsPerTurn || (fed % watchersPerLook === 0 && clock.monotonicMs() > untilMs);
       }
     }
   }

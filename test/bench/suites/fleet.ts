@@ -4,6 +4,7 @@
 // service, and then the leader is killed, both while the changes go on. No instance may be lost, and the real hosts' answers must agree with the store.
 
 import { setTimeout as pause } from 'node:timers/promises';
+import { jitterMsFor } from '../../../registry/model/report-jitter.ts';
 import { CertificateAuthority } from '../../harness/certificates.ts';
 import { temporaryDirectory } from '../../harness/rollcall.ts';
 import { Cleanup } from '../cleanup.ts';
@@ -28,8 +29,8 @@ const realHosts = 5;
  * The recording has the calls that a host makes once a minute. A new leader gives every lease its
  * full 15 s, so the last phase must be longer to show a loss.
  */
-const seconds = { recording: 60, idle: 20, changes: 20, afterKill: 20 };
-const quickSeconds: typeof seconds = { recording: 5, idle: 2, changes: 3, afterKill: 3 };
+const seconds = { recording: 60, settling: 60, idle: 20, changes: 20, afterKill: 20 };
+const quickSeconds: typeof seconds = { recording: 5, settling: 0, idle: 2, changes: 3, afterKill: 3 };
 const startMsMax = { least: 300_000, perHost: 90 };
 const settlesWithinMs = 30_000;
 const pollMs = 250;
@@ -89,6 +90,7 @@ async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promi
   if (!hasStarted || !includes('idle')) return;
   const changes = new HealthChanges(layout, light, scene.real);
   await verify(scene, 'cold start');
+  await pause(durations.settling * 1000);
   await phase(scene, 'idle', () => pause(durations.idle * 1000, undefined));
   if (!includes('changes')) return;
   await phase(scene, `${changesPerSecond} changes/s`, (title) => change(scene, changes, title, durations.changes));
@@ -97,7 +99,10 @@ async function runPhases(run: Run, layout: FleetLayout, figures: Figures): Promi
   await phase(scene, 'errors for all hosts', async (title) => {
     light.complain();
     const problem = await change(scene, changes, title, durations.changes);
-    return problem ?? until(settlesWithinMs, () => scene.store.lackOfComplaints(light.size));
+    return (
+      problem ??
+      until(settlesWithinMs + jitterMsFor(layout.hosts, undefined), () => scene.store.lackOfComplaints(light.size))
+    );
   });
   if (!includes('kill')) return;
   await (await target.leader()).end('SIGKILL');
