@@ -130,7 +130,7 @@ export class HostRegistry {
     const reporter = reporterNamed(options.name);
     options.tasks?.onChange(() => this.#setProblems(this.#hasAgent ? [] : taskProblems(options.tasks)));
     this.#reporter = values.reportUsage
-      ? new UsageReporter({ ...options, prefix, reporter, datacenter: name, jitterMs: () => this.home.jitterMs })
+      ? new UsageReporter({ ...options, prefix, reporter, datacenter: name, jitterMs: () => this.jitterMs })
       : undefined;
     this.usage = this.#reporter?.usage;
   }
@@ -175,6 +175,11 @@ export class HostRegistry {
     if (this.#answering.push(role) === 1) this.#presence.start();
     else this.#presence.changed();
     if (this.#options.values.follow === 'used') this.#presence.adds();
+  }
+
+  /** Over which time the hosts of this fleet spread their reports. */
+  get jitterMs(): number {
+    return this.home.jitterMs;
   }
 
   /** A role's `complaints` have changed. */

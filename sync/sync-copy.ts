@@ -188,8 +188,8 @@ export class SyncCopy {
   }
 
   #asLeader(term: Fence['term']): Service {
-    const { clock, node, service } = this.#options;
-    return fenced(service, { key: syncLeaderKey(node), term, clock });
+    const { node, service } = this.#options;
+    return fenced(service, { key: syncLeaderKey(node), term });
   }
 
   #identify(identity: string | undefined): void {

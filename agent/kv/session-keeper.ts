@@ -22,9 +22,9 @@ const renewTimeoutMs = 5000;
  * waits this long before it believes that a check has failed that it has not seen healthy.
  */
 const settlingMs = 30_000;
-/** By default, an agent may not read sessions, and asks again after this time. */
 /** The keepalives of the agent notice a dead member. */
 const silenceMs = 60_000;
+/** By default, an agent may not read sessions, and asks again after this time. */
 const deniedPauseMs = 300_000;
 
 export interface SessionKeeperOptions extends TaskEnvironment {

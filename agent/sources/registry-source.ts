@@ -23,8 +23,10 @@ const retryMs = 500;
 const attemptsMax = 5;
 /** An overload passes, so its refusals count for less. */
 const overloadWeight = 1 / 8;
-/** The keeper decides within ten seconds, or nobody does. */
-/** The pauses after the searches for holds. A new host hardly ever has one, and a whole fleet may be new. */
+/**
+ * The pauses after the searches for holds. The keeper decides within ten seconds, or nobody does. A new host hardly
+ * ever has a hold, and a whole fleet may be new.
+ */
 const heldPausesMs = { damaged: [2_000, 2_000, 2_000, 2_000, 2_000, 2_000], new: [5_000, 5_000, 2_000] } as const;
 
 export interface RecoveryOptions {

@@ -105,6 +105,8 @@ class SingleLeaseKeeper implements LeaseKeeper {
   #isInDoubt = false;
   #ttlMs = 0;
   #deadlineMs = 0;
+  /** While the stream of a new lease is being opened: when it must send its first keepalive. */
+  #firstDueMs = 0;
   /** When the unanswered keepalives on the current stream were sent; at most one TTL's worth. */
   #sentMs: number[] = [];
   /** Streams that were dropped since the last prompt response. */
@@ -184,10 +186,10 @@ class SingleLeaseKeeper implements LeaseKeeper {
     this.#isInDoubt = false;
     this.#setTtl(ttlSeconds);
     this.#renewed(sentMs);
-    // The grant counts as the first renewal.
-    const dueMs = sentMs + this.#ttlMs / 3 - this.#options.clock.monotonicMs();
-    if (!this.#stream.isOpen)
-      this.#keepAliveTimer = this.#options.clock.after(Math.max(0, dueMs), () => this.#stream.open());
+    // The grant counts as the first renewal. The stream is opened now, because its end shows a lost connection.
+    this.#firstDueMs = sentMs + this.#ttlMs / 3;
+    this.#stream.open();
+    this.#firstDueMs = 0;
     this.#options.onGranted(id, ttlSeconds);
   }
 
@@ -213,8 +215,9 @@ class SingleLeaseKeeper implements LeaseKeeper {
     const { clock } = this.#options;
     if (this.leaseId === undefined && !this.#isInDoubt) return;
     this.#keepAliveTimer?.cancel();
-    this.#keepAliveTimer = clock.after(this.#ttlMs / 3, () => this.#keepAlive());
-    if (!this.#stream.isOpen) return;
+    const waitMs = this.#firstDueMs - clock.monotonicMs();
+    this.#keepAliveTimer = clock.after(waitMs > 0 ? waitMs : this.#ttlMs / 3, () => this.#keepAlive());
+    if (waitMs > 0 || !this.#stream.isOpen) return;
     this.#sentMs.push(clock.monotonicMs());
     this.#armAnswerTimer();
     this.#stream.send(LeaseKeepAliveRequest.create({ id: this.#wantedId }));

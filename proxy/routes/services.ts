@@ -39,7 +39,7 @@ export function followServices(
       clock,
       random,
       isAvailable,
-      jitterMs: () => registry.home.jitterMs,
+      jitterMs: () => registry.jitterMs,
       onChange: () => registry.complain(),
     });
   const traffic = registry.reportTraffic();

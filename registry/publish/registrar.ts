@@ -289,6 +289,8 @@ export class Registrar {
     if (isRoutine && (await seemsIntact(this.#options.service, this.#published.all, this.#retired.all()))) {
       this.counters.audits++;
       this.#audits.plan(this.#published.all);
+      // A key that was denied gets another attempt.
+      this.#wantAll();
     } else this.#wantAudit();
   }
 

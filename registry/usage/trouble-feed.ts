@@ -13,6 +13,8 @@ import type { UsageCache } from './usage-cache.ts';
 
 /** Thousands of hosts may complain within seconds. */
 const gatherMs = 500;
+/** Each sum looks at all complaints, so with more of them it is made less often. */
+const gatherMsPerHost = 1;
 /** Hosts begin and cease to use a service without a change of the complaints. */
 const recountMs = 120_000;
 const silenceMs = 60_000;
@@ -41,7 +43,7 @@ export class TroubleFeed {
       silenceMs,
       prefix: readersPrefix(prefix),
       parse: (kv) => hostComplaints(kv, prefix),
-      onChange: () => this.#task.want(gatherMs),
+      onChange: () => this.#task.want(Math.max(gatherMs, this.#reports.values.size * gatherMsPerHost)),
     });
   }
 

@@ -228,7 +228,7 @@ export class Applier {
     if (command.txn !== undefined) return this.#kv.txn(command.txn, work);
     if (command.compact !== undefined) return this.#compact(command.compact.revision);
     if (command.leaseGrant !== undefined) return this.#leaseGrant(command.leaseGrant);
-    if (command.leaseRevoke !== undefined) return this.leaseRevoke(command.leaseRevoke, term);
+    if (command.leaseRevoke !== undefined) return this.#leaseRevoke(command.leaseRevoke, term);
     if (command.leaseCheckpoint !== undefined) return this.leaseCheckpoint(command.leaseCheckpoint, term);
     if (command.alarm !== undefined) return this.#alarm(command.alarm);
     if (command.auth !== undefined) {
@@ -261,7 +261,7 @@ export class Applier {
     if (expiryTerm !== 0 && expiryTerm !== term) throw apiError('leaderChanged');
   }
 
-  private leaseRevoke(command: LeaseRevokeCommand, term: number): LeaseRevokeResponse {
+  #leaseRevoke(command: LeaseRevokeCommand, term: number): LeaseRevokeResponse {
     const { id, expiryTerm } = command;
     const { lessor, store } = this.#parts;
     if (lessor.lookup(id) === undefined) throw apiError('leaseNotFound');

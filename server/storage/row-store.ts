@@ -220,7 +220,8 @@ export class RowStore {
 
   /**
    * Resolves once everything handed over so far is in the store (not yet flushed to disk), even if
-   * more changes keep arriving. Until the end of that turn, the store has only whole batches. Rejects if the store has failed; `onFailure` has reported it.
+   * more changes keep arriving. Until the end of that turn, the store has only whole batches.
+   * Rejects if the store has failed; `onFailure` has reported it.
    */
   async settled(): Promise<void> {
     // Entries that change no row advance the applied index too. It must be written: the log may be

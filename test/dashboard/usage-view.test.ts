@@ -1,11 +1,9 @@
 // What the map and the list of callers claim, and how large they get.
 
 import test from 'ava';
-import { inSteps, type Steps } from '../../common/runtime/steps.ts';
 import { drawnEdgesMax, drawnNodesMax } from '../../dashboard/map-drawing.ts';
 import type { Listed, Relation, ServiceMap } from '../../dashboard/usage-messages.ts';
 import { nodeText } from '../../ui/model/usage-text.ts';
-import { SimulatedClock } from '../harness/simulated-clock.ts';
 import { calledBy, dns, largeSite, shop } from '../ui/used-site.ts';
 import { viewOf } from './site-view.ts';
 
@@ -106,19 +104,4 @@ test('answers stay small however many hosts there are, and say what they leave o
   for (const answer of [view.map(''), view.map('svc-0'), view.callers('svc-0')]) {
     t.true(JSON.stringify(answer).length < 50_000);
   }
-});
-
-test('long work lets timers run in between', async (t) => {
-  const clock = new SimulatedClock();
-  const order: string[] = [];
-  function* work(): Steps<void> {
-    for (const step of ['first', 'second']) {
-      order.push(step);
-      clock.pause(50);
-      yield;
-    }
-  }
-  clock.after(1, () => order.push('timer'));
-  await clock.outcome(inSteps(work(), clock));
-  t.deepEqual(order, ['first', 'timer', 'second']);
 });

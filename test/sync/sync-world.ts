@@ -160,8 +160,9 @@ export class SyncWorld {
         return { ...stream, message };
       },
       txn: alive(async (request, call) => {
-        const key = request.success.map((it) => (it.requestPut ?? it.requestDeleteRange)?.key).join();
-        if (this.deniedLeases.has(request.success[0]?.requestPut?.lease ?? 0n)) throw apiError('permissionDenied');
+        const writes = request.success.flatMap((it) => it.requestTxn?.success ?? it);
+        const key = writes.map((it) => (it.requestPut ?? it.requestDeleteRange)?.key).join();
+        if (writes.some((it) => this.deniedLeases.has(it.requestPut?.lease ?? 0n))) throw apiError('permissionDenied');
         if (key.includes('/services/')) {
           await new Promise<void>((resolve) => this.clock.after(writeMs(), resolve));
           const refusal = this.refuses(key);

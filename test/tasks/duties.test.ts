@@ -17,7 +17,7 @@ const faults = {
   RESOURCE_EXHAUSTED: () => apiError('noSpace'),
 };
 
-/** Only a command, a client or a later release makes a host, a keeper or a sync write these. */
+/** Only a command, a client, a large fleet or a later release makes a host, a keeper or a sync write these. */
 const notWritten = [
   '/rollcall/registry/notes/',
   '/rollcall/registry/drained/',
@@ -25,6 +25,7 @@ const notWritten = [
   '/rollcall/usage/retired/',
   '/rollcall/registry/format',
   '/rollcall/registry/backlog',
+  '/rollcall/registry/jitter',
 ];
 const kinds = keyKinds.filter(
   ({ prefix, writers }) =>

@@ -1,8 +1,8 @@
 // Bytes to be written to the socket. Frames are written directly into chunks; everything from one
-// event-loop turn is sent together. Chunks are never reused once handed out, because a write may
-// still be reading them.
+// event-loop turn is sent together. A chunk is used again only if the socket says that no write
+// still reads it: new chunks for thousands of connections would cause a full collection every few seconds.
 
-const chunkBytesMin = 4 * 1024;
+const chunkBytesMin = 2 * 1024;
 const chunkBytesMax = 64 * 1024;
 /** A turn with less output gives up a large chunk, which thousands of idle connections would keep. */
 const quietBytes = 256;
@@ -17,6 +17,8 @@ export class OutputBuffer {
   chunk: Buffer = noChunk;
   /** Bytes written but not taken yet. */
   bytes = 0;
+  /** Whether nothing that was taken is needed any more. */
+  isWritten = (): boolean => false;
   #start = 0;
   #end = 0;
   #chunkBytes = chunkBytesMin / 2;
@@ -27,6 +29,7 @@ export class OutputBuffer {
    * `chunk`.
    */
   reserve(length: number): number {
+    if (this.bytes === 0 && this.isWritten()) this.#start = this.#end = 0;
     if (this.#end + length > this.chunk.length) this.#nextChunk(length);
     const offset = this.#end;
     this.#end += length;

@@ -67,7 +67,10 @@ export class Http2Transport {
     this.#times = times;
     this.#receivedAtMs = clock.monotonicMs();
     this.#handshake = clock.after(times.handshakeTimeoutMs, () => this.#handshakeTimedOut());
-    if ('setNoDelay' in socket && typeof socket.setNoDelay === 'function') socket.setNoDelay(true);
+    if (!('setNoDelay' in socket) || typeof socket.setNoDelay !== 'function') return;
+    socket.setNoDelay(true);
+    // Unlike a socket, another stream may pass a buffer on instead of copying it.
+    connection.sender.output.isWritten = () => socket.writableLength === 0;
   }
 
   /** Starts the connection, and processes `alreadyRead` before anything that the socket reads. */

@@ -12,7 +12,7 @@ import type { SimulatedClock } from '../../harness/simulated-clock.ts';
 export class DistantCluster {
   readonly etcd: ModelEtcd;
   readonly service: Service;
-  /** One line for each call that reached the cluster: `put /a`, `txn`, `grant`, `revoke`. */
+  /** One line for each call that reached the cluster: `put /a`, `put /a /b`, `txn`, `grant`, `revoke`. */
   readonly calls: string[] = [];
   /** Keys whose puts are refused. */
   readonly refusedKeys = new Set<string>();
@@ -35,18 +35,15 @@ export class DistantCluster {
     this.service = {
       ...service,
       put: (request, call) =>
-        this.#answer(`put ${request.key}`, async () => {
-          if (this.refusedKeys.has(request.key.toString())) throw apiError('permissionDenied');
-          if (this.losesPut(request.key.toString())) throw new TransportError('connection lost', false);
-          const response = await service.put(request, call);
-          if (this.losesAnswers) throw new TransportError('connection lost', false);
-          return response;
-        }),
-      txn: (request, call) =>
-        this.#answer('txn', () => {
+        this.#answer(`put ${request.key}`, () => this.#put([request.key.toString()], () => service.put(request, call))),
+      txn: (request, call) => {
+        const keys = request.success.flatMap(({ requestPut }) => requestPut?.key.toString() ?? []);
+        const isPuts = request.compare.length === 0 && keys.length === request.success.length;
+        return this.#answer(isPuts ? `put ${keys.join(' ')}` : 'txn', () => {
           if (this.refusesTransactions) throw apiError('tooManyOps');
-          return service.txn(request, call);
-        }),
+          return this.#put(isPuts ? keys : [], () => service.txn(request, call));
+        });
+      },
       leaseGrant: (request, call) => this.#answer('grant', () => service.leaseGrant(request, call)),
       leaseRevoke: (request, call) => this.#answer('revoke', () => service.leaseRevoke(request, call)),
     };
@@ -78,6 +75,14 @@ export class DistantCluster {
   /** The lease of a key; undefined if the key does not exist. */
   leaseOf(key: string): bigint | undefined {
     return this.keys.get(key)?.lease;
+  }
+
+  async #put<T>(keys: readonly string[], write: () => MaybePromise<T>): Promise<T> {
+    if (keys.some((key) => this.refusedKeys.has(key))) throw apiError('permissionDenied');
+    if (keys.some(this.losesPut)) throw new TransportError('connection lost', false);
+    const response = await write();
+    if (this.losesAnswers && keys.length > 0) throw new TransportError('connection lost', false);
+    return response;
   }
 
   async #answer<T>(name: string, answer: () => MaybePromise<T>): Promise<T> {

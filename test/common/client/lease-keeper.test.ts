@@ -39,7 +39,7 @@ test('a lease is granted at once and kept alive every third of its TTL over one 
   t.true(etcd.leases.has(keeper.leaseId!));
   t.is(etcd.leaseStreams.size, 1);
   const [stream] = etcd.leaseStreams;
-  t.is(stream!.requests.length, 13, 'one right away, then every 5 s');
+  t.is(stream!.requests.length, 12, 'every 5 s');
 });
 
 test('a lost stream is opened again and the lease kept', async (t) => {

@@ -64,7 +64,11 @@ test('what is desired is put under one lease and stays for as long as the proces
   await clock.runFor(3_600_000);
   t.deepEqual(cluster.contents(), ['/a=1', '/b=2']);
   t.is(cluster.leases.size, 1);
-  t.is(cluster.calls.filter((call) => call.startsWith('put')).length, 2, 'nothing is written without need');
+  t.deepEqual(
+    cluster.calls.filter((call) => call.startsWith('put')),
+    ['put /a /b'],
+    'nothing is written without need',
+  );
 });
 
 test('the cluster knows who holds a lease before it gets anything else under it', async (t) => {
@@ -234,8 +238,8 @@ test('more keys than one transaction may look at are audited in several', async 
   cluster.etcd.delete('/k249');
   cluster.calls.length = 0;
   await clock.runFor(66_100);
-  // The first comparison fails, and three reads follow.
-  t.deepEqual(cluster.calls, ['txn', 'txn', 'txn', 'txn', 'put /k3', 'put /k249']);
+  // The first comparison fails, in the background and again in the loop. Three reads follow.
+  t.deepEqual(cluster.calls, ['txn', 'txn', 'txn', 'txn', 'txn', 'put /k3 /k249']);
 });
 
 test('after a lost connection, the audit comes within one lease time', async (t) => {

@@ -226,7 +226,8 @@ test('a keepalive stream ends with an error when the member cannot answer, and a
     const service = new LeaseService({
       replica,
       callers,
-      rounds: { forStream: () => () => undefined },
+      lessor: { lookup: () => undefined },
+      tick: { forKeepAlives: () => () => undefined },
     } as unknown as LeaseParts);
     return new TestStream((call, out) => service.leaseKeepAlive(call, out));
   };
@@ -265,7 +266,7 @@ test('the routine keepalives of a fleet are answered together, and a first one a
   t.deepEqual(await answered(1), [1, 1]);
   await node.clock.runFor(5_000);
   streams[0]!.request({ id: ids[0]! });
-  t.deepEqual(await answered(30), [0, 0]);
+  t.deepEqual(await answered(200), [0, 0]);
   streams[1]!.request({ id: ids[1]! });
-  t.deepEqual(await answered(25), [1, 1]);
+  t.deepEqual(await answered(55), [1, 1]);
 });
