@@ -25,9 +25,12 @@ const workPerTurn = 2_048;
 const sentPerWork = 8;
 /**
  * Each stream that gets something costs a write to its socket, of about 40 microseconds. If a change for all hosts
- * were handed over faster than it is written, every later change would wait behind it.
+ * were handed over faster than it is written, every later change would wait behind it. And Node accepts only one
+ * connection in a turn, so short turns let hosts return.
  */
-export const streamsPerTurn = 128;
+export const streamsPerTurn = 32;
+/** While recent events keep it busy, it looks at all watchers once in so many turns. */
+const turnsPerLook = 16;
 /** Number of steps through recent events to keep. */
 const recentStepsMax = 4;
 /** A search of the key index that is cheap enough to make for each watcher. */
@@ -161,7 +164,7 @@ export class CatchUp {
       const more = this.#serveRecent();
       const far = [...this.#behind].filter((watcher) => this.#isFar(watcher) && watcher.stream.writable);
       if (far.length > 0) await this.#serveFar(far);
-      else if (more) await this.#turnEnd();
+      else if (more) await this.#serveRecentOn();
       else break;
     }
     if (this.#behind.size === 0) this.#recentSteps.clear();
@@ -186,6 +189,11 @@ export class CatchUp {
 
   // ---- in one turn
 
+  async #serveRecentOn(): Promise<void> {
+    await this.#turnEnd();
+    for (let turn = 1; turn < turnsPerLook && !this.#stopped && this.#serveRecent(); turn++) await this.#turnEnd();
+  }
+
   /** Returns true if there is more to do than fits into one turn. */
   #serveRecent(): boolean {
     const streams = new Set<Watcher['stream']>();
@@ -193,7 +201,8 @@ export class CatchUp {
     // The watchers of a range fall behind together, so they follow each other.
     let last: { readonly group: RangeGroup; readonly from: number; readonly step: HistoryStep } | undefined;
     for (const watcher of this.#behind) {
-      while (this.#behind.has(watcher) && watcher.stream.writable && !this.#isFar(watcher)) {
+      if (watcher.nextRevision < this.#store.compactRevision) continue;
+      while (this.#behind.has(watcher) && !this.#isFar(watcher) && watcher.stream.writable) {
         if (work >= workPerTurn || streams.add(watcher.stream).size > streamsPerTurn) return true;
         const [group, from] = [watcher.group!, watcher.nextRevision];
         if (last?.group !== group || last.from !== from) {

@@ -4,6 +4,7 @@
 
 import { Admission } from '../../common/port/serve/admission.ts';
 import { FairQueue } from '../../common/runtime/fair-queue.ts';
+import { SharedTurns } from '../../common/runtime/shared-turns.ts';
 import { Applier } from '../../server/apply/applier.ts';
 import type { AuthStore } from '../../server/auth/auth-store.ts';
 import { Permissions } from '../../server/auth/permissions.ts';
@@ -26,7 +27,7 @@ import { appliedIndexKey, appliedTermKey } from '../../server/storage/row-store.
 import { WriteAheadLog } from '../../server/storage/wal/write-ahead-log.ts';
 import { WatchHub } from '../../server/watch/watch-hub.ts';
 import { countUnstable, hasten, type Inside, type Method, type Mutation } from '../harness/mutation.ts';
-import { greedyWorld, noFaults, securedWorld, type WorldOverrides } from './options.ts';
+import { crowdedWorld, greedyWorld, noFaults, securedWorld, type WorldOverrides } from './options.ts';
 
 export interface SimulatedMutation extends Mutation {
   /** A world in which it has an effect. */
@@ -81,6 +82,13 @@ const snapshots: WorldOverrides = {
 const usersMatter: WorldOverrides = { ...securedWorld, members: 3, thinkMs: 5, faults: noFaults };
 
 export const mutations: readonly SimulatedMutation[] = [
+  {
+    title: 'a turn takes all input that has arrived, however long that lasts',
+    target: SharedTurns,
+    member: 'hasRoom',
+    mutate: () => () => true,
+    world: crowdedWorld,
+  },
   {
     title: 'writes are admitted whatever they cost',
     target: Admission,

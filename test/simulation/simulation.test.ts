@@ -3,13 +3,14 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { isQuick } from '../harness/tools.ts';
-import { greedyWorld, proxiedWorld, securedWorld, type WorldOverrides } from './options.ts';
+import { crowdedWorld, greedyWorld, proxiedWorld, securedWorld, type WorldOverrides } from './options.ts';
 import { type RunOutcome, SimulationFailure, simulate } from './simulation.ts';
 
 const seeds = isQuick ? 12 : 100;
 const proxiedSeeds = isQuick ? 12 : 40;
 const securedSeeds = isQuick ? 6 : 16;
 const greedySeeds = isQuick ? 4 : 16;
+const crowdedSeeds = isQuick ? 1 : 4;
 const steps = 2_500;
 /** For one run, which takes less than a second on an idle machine. */
 const runTimeoutMs = 120_000;
@@ -37,7 +38,7 @@ async function play(
     } catch (error) {
       if (!(error instanceof SimulationFailure)) throw error;
       t.log(error.last.join('\n'));
-      const options = `--seed ${seed} --steps ${steps}${world.proxied ? ' --proxied' : ''}${world.secured ? ' --secured' : ''}${world.greedyClients ? ' --greedy' : ''}`;
+      const options = `--seed ${seed} --steps ${steps}${world.proxied ? ' --proxied' : ''}${world.secured ? ' --secured' : ''}${world.greedyClients ? ' --greedy' : ''}${world.crowd ? ' --crowd' : ''}`;
       t.fail(`${error.message}\nreplay: npm run simulate -- ${options}`);
       return [];
     }
@@ -87,4 +88,12 @@ test.serial('nothing is written or read without permission while users, roles an
 test.serial('greedy clients break no promise, cause no election, and leave others their turn', async (t) => {
   const outcomes = await play(t, greedySeeds, greedyWorld);
   t.true(total(outcomes, ({ modestAnswers }) => modestAnswers) > 2 * greedySeeds);
+});
+
+test.serial('a crowd that returns all at once deposes no leader, and causes no long turn', async (t) => {
+  const outcomes = await play(t, crowdedSeeds, () => crowdedWorld);
+  t.is(
+    total(outcomes, ({ resumedHosts }) => resumedHosts),
+    3 * crowdedWorld.crowd! * crowdedSeeds,
+  );
 });

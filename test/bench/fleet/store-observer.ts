@@ -1,6 +1,7 @@
 // What the store says about a fleet, apart from what its hosts believe: every deletion of an
 // instance, every election of a keeper, and whether the real hosts answer with what it has.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import type { ClusterClient } from '../../../common/client/cluster-client.ts';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
@@ -74,7 +75,10 @@ export class StoreObserver {
   /** Undefined if at least so many hosts report errors. */
   async lackOfComplaints(hosts: number): Promise<string | undefined> {
     const { length } = (await this.#read(readersPrefix(), false)).kvs.filter((kv) => hostComplaints(kv));
-    return length >= hosts ? undefined : `${length} of ${hosts} hosts report errors`;
+    if (length >= hosts) return undefined;
+    // That read is costly for a member.
+    await pause(hosts / 2);
+    return `${length} of ${hosts} hosts report errors`;
   }
 
   async #wrongAnswer(host: RealHost, service: number): Promise<string | undefined> {

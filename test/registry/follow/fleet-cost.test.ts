@@ -1,10 +1,12 @@
 // What a reader of a part costs the cluster does not depend on how many others there are.
 
 import test from 'ava';
+import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { addressOctets } from '../../../common/host/address-octets.ts';
 import type { Need } from '../../../registry/catalog/source.ts';
 import { drainedKey, formatDrainedMark } from '../../../registry/model/drained-instances.ts';
 import { keeperKey } from '../../../registry/model/key-kinds.ts';
+import { drainProgress } from '../../../registry/presence/drain-progress.ts';
 import { settled } from '../../../registry/resolve/resolution.ts';
 import { World } from './world.ts';
 
@@ -136,4 +138,34 @@ test('a keeper adds the hints that one of version 0.2 has not written', async (t
   world.keeper();
   await world.clock.runFor(5_000);
   t.is((await catalogFor({ address: addressOctets('10.1.0.7')! }))?.node('host-7')?.address, '10.1.0.7');
+});
+
+test('one answer only reads its nodes, and the next one has them read again and watched', async (t) => {
+  const { world, node, reader, costOf, catalogFor } = await fleet();
+  const addressNow = async () => (await catalogFor({ node: 'host-1', isGlance: true }))?.node('host-1')?.address;
+  t.is(await addressNow(), '10.1.0.1');
+  t.true(reader.home.isUnwatched('host-1'));
+  t.deepEqual(await costOf(() => node(1, '10.2.0.1')), { reads: 0, events: 0 });
+  t.is(await addressNow(), '10.2.0.1');
+  t.false(reader.home.isUnwatched('host-1'));
+  await costOf(() => node(1, '10.3.0.1'));
+  t.is(reader.catalog.node('host-1')?.address, '10.3.0.1');
+  t.truthy(await catalogFor({ node: 'host-2', isGlance: true }));
+  await costOf(() => world.etcd.delete('/rollcall/nodes/host-2'));
+  t.is((await catalogFor({ node: 'host-2', isGlance: true }))?.node('host-2'), undefined);
+});
+
+test('a drain waits for a reader that has just begun to use its service, although its record lacks that', async (t) => {
+  const { world, reader } = await fleet();
+  await world.clock.runFor(5_000);
+  world.register('db', 7);
+  await reader.ask('order-api');
+  await world.clock.runFor(1_100);
+  t.deepEqual(await reader.ask('db'), [7]);
+  const instances = [{ service: 'db', slot: world.slotOf(7) }] as never;
+  const revision = world.etcd.put(drainedKey('db', world.slotOf(7)), formatDrainedMark(1));
+  const progress = () => drainProgress(world.etcd.service, { instances, revision }, outgoingCall());
+  t.like(await progress(), { confirmed: 0, missing: ['dns on a'] });
+  await world.clock.runFor(2_000);
+  t.like(await progress(), { confirmed: 1, missing: [] });
 });

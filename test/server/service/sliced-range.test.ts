@@ -173,3 +173,21 @@ test('a transaction that writes is refused without effect if its ranges would st
   t.is((await node.txn({ success: [put, sort, sort] })).responses.length, 3);
   t.is((await node.txn({ success: sorts })).responses.length, 30);
 });
+
+test('each page of a listing has the count of its revision, whatever is written or listed meanwhile', async (t) => {
+  const node = await nodeWithKeys(50);
+  const { store } = node.node;
+  const listings = [everything, { ...everything, rangeEnd: Buffer.from(name(30)) }].map((all) => ({
+    ...all,
+    limit: 7,
+  }));
+  const pinned = listings.map((request) => ({ ...request, revision: node.revision }));
+  for (let page = 0; page < 4; page++) {
+    for (const request of [...pinned, ...listings]) {
+      const result = await node.clock.outcome(sliced(node, request));
+      t.deepEqual(result, await readRange(store, request));
+      request.key = Buffer.from(`${result.kvs.at(-1)!.key}\0`);
+    }
+    await node.deleteRange(name(29 + page));
+  }
+});

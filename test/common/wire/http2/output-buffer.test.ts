@@ -15,3 +15,20 @@ test('a connection that has become quiet keeps no large chunk, and loses no byte
   }
   t.true(Buffer.concat(taken).equals(Buffer.concat(pieces)));
 });
+
+test('a chunk is used again only when nothing that was taken from it is still being written', (t) => {
+  const output = new OutputBuffer();
+  const send = (text: string): Buffer => {
+    output.append(Buffer.from(text));
+    return output.take()[0]!;
+  };
+  const [first, second] = [send('first'), send('second')];
+  t.deepEqual([`${first}`, `${second}`], ['first', 'second']);
+  output.isWritten = () => true;
+  const { chunk } = output;
+  for (let each = 0; each < 1_000; each++) {
+    output.append(Buffer.from('head '));
+    t.is(`${send('x'.repeat(400))}`, `head ${'x'.repeat(400)}`);
+  }
+  t.is(output.chunk, chunk);
+});

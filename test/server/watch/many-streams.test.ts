@@ -1,0 +1,43 @@
+// A change that thousands of streams get is handed over in many turns, and later changes pass it.
+
+import test from 'ava';
+import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
+import { TestNode, testCall } from '../../harness/test-node.ts';
+
+test('a change for one stream does not wait for an earlier one for all, and nobody misses any', async (t) => {
+  const node = await TestNode.open();
+  const crowd = Array.from({ length: 2_000 }, () => node.watch('common'));
+  const single = node.watch('rare');
+  await node.clock.settle();
+  const valuesOf = ({ received }: typeof single) =>
+    received.flatMap(({ events }) => events.map(({ kv }) => `${kv!.value}`));
+  const served = () => crowd.filter((stream) => valuesOf(stream).length > 0).length;
+  const put = (key: string, value: string) =>
+    node.service.put(PutRequest.create({ key: Buffer.from(key), value: Buffer.from(value) }), testCall);
+  put('common', '1');
+  while (served() === 0) await node.clock.turn();
+  put('rare', 'x');
+  put('common', '2');
+  for (let before = served(); valuesOf(single).length === 0; before = served()) {
+    await node.clock.turn();
+    t.true(served() - before <= 200);
+  }
+  t.true(served() < crowd.length / 2, `${served()} streams came first`);
+  await node.clock.settle();
+  t.deepEqual(new Set(crowd.map((stream) => valuesOf(stream).join())), new Set(['1,2']));
+});
+
+test('a compaction in between ends the watches that are still behind it', async (t) => {
+  const node = await TestNode.open();
+  const crowd = Array.from({ length: 2_000 }, () => node.watch('common'));
+  await node.clock.settle();
+  const revision = node.revision + 2;
+  for (const value of ['1', '2'])
+    node.service.put(PutRequest.create({ key: Buffer.from('common'), value: Buffer.from(value) }), testCall);
+  await node.compact(revision);
+  await node.clock.settle();
+  const outcomes = crowd.map(({ received }) =>
+    received.at(-1)!.compactRevision === revision ? 'compacted' : received.flatMap(({ events }) => events).length,
+  );
+  t.deepEqual(new Set(outcomes), new Set([2, 'compacted']));
+});
