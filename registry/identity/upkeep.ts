@@ -16,8 +16,8 @@ import { expiry, removal } from './removal.ts';
 /** Running machines get this long for a new CA, and each process has its new files within the shorter time. */
 const patienceMs = 60_000;
 const reloadMs = 5_000;
-/** Hosts ask at a rate of about a hundred a second. */
-const spreadPerHostMs = 10;
+/** A host makes two requests, each with a TLS handshake. 25 hosts a second take a third of a core. */
+const spreadPerHostMs = 40;
 /** What was on its way when a host lost a name or a right has arrived by then. */
 const lingerMs = 3_000;
 const dayMs = 86_400_000;
