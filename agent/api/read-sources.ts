@@ -140,7 +140,8 @@ export async function readNodes(
   // Copied nodes come only with all others.
   const hasCopies = entries.some(({ instance }) => instance.sourceNode !== undefined);
   if (hasCopies || nodes.length > singleNodesMax) return read(['nodes']).then(() => true);
-  await read(nodes.map((node) => ({ node, isGlance })));
+  const glance = isGlance ? {} : undefined;
+  await read(nodes.map((node) => ({ node, glance })));
   await read(nodes.filter((node) => catalog.node(node) === undefined).map((node) => ({ node, isFailed: true })));
   return !nodes.some((node) => source.isUnwatched?.(node));
 }

@@ -25,8 +25,8 @@ export interface NodeTopic {
   readonly node: string;
   /** Its record as a failed host is wanted instead. */
   readonly isFailed?: boolean;
-  /** For one answer: a record that is not followed yet is read, but not watched. */
-  readonly isGlance?: boolean;
+  /** Stands for one question. If that is the first for this node, the record is read for it alone, and not watched. */
+  readonly glance?: object | undefined;
 }
 
 /** A part of the registry that can be followed. */

@@ -8,7 +8,14 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import type { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { Catalog } from '../catalog/catalog.ts';
-import { type AddressNeed, type Need, type NodeNeed, singleNodesMax, type Topic } from '../catalog/source.ts';
+import {
+  type AddressNeed,
+  type Need,
+  type NodeNeed,
+  type NodeTopic,
+  singleNodesMax,
+  type Topic,
+} from '../catalog/source.ts';
 import { labelOfService } from '../model/dns-label.ts';
 import { type Coverage, wholeKey } from './coverage.ts';
 import { MirrorSwitch, type Receiver } from './mirror-switch.ts';
@@ -17,8 +24,6 @@ import { countInstances, isSmall } from './registry-size.ts';
 import type { SlicedLoads } from './sliced-loads.ts';
 import { keyOfTopic, type Subscriptions } from './subscriptions.ts';
 
-/** One answer asks for its nodes several times. Any later question has them watched. */
-const glanceMs = 500;
 const sweepMs = 60_000;
 const recountMs = 3_600_000;
 /** Each costs four watches. A host that uses more follows everything. */
@@ -143,15 +148,17 @@ export class PartialFeed {
     return next instanceof PartialMirror ? next : this.#partial;
   }
 
-  #ofNode({ isFailed = false, isGlance, isTyped, node }: NodeNeed): Possession {
+  #ofNode({ glance, isFailed = false, isTyped, node }: NodeNeed): Possession {
     const { catalog, coverage, subscriptions } = this.#options;
     const key = keyOfTopic({ node, isFailed });
     if (!subscriptions.has(key) && subscriptions.nodeCount >= singleNodesMax) return this.possession('nodes');
-    const glance = keyOfTopic({ node, isGlance: true });
-    const mayGlance = isGlance === true && !subscriptions.has(key);
-    if (mayGlance && !subscriptions.has(glance)) subscriptions.use({ node, isGlance }, glance);
-    if (mayGlance && subscriptions.msSinceUse(glance) < glanceMs)
-      return coverage.has(glance) || coverage.has(keyOfTopic('nodes')) ? 'has' : this.#isLost ? 'lacks' : 'reads';
+    if (glance !== undefined && !subscriptions.has(key)) {
+      const once = keyOfTopic({ node, glance });
+      if (!subscriptions.has(once)) subscriptions.use({ node, glance }, once);
+      // What was read for another question may be outdated.
+      if ((subscriptions.topicOf(once) as NodeTopic).glance === glance)
+        return coverage.has(once) || coverage.has(keyOfTopic('nodes')) ? 'has' : this.#isLost ? 'lacks' : 'reads';
+    }
     subscriptions.use({ node, isFailed }, key);
     if (!coverage.has(key) && !coverage.has(keyOfTopic('nodes'))) return this.#isLost ? 'lacks' : 'reads';
     // Only the list of all nodes shows other spellings.

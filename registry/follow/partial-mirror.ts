@@ -141,8 +141,9 @@ export class PartialMirror implements Mirror {
       for (const each of prefixes) this.#copies.add(key, prefixRange(each));
     } else if ('node' in topic) {
       const record = topic.isFailed === true ? failedNodesPrefix(prefix) + topic.node : nodeKey(topic.node, prefix);
-      const covering = [keyOfTopic('nodes'), ...(topic.isGlance ? [key, keyOfTopic({ node: topic.node })] : [])];
-      if (!covering.some((other) => this.#copies.has(other))) this.#copies.add(key, oneKey(record), topic.isGlance);
+      const isOnce = topic.glance !== undefined;
+      const covering = [keyOfTopic('nodes'), ...(isOnce ? [key, keyOfTopic({ node: topic.node })] : [])];
+      if (!covering.some((other) => this.#copies.has(other))) this.#copies.add(key, oneKey(record), isOnce);
     } else {
       this.#followNames(topic, key);
     }

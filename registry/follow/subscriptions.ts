@@ -15,7 +15,7 @@ const glanceLingerMs = 60_000;
 /** The label of a service. All other keys begin with a colon, which no label has. */
 export function keyOfTopic(topic: Topic): string {
   if (typeof topic === 'string') return `:${topic}`;
-  if ('node' in topic) return `:${topic.isFailed ? 'failed-node' : topic.isGlance ? 'glance' : 'node'}:${topic.node}`;
+  if ('node' in topic) return `:${topic.isFailed ? 'failed-node' : topic.glance ? 'glance' : 'node'}:${topic.node}`;
   return topic.isFailed === true ? `:failed:${labelOfService(topic.service)}` : labelOfService(topic.service);
 }
 
@@ -68,11 +68,6 @@ export class Subscriptions {
     return this.#byKey.get(key)?.usedAtMs !== undefined;
   }
 
-  /** Infinity if no answer has used it. */
-  msSinceUse(key: string): number {
-    return this.#clock.monotonicMs() - (this.#byKey.get(key)?.usedAtMs ?? Number.NEGATIVE_INFINITY);
-  }
-
   use(topic: Topic, key = keyOfTopic(topic)): void {
     (this.#byKey.get(key) ?? this.#add(key, topic)).usedAtMs = this.#clock.monotonicMs();
   }
@@ -117,7 +112,7 @@ export class Subscriptions {
 
 function lingerMsOf(topic: Topic): number {
   if (typeof topic === 'string') return topic === 'everything' ? wholeLingerMs : lingerMs;
-  return 'node' in topic && topic.isGlance === true ? glanceLingerMs : lingerMs;
+  return 'node' in topic && topic.glance !== undefined ? glanceLingerMs : lingerMs;
 }
 
 function isService(topic: Topic): topic is ServiceTopic {

@@ -312,7 +312,7 @@ export class Registrar {
   /** Returns whether the owner reports this error itself. */
   #noteRefusal(error: unknown): boolean {
     const { onRefused } = this.#options;
-    const isRefusal = isDenied(error) || (error instanceof Error && isDenied(error.cause));
+    const isRefusal = isDenial(error);
     this.#refusal = isRefusal ? messageOf(error) : undefined;
     if (isRefusal) onRefused?.();
     return isRefusal && onRefused !== undefined;
@@ -372,13 +372,23 @@ export class Registrar {
       await this.#leaseRecord.put(leaseKey, leaseId).catch((error: unknown) => (failure ??= error));
     }
     const mayPut = this.#leaseRecord.allowsPuts(leaseId);
-    await order({
+    let hasFailed = false;
+    const note = (error: unknown): never => {
+      hasFailed ||= !isDenial(error);
+      throw error;
+    };
+    const calls = order({
       ...plan,
       puts: mayPut ? puts : new Map(),
       latest: (key) => this.#wantedRecords.all?.get(key),
-      put: (key, record) => this.#published.put({ key, record, leaseId }),
-      delete: (key) => this.#published.delete(key, this.#published.all.get(key)?.leaseId ?? leaseId),
+      put: (key, record) => this.#published.put({ key, record, leaseId }).catch(note),
+      delete: (key) => this.#published.delete(key, this.#published.all.get(key)?.leaseId ?? leaseId).catch(note),
     }).finally(() => this.#options.onDenied?.(this.#published.denied(desired)));
+    // A denied record must not keep the obsolete ones of an earlier lease.
+    await calls.catch((error: unknown) => {
+      if (hasFailed || !isDenial(error)) throw error;
+      failure = error;
+    });
     // If there is a new lease by now, one of these is the old one, which still has the records.
     if (mayPut && this.#leaseId === leaseId) await this.#retired.revokeAll(service, (id) => this.#goodbye(id));
     if (failure !== undefined) throw failure;
@@ -413,4 +423,8 @@ export class Registrar {
     }
     if (isYielding) this.#audits.plan(this.#published.all, true);
   }
+}
+
+function isDenial(error: unknown): boolean {
+  return isDenied(error) || (error instanceof Error && isDenied(error.cause));
 }

@@ -79,10 +79,11 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
     if (node.raft.role === 'leader' && view.isLive) await renewLinks(parts);
     return linksEveryMs;
   };
-  // Each has a loop of its own, so that a slow cluster does not delay a certificate.
+  // Each has a loop of its own, so that a slow cluster does not delay a certificate. Links keep their pace after a
+  // failure: the next answer may be the only one that names the successors of a core node.
   const links = repeat('renew the links to other datacenters', tendLinks, options, {
     minMs: linksEveryMs,
-    maxMs: 4 * linksEveryMs,
+    maxMs: linksEveryMs,
   });
   const loops = [
     links,

@@ -142,17 +142,17 @@ test('a keeper adds the hints that one of version 0.2 has not written', async (t
 
 test('one answer only reads its nodes, and the next one has them read again and watched', async (t) => {
   const { world, node, reader, costOf, catalogFor } = await fleet();
-  const addressNow = async () => (await catalogFor({ node: 'host-1', isGlance: true }))?.node('host-1')?.address;
+  const addressNow = async () => (await catalogFor({ node: 'host-1', glance: {} }))?.node('host-1')?.address;
   t.is(await addressNow(), '10.1.0.1');
   t.true(reader.home.isUnwatched('host-1'));
-  t.deepEqual(await costOf(() => node(1, '10.2.0.1')), { reads: 0, events: 0 });
+  t.deepEqual(await costOf(() => node(1, '10.2.0.1'), 1), { reads: 0, events: 0 });
   t.is(await addressNow(), '10.2.0.1');
   t.false(reader.home.isUnwatched('host-1'));
   await costOf(() => node(1, '10.3.0.1'));
   t.is(reader.catalog.node('host-1')?.address, '10.3.0.1');
-  t.truthy(await catalogFor({ node: 'host-2', isGlance: true }));
+  t.truthy(await catalogFor({ node: 'host-2', glance: {} }));
   await costOf(() => world.etcd.delete('/rollcall/nodes/host-2'));
-  t.is((await catalogFor({ node: 'host-2', isGlance: true }))?.node('host-2'), undefined);
+  t.is((await catalogFor({ node: 'host-2', glance: {} }))?.node('host-2'), undefined);
 });
 
 test('a drain waits for a reader that has just begun to use its service, although its record lacks that', async (t) => {

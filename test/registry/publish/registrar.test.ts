@@ -760,3 +760,19 @@ test('a refused key that is not wanted any more is neither deleted nor repaired'
   t.deepEqual(cluster.contents(), ['/a=1']);
   await stopped(clock, registrar);
 });
+
+test('a refused key does not keep what the last process has left, but a put that is lost does', async (t) => {
+  for (const isLost of [false, true]) {
+    const { clock, cluster, start } = world();
+    const journal = memoryJournal();
+    const first = start(journal);
+    first.setDesired(records({ '/a': '1', '/obsolete': '1' }));
+    await clock.runFor(1_000);
+    first.abandon();
+    cluster.refusedKeys.add('/bad');
+    cluster.losesPut = (key) => isLost && key === '/a';
+    start(memoryJournal(journal.saved)).setDesired(records({ '/bad': '1', '/a': '2' }));
+    await clock.runFor(1_000);
+    t.deepEqual(cluster.contents(), isLost ? ['/a=1', '/obsolete=1'] : ['/a=2']);
+  }
+});
