@@ -70,7 +70,16 @@ export async function programFiles(
   );
   return results
     .flatMap(({ outputFiles }) => outputFiles)
-    .map(({ path, contents }) => ({ name: basename(path), contents: Buffer.from(contents) }));
+    .map(({ path, contents }) => ({ name: basename(path), contents: narrowed(Buffer.from(contents)) }));
+}
+
+/**
+ * V8 keeps the text of each module, with two bytes for every character if any one needs that. The bundler
+ * escapes such characters in strings, but not in comments.
+ */
+function narrowed(module: Buffer): Buffer {
+  const plain = (comment: string): string => comment.replace(/[\u0100-\uffff]/g, '-');
+  return Buffer.from(module.toString().replace(/^ *(\/\/|\/\*\*| \*) .*$/gm, plain));
 }
 
 async function bundleProgram(): Promise<void> {
