@@ -35,7 +35,7 @@ export function admitHost(facts: HostCase): HostStep {
   const next = { ...host, tokenTurn: turn + 1 };
   if (secret !== undefined && tokenIdOf(secret) !== host.tokenId) return changeToken(facts, token, next);
   return request.endsTurn === true && request.tokenTurn !== undefined
-    ? { writes: { [hostRecordKey(holder)]: next } }
+    ? { writes: { [hostRecordKey(holder)]: next }, signIfFull: host }
     : renew(facts, host);
 }
 

@@ -28,8 +28,14 @@ export interface HostCase {
   readonly nowMs: number;
 }
 
-/** `clear`: finish the removal of this name. `sign`: the host may have a certificate, and its role. */
-export type HostStep = Change | { readonly clear: string } | { readonly sign: HostRecord };
+/**
+ * `clear`: finish the removal of this name. `sign`: the host may have a certificate, and its role.
+ * `signIfFull`: the same, if the cluster has no space for the change. It then takes no token either.
+ */
+export type HostStep =
+  | (Change & { readonly signIfFull?: HostRecord })
+  | { readonly clear: string }
+  | { readonly sign: HostRecord };
 
 /** A request, with what the core node knows about its caller. */
 export type Received<Request> = Request & Pick<Applicant, 'key' | 'from'>;

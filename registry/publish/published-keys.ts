@@ -10,7 +10,7 @@ import { TransportError } from '../../common/wire/grpc/transport-error.ts';
 import { type ChangeNote, noteOperation } from '../model/change-note.ts';
 import { holderText } from '../model/holder-text.ts';
 import { isReaderRecord } from '../model/reader-record.ts';
-import { auditKeys } from './audit.ts';
+import { auditKeys, seemsIntact } from './audit.ts';
 import { withAdvice } from './denied-key.ts';
 import type { DesiredRecord } from './desired-record.ts';
 import { adviceFor, isSameNode } from './key-conflict.ts';
@@ -138,6 +138,11 @@ export class PublishedKeys {
       this.#known.delete(put.key);
       return false;
     }
+  }
+
+  /** See `seemsIntact`. */
+  seemIntact(): Promise<boolean> {
+    return seemsIntact(this.#options.service, this.#known, this.#options.retired.all());
   }
 
   async #put({ key, record, leaseId }: Put): Promise<PutOutcome> {

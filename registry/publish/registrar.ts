@@ -13,7 +13,6 @@ import { messageOf } from '../../common/runtime/error-text.ts';
 import { Task } from '../../common/runtime/task.ts';
 import type { ChangeNote } from '../model/change-note.ts';
 import { sayGoodbye } from '../model/lease-announcement.ts';
-import { seemsIntact } from './audit.ts';
 import { AuditSchedule } from './audit-schedule.ts';
 import { allAtOnce } from './call-order.ts';
 import { deniedKeyText } from './denied-key.ts';
@@ -286,7 +285,7 @@ export class Registrar {
   /** The cluster may keep a routine audit waiting, so no change must wait for it. */
   async #auditAside(): Promise<void> {
     const isRoutine = this.#task.isIdle && !this.#audits.wantsSweep && !this.#looksForFormer;
-    if (isRoutine && (await seemsIntact(this.#options.service, this.#published.all, this.#retired.all()))) {
+    if (isRoutine && (await this.#published.seemIntact())) {
       this.counters.audits++;
       this.#audits.plan(this.#published.all);
       // A key that was denied gets another attempt.

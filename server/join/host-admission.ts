@@ -97,7 +97,9 @@ async function takeSteps(store: JoinStore, decide: () => Promise<[KnownRecords, 
     const [records, step] = await decide();
     if ('sign' in step) return step.sign;
     if ('clear' in step) await clearHost(store, step.clear);
-    else if ((await store.commit(records, step)) && step.note !== undefined) await clearHost(store, step.note.node);
+    else if (step.signIfFull !== undefined) {
+      if ((await unless(['noSpace'], () => store.commit(records, step))) === undefined) return step.signIfFull;
+    } else if ((await store.commit(records, step)) && step.note !== undefined) await clearHost(store, step.note.node);
   }
   throw changing();
 }

@@ -1,5 +1,5 @@
 // Encodes watch responses for a fan-out: thousands in a row that differ only in the watch id. The
-// header is encoded only when it changes. Events are encoded once and copied into every later
+// header is encoded only when it changes. Events are encoded twice at most, and copied into every later
 // response that has the same array. The bytes are identical to those of the generated codec.
 
 import { eachInSteps, type Steps } from '../../runtime/steps.ts';
@@ -17,12 +17,13 @@ const keptBytesMax = 1024 * 1024;
  */
 const keptMax = 4;
 
-/** The events of a response, and their position in encoded form once they have been written. */
+/** The events of a response. */
 interface Encoded {
   readonly events: readonly Event[];
   readonly bytes: number;
-  written: Buffer | undefined;
-  writtenAt: number;
+  isWritten: boolean;
+  /** Made for the second response, because most events go to only one. A target may be used again by its owner. */
+  copy: Buffer | undefined;
 }
 
 /** Long arrays of events with their bytes. */
@@ -37,7 +38,6 @@ export function* encodeAhead(events: readonly Event[]): Steps {
   encodedAhead.set(events, target);
 }
 
-/** Bytes that `write` has written must not be modified afterwards: later calls copy from them. */
 export class WatchResponseCodec implements Codec<WatchResponse> {
   readonly name = WatchResponse.name;
   #header: ResponseHeader = ResponseHeader.create();
@@ -94,17 +94,12 @@ export class WatchResponseCodec implements Codec<WatchResponse> {
   }
 
   #writeEvents(target: Buffer, offset: number): number {
-    const { events, bytes, written, writtenAt } = this.#current;
-    if (written !== undefined) {
-      written.copy(target, offset, writtenAt, writtenAt + bytes);
-      return offset + bytes;
-    }
+    const current = this.#current;
+    if (current.copy !== undefined) return offset + current.copy.copy(target, offset);
     let at = offset;
-    for (const event of events) at = writeEvent(event, target, at);
-    if (bytes <= keptBytesMax) {
-      this.#current.written = target;
-      this.#current.writtenAt = offset;
-    }
+    for (const event of current.events) at = writeEvent(event, target, at);
+    if (current.isWritten && current.bytes <= keptBytesMax) current.copy = Buffer.from(target.subarray(offset, at));
+    current.isWritten = true;
     return at;
   }
 
@@ -138,5 +133,5 @@ function headerField(header: ResponseHeader): Buffer {
 function unwritten(events: readonly Event[]): Encoded {
   let bytes = 0;
   for (const event of events) bytes += 1 + delimitedSize(Event.size(event));
-  return { events, bytes, written: undefined, writtenAt: 0 };
+  return { events, bytes, isWritten: false, copy: undefined };
 }

@@ -225,7 +225,7 @@ export const edgeMutations: readonly EdgeMutation[] = [
     breaks: rules.idle,
     faults: [],
     target: PublishedKeys,
-    member: 'audit',
+    member: 'seemIntact',
     mutate: () =>
       async function (this: Inside) {
         const keys = this as unknown as PublishedKeys;

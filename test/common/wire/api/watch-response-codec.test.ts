@@ -20,7 +20,13 @@ test('whatever responses share, each is encoded as by the generated codec', (t) 
       const rest = plain ? WatchResponse.create() : at(header);
       return { ...rest, watchId, header: at(header).header, events: at(events).events };
     });
-    const written = sent.map((answer) => encode(codec, answer));
+    // As a connection does, this uses its buffer again.
+    const written = sent.map((answer) => {
+      const target = encode(codec, answer);
+      const bytes = Buffer.from(target);
+      target.fill(0);
+      return bytes;
+    });
     assert.deepEqual(
       written,
       sent.map((answer) => encode(WatchResponse, answer)),
