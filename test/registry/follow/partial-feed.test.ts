@@ -262,7 +262,8 @@ test('a drain waits for the readers of its service only', async (t) => {
   const other = world.reader('used', { name: 'dns on b' });
   await clock.runFor(100);
   await Promise.all([reader.ask('web'), other.ask('db')]);
-  await clock.runFor(100);
+  // They have listed their services by then.
+  await clock.runFor(2_100);
   etcd.put(drainedKey('web', 'i1'), formatDrainedMark(1));
   // The command gives the revision of its last mark, which may be that of another service.
   const revision = etcd.put(drainedKey('cache', 'i1'), formatDrainedMark(1));

@@ -101,7 +101,7 @@ export const oldFaults: Readonly<Record<string, OldFault>> = {
   },
   'removed-key-returns': {
     rule: /rule 2: (the key of|.* stays as)/,
-    seed: 7,
+    seed: 1_026,
     edits: [[admitHost, 'uses !== undefined || wasRemoved', 'false']],
   },
   'removed-host-knocks': {
