@@ -4,9 +4,9 @@
 // would otherwise believe an old file.
 
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
+import { DurableMap } from '../../common/runtime/durable-map.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import type { DataFiles } from './data-files.ts';
-import { DurableMap } from './durable-map.ts';
 import { entryKey, type RegistrationStore, registrationsFile } from './registration-store.ts';
 import { moveServiceFiles } from './service-files.ts';
 import type { UnsavedChanges, UnsavedState } from './unsaved-changes.ts';

@@ -1,7 +1,7 @@
 // Bugs that are planted on purpose, to show that each invariant of the edge can fail.
 
-import { DurableMap } from '../../../agent/store/durable-map.ts';
 import { prefixRange } from '../../../common/client/prefix-range.ts';
+import { DurableMap } from '../../../common/runtime/durable-map.ts';
 import {
   DeleteRangeRequest,
   type Event,

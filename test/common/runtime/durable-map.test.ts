@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm, stat, truncate, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { DurableMap } from '../../../agent/store/durable-map.ts';
+import { DurableMap } from '../../../common/runtime/durable-map.ts';
 import { realDisk } from '../../../common/runtime/real-disk.ts';
 import { systemRandom } from '../../../common/runtime/system-random.ts';
 

@@ -17,8 +17,8 @@
 // a new file start at random.
 
 import { crc32 } from 'node:zlib';
-import type { Disk, DiskFile } from '../../common/runtime/disk.ts';
-import type { Random } from '../../common/runtime/random.ts';
+import type { Disk, DiskFile } from './disk.ts';
+import type { Random } from './random.ts';
 
 /** The file grows by this many bytes. */
 const growthBytes = 256 * 1024;
@@ -99,6 +99,11 @@ export class DurableMap {
       map.openError = error;
     }
     return map;
+  }
+
+  /** The entries of a file that another process may be writing. Changes nothing. */
+  static async read(place: MapPlace): Promise<ReadonlyMap<string, string>> {
+    return new DurableMap(place, await textOf(place)).entries;
   }
 
   get entries(): ReadonlyMap<string, string> {
