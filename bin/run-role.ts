@@ -45,8 +45,8 @@ export async function runRole(name: ServingName, argv: readonly string[], contex
   for (const warning of loaded.warnings) log.warn(warning);
   const environment: RoleEnvironment = { clock: context.clock, random: context.random, log, tasks: new TaskList() };
   const sockets = await (name === 'server' ? keepSocketsOnRequest : keepSockets)(shell.env, log);
-  shell.onStopSignal(() => sockets?.leave());
-  if (earlySignal !== undefined) sockets?.leave();
+  shell.onStopSignal((signal) => sockets?.leave(signal));
+  if (earlySignal !== undefined) sockets?.leave(earlySignal);
   const leavesOnTerminate = (loaded.values as { readonly leaveOnTerminate?: boolean }).leaveOnTerminate === true;
   const start = (): Promise<RunningRole> =>
     module
@@ -68,7 +68,7 @@ export async function runRole(name: ServingName, argv: readonly string[], contex
     shell,
     log,
     clock: context.clock,
-  });
+  }).finally(() => sockets?.exit());
 }
 
 /**

@@ -9,6 +9,7 @@ import type { HostPort } from '../../config/host-port.ts';
 import { systemAddresses } from '../../host/system-lookup.ts';
 import { dropKept, openKept, type SocketPlace } from './kept-sockets.ts';
 import { markPort } from './port-marks.ts';
+import { descriptorOf } from './socket-facts.ts';
 
 /** Connections that wait to be accepted. Node's 511 overflow when a fleet connects at once. */
 const backlog = 4_096;
@@ -24,7 +25,7 @@ export interface BindOptions extends HostPort {
 export async function bind(server: Server, wanted: BindOptions): Promise<HostPort> {
   const { host, port, path } = wanted;
   if (path !== undefined) await removeStaleSocket(path);
-  const address = host === 'localhost' ? (await systemAddresses(host))[0]!.address : host;
+  const address = host === 'localhost' ? await localhostAddress() : host;
   const place = path === undefined ? { ...(address === '' ? {} : { host: address }), port } : { path };
   await listenKept(server, place, { transport: 'tcp', ...wanted });
   if (path !== undefined) return { host, port, path };
@@ -38,6 +39,12 @@ export async function bind(server: Server, wanted: BindOptions): Promise<HostPor
     throw error;
   }
   return bound;
+}
+
+/** Many systems list ::1 first. But etcd listens on 127.0.0.1, and that is the default of all clients. */
+async function localhostAddress(): Promise<string> {
+  const addresses = await systemAddresses('localhost');
+  return (addresses.find(({ family }) => family === 4) ?? addresses[0]!).address;
 }
 
 /** Closes a server that `bind` has opened, while the role continues. Its connections stay. */
@@ -61,11 +68,6 @@ function listening(server: Server, place: ListenOptions | { readonly fd: number 
       resolve();
     });
   });
-}
-
-/** Node has no public way to get it. */
-function descriptorOf(server: Server): number | undefined {
-  return (server as Server & { readonly _handle?: { readonly fd?: number } })._handle?.fd;
 }
 
 /**

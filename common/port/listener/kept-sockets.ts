@@ -2,14 +2,18 @@
 // (FileDescriptorStoreMax= in the unit) and passes them to the next process. Until that listens,
 // connections and datagrams wait in the kernel instead of being refused. Sockets belong to the
 // whole process, so there is one collection for it; it is empty unless bin/ has called
-// `keepSockets`.
+// `keepSockets`. Open connections take the same way, in one queue (parcel-queue.ts).
 
 import { closeSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HostPort } from '../../config/host-port.ts';
 import type { Logger } from '../../log.ts';
+import type { CLibrary } from '../../runtime/c-library.ts';
 import { messageOf } from '../../runtime/error-text.ts';
+import type { StopSignal } from '../../runtime/role.ts';
 import { DeferredStore } from './deferred-store.ts';
+import type { Parcel } from './parcel-queue.ts';
+import { ParcelQueue, receiveParcels } from './parcel-queue.ts';
 import { openSocketStore, type SocketStore } from './socket-store.ts';
 
 export interface SocketPlace extends HostPort {
@@ -22,6 +26,8 @@ const firstDescriptor = 3;
 /** systemd closes a socket some milliseconds after it was asked to. */
 const retriesMax = 20;
 const retryMs = 50;
+
+const queueName = 'connections';
 
 let kept: KeptSockets | undefined;
 let keepOnRequest: (() => Promise<void>) | undefined;
@@ -91,6 +97,27 @@ export function hasInherited(): boolean {
   return kept?.hasInherited ?? false;
 }
 
+/** The way for open connections from the last process to this one, and on to the next. */
+export interface Passage {
+  readonly received: readonly Parcel[];
+  /** Whether this process was asked to end, and the next one would get what it sends. */
+  readonly isDue: boolean;
+  /** See `ParcelQueue.send`. */
+  send(parcels: readonly Parcel[]): void;
+  /** Sets what is called just before the process ends, also if the role has not started. */
+  onExit(listener: () => void): void;
+}
+
+/** Undefined if systemd keeps nothing for this process, or if the process is about to end. */
+export function openPassage(library: CLibrary): Passage | undefined {
+  return keepOnRequest === undefined ? kept?.openPassage(library) : undefined;
+}
+
+/** Whether systemd runs this process. */
+export function keepsSockets(): boolean {
+  return kept !== undefined;
+}
+
 export class KeptSockets {
   readonly #store: SocketStore;
   readonly #log: Logger;
@@ -98,6 +125,8 @@ export class KeptSockets {
   readonly #inherited: Map<string, number>;
   readonly #open = new Set<string>();
   #isLeaving = false;
+  #isRestarting = false;
+  #onExit: (() => void) | undefined;
   #hasFailed = false;
   readonly hasInherited: boolean;
 
@@ -117,9 +146,36 @@ export class KeptSockets {
       this.#open.add(name);
   }
 
-  /** From now on, a port that closes leaves its socket to the next process. */
-  leave(): void {
+  /** From now on, a port that closes leaves its socket to the next process. SIGINT means that none follows. */
+  leave(signal: StopSignal = 'SIGTERM'): void {
     this.#isLeaving = true;
+    this.#isRestarting = signal === 'SIGTERM';
+  }
+
+  /** The process ends now. */
+  exit(): void {
+    this.#onExit?.();
+  }
+
+  openPassage(library: CLibrary): Passage | undefined {
+    if (this.#isLeaving) return undefined;
+    const inherited = this.#inherited.get(queueName);
+    const received = inherited === undefined ? [] : receiveParcels(library, inherited);
+    if (inherited !== undefined) this.#discard(queueName, inherited);
+    const queue = new ParcelQueue(library, (fd) => {
+      if (this.#tell(() => this.#store.add(queueName, fd))) this.#open.add(queueName);
+    });
+    const isDue = (): boolean => this.#isRestarting && queue.isKept;
+    return {
+      received,
+      get isDue() {
+        return isDue();
+      },
+      send: (parcels) => queue.send(parcels),
+      onExit: (listener) => {
+        this.#onExit = listener;
+      },
+    };
   }
 
   has(place: SocketPlace): boolean {

@@ -4,6 +4,7 @@
 
 import { closeSync } from 'node:fs';
 import { type CLibrary, loadCLibrary } from '../../runtime/c-library.ts';
+import { unixMessages } from './unix-messages.ts';
 
 export interface SocketStore {
   /** Stores a copy of the descriptor under a name. Throws an error with Node's code. */
@@ -12,17 +13,11 @@ export interface SocketStore {
   remove(name: string): void;
 }
 
-/** Sizes of the C structures, and constants. They are the same on x86-64 and arm64. */
-const messageOctets = 56;
-const vectorOctets = 16;
-const controlOctets = 24;
-const controlLength = 20;
+/** They are the same on x86-64 and arm64. */
 const unix = 1;
 const datagramCloseOnExec = 0o2000002;
 const socketLevel = 1;
-const passDescriptors = 1;
 const sendTimeout = 21;
-const withoutSignal = 0x4000;
 
 /** A message waits this long if systemd is busy; the role waits as well. */
 const sendMsMax = 200;
@@ -39,12 +34,13 @@ export async function openSocketStore(path: string): Promise<SocketStore | undef
   };
 }
 
-function senderTo(path: string, { call, addressOf, check }: CLibrary): (text: string, fd?: number) => void {
+function senderTo(path: string, library: CLibrary): (text: string, fd?: number) => void {
+  const { call, check } = library;
+  const messages = unixMessages(library);
   const socket = call<(family: number, type: number, protocol: number) => number>('int socket(int, int, int)');
   const setOption = call<(fd: number, level: number, name: number, value: Buffer, length: number) => number>(
     'int setsockopt(int, int, int, void *, unsigned int)',
   );
-  const sendMessage = call<(fd: number, message: Buffer, flags: number) => number>('long sendmsg(int, void *, int)');
   // An abstract address starts with a zero, which systemd writes as "@".
   const place = Buffer.from(path.replace(/^@/, '\0'));
   const name = Buffer.alloc(2 + place.length + (place[0] === 0 ? 0 : 1));
@@ -53,28 +49,10 @@ function senderTo(path: string, { call, addressOf, check }: CLibrary): (text: st
   const timeout = Buffer.alloc(16);
   timeout.writeBigInt64LE(BigInt(sendMsMax * 1000), 8);
   return (text, passed) => {
-    const data = Buffer.from(text);
-    const vector = Buffer.alloc(vectorOctets);
-    vector.writeBigUInt64LE(addressOf(data), 0);
-    vector.writeBigUInt64LE(BigInt(data.length), 8);
-    const message = Buffer.alloc(messageOctets);
-    message.writeBigUInt64LE(addressOf(name), 0);
-    message.writeUInt32LE(name.length, 8);
-    message.writeBigUInt64LE(addressOf(vector), 16);
-    message.writeBigUInt64LE(1n, 24);
-    const control = Buffer.alloc(controlOctets);
-    if (passed !== undefined) {
-      control.writeBigUInt64LE(BigInt(controlLength), 0);
-      control.writeInt32LE(socketLevel, 8);
-      control.writeInt32LE(passDescriptors, 12);
-      control.writeInt32LE(passed, 16);
-      message.writeBigUInt64LE(addressOf(control), 32);
-      message.writeBigUInt64LE(BigInt(control.length), 40);
-    }
     const fd = check('socket', socket(unix, datagramCloseOnExec, 0));
     try {
       check('setsockopt', setOption(fd, socketLevel, sendTimeout, timeout, timeout.length));
-      check('sendmsg', sendMessage(fd, message, withoutSignal));
+      messages.send(fd, { data: Buffer.from(text), fds: passed === undefined ? [] : [passed] }, name);
     } finally {
       closeSync(fd);
     }

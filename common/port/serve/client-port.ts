@@ -128,14 +128,17 @@ export async function listen(options: ClientPortOptions): Promise<ClientPort> {
   };
 }
 
-class Sniffer {
-  readonly #options: ClientPortOptions;
+export type SnifferOptions = Omit<ClientPortOptions, keyof BindOptions>;
+
+/** Passes each accepted connection to the side that speaks its protocol. */
+export class Sniffer {
+  readonly #options: SnifferOptions;
   /** Connections whose protocol is not known yet. */
   readonly #silent = new Set<Socket>();
   readonly #tls: TlsAcceptor | undefined;
   readonly #table: ConnectionTable;
 
-  constructor(options: ClientPortOptions) {
+  constructor(options: SnifferOptions) {
     const { tls, clock, entrance, log, connectionsMax = connectionsMaxDefault } = options;
     this.#options = options;
     this.#table = new ConnectionTable({ ...options, connectionsMax: withinDescriptors(connectionsMax) });
