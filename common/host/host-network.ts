@@ -18,13 +18,18 @@ export interface HostNetwork {
   sourceTo(destination: string): Promise<string | undefined>;
 }
 
+/** The bridge of `rollcall virtual setup`. Its address is of no use to other machines. */
+export const virtualBridge = 'rollcall-v';
+
 /** Connecting a UDP socket sends nothing but requires a port; this is the discard port. */
 const routePort = 9;
 
 export const hostNetwork: HostNetwork = {
   addresses() {
     try {
-      const interfaces = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
+      const interfaces = Object.entries(networkInterfaces()).flatMap(([name, list = []]) =>
+        name === virtualBridge ? [] : list,
+      );
       return interfaces.map(({ address }) => withoutZone(address));
     } catch {
       // This process lacks the permission, or has too many open files.

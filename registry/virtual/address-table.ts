@@ -1,0 +1,205 @@
+// Which name has which virtual address. It decides how a name gets one, and when an address may go
+// to another name; DESIGN.md has the rules. Its two files and the clock are arguments.
+
+import { crc32 } from 'node:zlib';
+import type { Clock } from '../../common/runtime/clock.ts';
+import type { DurableMap } from '../../common/runtime/durable-map.ts';
+import type { VirtualRange } from './range.ts';
+import { addressText, numberOf } from './range.ts';
+import type { VirtualName } from './virtual-name.ts';
+import { dayMs, formatStoredAddress, keyOfName, nameOfKey, parseStoredAddress } from './virtual-name.ts';
+
+export type AddressFile = Pick<DurableMap, 'entries' | 'set'>;
+
+/** Only the day of a use is known, so this is at least 35 whole days. */
+const reclaimAfterDays = 36;
+const entriesMax = 65_536;
+/** A template answers any number of names. They get addresses only while queries have less than this. */
+const templateShare = 0.25;
+const templateNamesMax = 1_024;
+
+interface Entry {
+  /** From the first address of the range. */
+  readonly offset: number;
+  readonly key: string;
+  usedDay: number;
+  isServed: boolean;
+}
+
+export interface TableOptions {
+  readonly range: VirtualRange;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
+  /** The file in the data directory, if the host has one. */
+  readonly saved: AddressFile | undefined;
+}
+
+export class AddressTable {
+  readonly #options: TableOptions;
+  readonly #byOffset = new Map<number, Entry>();
+  readonly #byKey = new Map<string, Entry>();
+  /** The entries that are being saved. */
+  readonly #saving = new Map<Entry, Promise<void>>();
+  /** Those that were dialed. The proxy caches by these objects. */
+  readonly #names = new WeakMap<Entry, VirtualName>();
+  readonly #capacity: number;
+  /** The wall clock when the monotonic one was at zero. */
+  readonly #epochMs: number;
+  #ledger: AddressFile | undefined;
+  #queryNames = 0;
+  /** No address can be reclaimed before this day. */
+  #reclaimDay = 0;
+
+  /** Call `useLedger` before anything else. */
+  constructor(options: TableOptions) {
+    const { clock, range, saved } = options;
+    this.#options = options;
+    this.#capacity = Math.min(range.size - 2, entriesMax);
+    this.#epochMs = clock.wallMs() - clock.monotonicMs();
+    for (const entry of this.#entriesIn(saved)) this.#put(entry);
+  }
+
+  /**
+   * The ledger lists the addresses that programs on this machine may still have, so it wins over the
+   * saved table. Resolves when it has all entries of the table; the table works even if that fails.
+   */
+  async useLedger(ledger: AddressFile): Promise<void> {
+    this.#ledger = ledger;
+    for (const entry of this.#entriesIn(ledger)) {
+      const known = this.#byOffset.get(entry.offset);
+      if (known?.key === entry.key) known.usedDay = Math.max(known.usedDay, entry.usedDay);
+      else this.#put({ ...entry, isServed: entry.isServed && this.#options.saved === undefined });
+    }
+    await Promise.all(Array.from(this.#byOffset.values(), (entry) => this.#write(ledger, entry)));
+  }
+
+  /** The address of a name, if it has one. That counts as no use. */
+  peek(name: VirtualName): string | undefined {
+    const entry = this.#byKey.get(keyOfName(name));
+    return entry?.isServed ? this.#addressOf(entry) : undefined;
+  }
+
+  /** Like `peek`, but it is a use. */
+  addressOf(name: VirtualName): string | undefined {
+    const entry = this.#use(this.#byKey.get(keyOfName(name)));
+    return entry && this.#addressOf(entry);
+  }
+
+  /** The name that an address leads to. That is a use. */
+  nameAt(address: string): VirtualName | undefined {
+    const entry = this.#use(this.#byOffset.get(this.#offsetOf(address)));
+    if (entry !== undefined && !this.#names.has(entry)) this.#names.set(entry, nameOfKey(entry.key));
+    return entry && this.#names.get(entry);
+  }
+
+  /** Resolves when the name has an address, and that is saved. Rejects if it gets none. */
+  async allocate(name: VirtualName, { isOfTemplate } = { isOfTemplate: false }): Promise<void> {
+    const key = keyOfName(name);
+    const entry = this.#byKey.get(key) ?? this.#put(this.#newEntry(key, isOfTemplate));
+    if (entry.isServed) return;
+    if (!this.#saving.has(entry))
+      this.#saving.set(
+        entry,
+        this.#save(entry).finally(() => this.#saving.delete(entry)),
+      );
+    await this.#saving.get(entry);
+  }
+
+  #newEntry(key: string, isOfTemplate: boolean): Entry {
+    const queryNamesMax = Math.min(templateNamesMax, Math.ceil(templateShare * this.#capacity));
+    if (isOfTemplate && this.#queryNames >= queryNamesMax) {
+      throw refusal('TEMPLATES', `prepared queries have ${queryNamesMax} addresses, which is the limit for templates`);
+    }
+    const offset = this.#byOffset.size < this.#capacity ? this.#freeOffset(key) : this.#unusedOffset();
+    return { offset, key, usedDay: this.#days.latest, isServed: false };
+  }
+
+  #freeOffset(key: string): number {
+    for (let place = crc32(key); ; place++) {
+      const offset = 1 + (place % (this.#options.range.size - 2));
+      if (!this.#byOffset.has(offset)) return offset;
+    }
+  }
+
+  #unusedOffset(): number {
+    const { earliest } = this.#days;
+    if (earliest >= this.#reclaimDay) {
+      const oldest = [...this.#byOffset.values()].reduce((one, other) => (other.usedDay < one.usedDay ? other : one));
+      this.#reclaimDay = oldest.usedDay + reclaimAfterDays;
+      if (earliest >= this.#reclaimDay) return oldest.offset;
+    }
+    throw refusal(
+      'RANGE_FULL',
+      `all ${this.#capacity} addresses of ${this.#options.range} were used in the last 35 days`,
+    );
+  }
+
+  /** The ledger comes first, so that it has every address that the table has. */
+  async #save(entry: Entry): Promise<void> {
+    const { saved } = this.#options;
+    entry.usedDay = this.#days.latest;
+    // Both files keep their texts in memory, so they get the same ones.
+    const [address, value] = [this.#addressOf(entry), formatStoredAddress({ ...entry, isServed: true })];
+    if (saved !== undefined) {
+      await this.#ledger!.set(address, formatStoredAddress(entry));
+      await saved.set(address, value);
+    }
+    await this.#ledger!.set(address, value);
+    entry.isServed = true;
+  }
+
+  #use(entry: Entry | undefined): Entry | undefined {
+    if (!entry?.isServed) return undefined;
+    const { latest } = this.#days;
+    if (latest <= entry.usedDay) return entry;
+    entry.usedDay = latest;
+    // Either file is enough to keep the address, and the next day tries again.
+    for (const file of [this.#ledger, this.#options.saved]) if (file) this.#write(file, entry).catch(() => {});
+    return entry;
+  }
+
+  #put(entry: Entry): Entry {
+    const before = this.#byOffset.get(entry.offset);
+    if (before !== undefined && this.#byKey.get(before.key) === before) this.#byKey.delete(before.key);
+    this.#queryNames += Number(entry.key.includes('/?')) - Number(before?.key.includes('/?') ?? false);
+    this.#byOffset.set(entry.offset, entry);
+    // After a loss of the table, a name may have two addresses.
+    if (!this.#byKey.get(entry.key)?.isServed) this.#byKey.set(entry.key, entry);
+    return entry;
+  }
+
+  /** Entries outside the range stay in the file, for a start with the earlier range. */
+  *#entriesIn(file: AddressFile | undefined): Iterable<Entry> {
+    for (const [address, value] of file?.entries ?? []) {
+      const [offset, stored] = [this.#offsetOf(address), parseStoredAddress(value)];
+      if (stored !== undefined && offset > 0 && offset < this.#options.range.size - 1) {
+        yield { offset, key: stored.key, usedDay: stored.usedDay, isServed: stored.isServed };
+      }
+    }
+  }
+
+  #write(file: AddressFile, entry: Entry): Promise<void> {
+    return file.set(this.#addressOf(entry), formatStoredAddress(entry));
+  }
+
+  #addressOf({ offset }: Entry): string {
+    return addressText(this.#options.range.first + offset);
+  }
+
+  #offsetOf(address: string): number {
+    return (numberOf(address) ?? -1) - this.#options.range.first;
+  }
+
+  /** The wall clock may jump. So a use gets the later of two days, and an age is counted to the earlier. */
+  get #days(): { readonly earliest: number; readonly latest: number } {
+    const { clock } = this.#options;
+    const [wall, steady] = [
+      Math.floor(clock.wallMs() / dayMs),
+      Math.floor((this.#epochMs + clock.monotonicMs()) / dayMs),
+    ];
+    return { earliest: Math.min(wall, steady), latest: Math.max(wall, steady) };
+  }
+}
+
+function refusal(code: string, message: string): Error {
+  return Object.assign(new Error(message), { code });
+}

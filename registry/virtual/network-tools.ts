@@ -1,0 +1,117 @@
+// Adapter: runs `ip` and `nft`, and finds the ledgers of this machine. Reading links and routes needs
+// no privilege.
+
+import { execFile } from 'node:child_process';
+import { lstat, mkdir, readdir, readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { virtualBridge } from '../../common/host/host-network.ts';
+import { DurableMap } from '../../common/runtime/durable-map.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import { realDisk } from '../../common/runtime/real-disk.ts';
+import type { IpRoute, Link, Setup } from './machine-setup.ts';
+import { ledgerPrefix, setupIn } from './machine-setup.ts';
+import type { StoredAddress } from './virtual-name.ts';
+import { parseStoredAddress } from './virtual-name.ts';
+
+export interface Command {
+  readonly argv: readonly string[];
+  readonly input?: string;
+}
+
+/** Ordinary users often lack them in their PATH. */
+const systemPath = '/usr/sbin:/sbin:/usr/bin:/bin';
+const packages: Readonly<Record<string, string>> = { ip: 'iproute2', nft: 'nftables' };
+const commandMsMax = 10_000;
+const outputBytesMax = 64 * 1024 * 1024;
+const ledgerFile = 'addresses.log';
+
+/** Resolves with the output. Rejects with a message for users, whose code is ENOENT if the program is missing. */
+export function runTool({ argv: [program = '', ...args], input }: Command): Promise<string> {
+  // npm adds the programs of its packages to PATH, and one of them is called nft too.
+  const paths = (process.env.PATH ?? systemPath).split(':').filter((path) => !path.includes('node_modules'));
+  const env = { PATH: [...paths, ...(process.getuid?.() === 0 ? [] : [systemPath])].join(':'), LC_ALL: 'C' };
+  return new Promise((resolve, reject) => {
+    const child = execFile(
+      program,
+      args,
+      { env, timeout: commandMsMax, maxBuffer: outputBytesMax },
+      (error, out, err) => {
+        if (error === null) return resolve(out);
+        const text =
+          error.code === 'ENOENT'
+            ? `the program ${program} is not in PATH; install the package ${packages[program] ?? program}`
+            : `${[program, ...args].join(' ')} failed: ${err.trim().split('\n')[0] || error.message}`;
+        reject(Object.assign(new Error(text), { code: error.code }));
+      },
+    );
+    child.stdin?.on('error', () => {}).end(input);
+  });
+}
+
+interface ListedLink {
+  readonly ifname?: string;
+  readonly ifalias?: string;
+  readonly addr_info?: readonly { readonly local: string; readonly prefixlen: number }[];
+}
+
+export async function readLinks(): Promise<Link[]> {
+  const listed = JSON.parse(await runTool({ argv: ['ip', '-details', '-json', 'address', 'show'] })) as ListedLink[];
+  return listed.map(({ addr_info: addresses = [], ifalias = '', ifname = '' }) => ({
+    name: ifname,
+    alias: ifalias,
+    addresses: addresses.map(({ local, prefixlen }) => ({ address: local, bits: prefixlen })),
+  }));
+}
+
+/** The IPv4 routes of all tables. */
+export async function readRoutes(): Promise<IpRoute[]> {
+  const output = await runTool({ argv: ['ip', '-4', '-json', 'route', 'show', 'table', 'all'] });
+  const listed = JSON.parse(output || '[]') as { readonly dst: string; readonly dev?: string }[];
+  return listed.map(({ dev, dst }) => ({ destination: dst, device: dev }));
+}
+
+/** Starts no program on a machine without the bridge. */
+export async function readSetup(): Promise<Setup | undefined> {
+  const devices = await readFile('/proc/self/net/dev', 'latin1').catch(() => '');
+  return devices.includes(`${virtualBridge}:`) ? setupIn(await readLinks()) : undefined;
+}
+
+/** The ledger of this user. Its directory is in a place where everybody may write, so it is checked. */
+export async function openLedger(setup: Setup, random: Random): Promise<DurableMap> {
+  const user = process.getuid!();
+  const directory = ledgerPrefix(setup) + user;
+  await mkdir(directory, { mode: 0o700, recursive: true });
+  const found = await lstat(directory);
+  if (!found.isDirectory() || found.uid !== user || (found.mode & 0o077) !== 0) {
+    throw new Error(`${directory} must be a directory of user ${user} alone; remove it`);
+  }
+  return DurableMap.open({ path: join(directory, ledgerFile), disk: realDisk, random });
+}
+
+/** The directories of the ledgers of all users. */
+export async function ledgerDirectories(setup: Setup): Promise<string[]> {
+  const prefix = ledgerPrefix(setup);
+  const names = await readdir(dirname(prefix)).catch(() => []);
+  return names.map((name) => join(dirname(prefix), name)).filter((path) => path.startsWith(prefix));
+}
+
+/** The entries of the ledger that was written last, by address. Undefined if this user may read none. */
+export async function readLedger(setup: Setup, random: Random): Promise<Map<string, StoredAddress> | undefined> {
+  const paths = (await ledgerDirectories(setup)).map((directory) => join(directory, ledgerFile));
+  const times = await Promise.all(
+    paths.map((path) =>
+      lstat(path).then(
+        ({ mtimeMs }) => mtimeMs,
+        () => 0,
+      ),
+    ),
+  );
+  const path = paths[times.indexOf(Math.max(1, ...times))];
+  if (path === undefined) return process.getuid?.() === 0 ? new Map() : undefined;
+  const entries = new Map<string, StoredAddress>();
+  for (const [address, value] of await DurableMap.read({ path, disk: realDisk, random })) {
+    const stored = parseStoredAddress(value);
+    if (stored !== undefined && setup.range.has(address)) entries.set(address, stored);
+  }
+  return entries;
+}

@@ -1,0 +1,177 @@
+// The virtual addresses of one host, which its DNS responder gives out and its proxy serves. It finds
+// the set-up of the machine, opens the table, and waits for both if they are not there yet.
+
+import { join } from 'node:path';
+import { isLoopback } from '../../common/config/host-port.ts';
+import { atMost } from '../../common/runtime/at-most.ts';
+import type { Disk } from '../../common/runtime/disk.ts';
+import { DurableMap } from '../../common/runtime/durable-map.ts';
+import { codeOf } from '../../common/runtime/error-text.ts';
+import type { Random } from '../../common/runtime/random.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { StartError } from '../../common/runtime/role.ts';
+import { Task } from '../../common/runtime/task.ts';
+import { TaskStatus } from '../../common/runtime/task-status.ts';
+import { AddressTable } from './address-table.ts';
+import type { IpRoute, Link, Setup } from './machine-setup.ts';
+import { admission, overlapsOf, overlapText, setupIn } from './machine-setup.ts';
+import type { VirtualRange } from './range.ts';
+import type { VirtualName } from './virtual-name.ts';
+
+/** How the machine is read. `network-tools.ts` is the real one. */
+export interface VirtualMachine {
+  readLinks(): Promise<Link[]>;
+  readRoutes(): Promise<IpRoute[]>;
+  openLedger(setup: Setup, random: Random): Promise<DurableMap>;
+}
+
+export interface VirtualOptions extends RoleEnvironment {
+  readonly range: VirtualRange;
+  /** Empty if the host has none. */
+  readonly dataDir: string;
+  readonly disk: Disk;
+  readonly machine: VirtualMachine;
+}
+
+const tableFile = 'virtual-addresses.log';
+/** A query makes the host read the set-up again after this time; that of a stranger, sooner. */
+const setupAgeMs = { known: 60_000, stranger: 250 } as const;
+const retry = { minMs: 200, maxMs: 5_000 } as const;
+/** A query waits this long for the disk or for `ip`. */
+const waitMsMax = 2_000;
+
+export class VirtualAddresses {
+  readonly range: VirtualRange;
+  /** Undefined while the machine is not prepared. No name has an address then. */
+  setup: Setup | undefined;
+  /** Called after each reading that has found a set-up. */
+  onSetup: () => void = () => {};
+  readonly #options: VirtualOptions;
+  readonly #reading: Task;
+  readonly #saving: TaskStatus;
+  #saved: DurableMap | undefined;
+  #ledger: { readonly id: string; readonly file: DurableMap } | undefined;
+  #table: AddressTable | undefined;
+  #admits: (client: string) => boolean = isLoopback;
+  #readAtMs = 0;
+  #rereading: Promise<boolean> | undefined;
+
+  private constructor(options: VirtualOptions) {
+    this.range = options.range;
+    this.#options = options;
+    this.#reading = new Task(options, { name: 'serve virtual addresses', retry, run: () => this.#read() });
+    this.#saving = new TaskStatus(options, { name: 'give a name a virtual address' });
+  }
+
+  /**
+   * Rejects with a StartError if a range that has never worked here overlaps a network. Otherwise a
+   * missing set-up is only reported, because agent and DNS must start anyway.
+   */
+  static async open(options: VirtualOptions): Promise<VirtualAddresses> {
+    const opened = new VirtualAddresses(options);
+    await opened.#reading.runNow();
+    const { failure } = opened.#reading;
+    if (failure?.code === 'OVERLAP' && !(await opened.#hasTableFile())) {
+      await opened.close();
+      throw new StartError(`--virtual-range: ${failure.error}`);
+    }
+    return opened;
+  }
+
+  /** Whether this client may learn addresses. With a promise, ask again when it resolves. */
+  admits(client: string, mayWait: boolean): boolean | Promise<boolean> {
+    const isAdmitted = this.#admits(client);
+    const ageMs = this.#options.clock.monotonicMs() - this.#readAtMs;
+    if (ageMs >= (isAdmitted ? setupAgeMs.known : setupAgeMs.stranger)) {
+      this.#rereading ??= this.#inTime(this.#reading.runNow()).finally(() => {
+        this.#rereading = undefined;
+      });
+    }
+    return isAdmitted || (mayWait && (this.#rereading ?? false));
+  }
+
+  /** The address of a name, if it has one. With `isUse`, it keeps the address for another 35 days. */
+  addressOf(name: VirtualName, isUse: boolean): string | undefined {
+    if (this.setup === undefined) return undefined;
+    return isUse ? this.#table?.addressOf(name) : this.#table?.peek(name);
+  }
+
+  /** Resolves with whether the name has an address now. Never rejects. */
+  async allocate(name: VirtualName, options: { readonly isOfTemplate: boolean }): Promise<boolean> {
+    if (this.setup === undefined) return false;
+    const saved = this.#table!.allocate(name, options).then(
+      () => this.#saving.worked(),
+      (error: unknown) => {
+        this.#saving.failed(error);
+        // The ledger is gone with its set-up.
+        if (codeOf(error) === 'ENOENT') this.#reading.want();
+      },
+    );
+    await this.#inTime(saved);
+    return this.addressOf(name, false) !== undefined;
+  }
+
+  /** What a client that has dialed this address means. */
+  nameAt(address: string): VirtualName | undefined {
+    return this.#table?.nameAt(address);
+  }
+
+  async close(): Promise<void> {
+    await this.#reading.stop();
+    this.#saving.unlist();
+    // This writes the table again if somebody has deleted it.
+    await this.#saved?.check();
+    await Promise.all([this.#saved?.close(), this.#ledger?.file.close()]);
+  }
+
+  async #read(): Promise<void> {
+    const { clock, machine } = this.#options;
+    const links = await machine.readLinks().finally(() => {
+      this.#readAtMs = clock.monotonicMs();
+    });
+    const setup = setupIn(links);
+    if (setup === undefined || String(setup.range) !== String(this.range)) {
+      this.setup = undefined;
+      throw await this.#unprepared(links, setup);
+    }
+    if (setup.id !== this.#ledger?.id) await this.#openFiles(setup);
+    this.#admits = admission(links, setup);
+    this.setup = setup;
+    this.onSetup();
+  }
+
+  async #unprepared(links: readonly Link[], other: Setup | undefined): Promise<Error> {
+    const overlaps = overlapsOf(this.range, links, await this.#options.machine.readRoutes());
+    const state = other === undefined ? 'is not set up for virtual addresses' : `is set up for ${other.range}`;
+    const [code, message] =
+      overlaps.length > 0
+        ? ['OVERLAP', overlapText(this.range, overlaps)]
+        : ['NOT_SET_UP', `this machine ${state}; run "rollcall virtual setup --range ${this.range}" as root`];
+    return Object.assign(new Error(message), { code });
+  }
+
+  async #openFiles(setup: Setup): Promise<void> {
+    const { clock, dataDir, disk, log, machine, random, range } = this.#options;
+    if (dataDir !== '') this.#saved ??= await DurableMap.open({ path: join(dataDir, tableFile), disk, random });
+    const [before, file] = [this.#ledger, await machine.openLedger(setup, random)];
+    const saved = this.#saved;
+    if (this.#table === undefined && saved !== undefined && saved.entries.size < file.entries.size) {
+      const lost = file.entries.size - saved.entries.size;
+      log.warn('the table has lost virtual addresses: they fail until their names are looked up again', { lost });
+    }
+    this.#ledger = { id: setup.id, file };
+    this.#table ??= new AddressTable({ clock, range, saved });
+    await this.#table.useLedger(file).catch((error: unknown) => this.#saving.failed(error));
+    await before?.file.close();
+  }
+
+  async #hasTableFile(): Promise<boolean> {
+    const { dataDir, disk } = this.#options;
+    return dataDir !== '' && (await disk.list(dataDir).catch((): string[] => [])).includes(tableFile);
+  }
+
+  async #inTime(done: Promise<unknown>): Promise<true> {
+    await atMost(this.#options.clock, waitMsMax, done);
+    return true;
+  }
+}
