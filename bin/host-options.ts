@@ -38,6 +38,14 @@ const shared = defineOptions({
   prefix: { ...registryOptions.prefix, help: 'key prefix of the registry; any but the default needs --agent=false' },
   follow: { ...registryOptions.follow, default: 'auto' },
   domain: dnsOptions.domain,
+  'virtual-range': {
+    kind: 'string',
+    default: '',
+    env: ['ROLLCALL_VIRTUAL_RANGE'],
+    placeholder: 'RANGE',
+    section: 'Parts',
+    help: 'addresses for names such as db.virtual.rollcall.internal, as given to "rollcall virtual setup": 198.18.0.0/16',
+  },
   agent: part('run the agent; --agent=false turns it off'),
   dns: part('run the DNS responder'),
   proxy: part('run the proxy'),
@@ -57,6 +65,7 @@ const usual = [
   'node',
   'advertise',
   'dns-listen',
+  'virtual-range',
   'proxy-http-listen',
   'proxy-route',
 ];

@@ -14,26 +14,39 @@ import {
   UsageError,
 } from '../common/runtime/role.ts';
 import * as dns from '../dns/main.ts';
+import { Handover } from '../proxy/handover/handover.ts';
 import * as proxy from '../proxy/main.ts';
 import { withSlash } from '../registry/catalog/registry-options.ts';
 import { JoinedHost } from '../registry/join/joined-host.ts';
 import { defaultPrefix } from '../registry/model/key-kinds.ts';
 import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
+import type { VirtualRange } from '../registry/virtual/range.ts';
+import { parseRange } from '../registry/virtual/range.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';
 
 export { environmentWarnings, options } from './host-options.ts';
 
 interface Part {
   check(values: HostValues): void;
-  prepare(values: HostValues, environment: RoleEnvironment, last: Closers): PreparedRole | Promise<PreparedRole>;
+  prepare(
+    values: HostValues,
+    environment: RoleEnvironment,
+    process: ProcessParts,
+  ): PreparedRole | Promise<PreparedRole>;
+}
+
+interface ProcessParts {
+  /** What is closed after all parts have stopped. */
+  readonly last: Closers;
+  readonly handover: Handover | undefined;
 }
 
 /** The agent comes first: the lease that it takes over is running out. */
 const parts: Readonly<Record<PartName, Part>> = {
   agent: {
     check: (values) => agent.check(valuesOf('agent', values)),
-    prepare: (values, environment, last) => agent.prepare(valuesOf('agent', values), environment, last),
+    prepare: (values, environment, { last }) => agent.prepare(valuesOf('agent', values), environment, last),
   },
   dns: {
     check: (values) => dns.check(valuesOf('dns', values)),
@@ -41,9 +54,10 @@ const parts: Readonly<Record<PartName, Part>> = {
   },
   proxy: {
     check: (values) => proxy.check(valuesOf('proxy', values)),
-    prepare(values, environment) {
+    prepare(values, environment, { handover }) {
       const own = valuesOf('proxy', values);
-      return proxy.prepare(own, environment, values.isEtcdPortChosen ? undefined : proxy.unchosenMode(own));
+      const mode = values.isEtcdPortChosen ? undefined : proxy.unchosenMode(own);
+      return proxy.prepare(own, environment, { mode, handover, hasVirtualRange: values.virtualRange !== '' });
     },
   },
 };
@@ -61,6 +75,7 @@ export function adapt(
 
 export function check(values: HostValues): void {
   checkJoinValues(values);
+  virtualRangeOf(values);
   if (partsOf(values).length === 0) throw new UsageError('--agent, --dns and --proxy are all false: nothing would run');
   if (values.agent && withSlash(values.prefix) !== defaultPrefix) {
     throw new UsageError(`--prefix needs --agent=false, because the agent registers below ${defaultPrefix}`);
@@ -72,6 +87,15 @@ export function check(values: HostValues): void {
       throw reworded(name, error);
     }
   }
+}
+
+function virtualRangeOf(values: HostValues): VirtualRange | undefined {
+  if (values.virtualRange === '') return undefined;
+  const range = parseRange(values.virtualRange);
+  if (typeof range === 'string') throw new UsageError(`--virtual-range: ${range}`);
+  if (!values.dns || !values.proxy) throw new UsageError('--virtual-range needs both the DNS responder and the proxy');
+  if (process.platform !== 'linux') throw new UsageError('--virtual-range needs Linux');
+  return range;
 }
 
 export function print(values: HostValues): string | undefined {
@@ -89,6 +113,7 @@ export async function start(
   onStarted: (name: PartName, role: RunningRole) => void = () => {},
 ): Promise<RunningRole> {
   check(given);
+  const handover = given.proxy ? await Handover.open(environment) : undefined;
   const node = valuesOf('agent', given).node || ownNodeName();
   const joined = await JoinedHost.open({ ...environment, values: given, node });
   const values = { ...given, ...joined?.settings };
@@ -99,7 +124,7 @@ export async function start(
       throw reworded(name, error);
     };
     const own = { ...environment, dns: () => neighbor, log: environment.log.child({ role: name }) };
-    const prepared = await (async () => parts[name].prepare(values, own, last))().catch(fail);
+    const prepared = await (async () => parts[name].prepare(values, own, { last, handover }))().catch(fail);
     const start = async (shared: SharedParts): Promise<RunningRole> => {
       const role = await prepared.start(shared).catch(fail);
       neighbor ??= role.dns;
@@ -111,7 +136,8 @@ export async function start(
     return { ...prepared, name: joined === undefined ? prepared.name.replace(name, 'host') : `host on ${node}`, start };
   });
   // `--drop-expired` is the agent's: it is about the services of this host.
-  const running = await startRoles({ ...environment, values: { ...values, dropExpired: false }, roles, joined });
+  const edge = { values: { ...values, dropExpired: false }, roles, joined, virtualRange: virtualRangeOf(values) };
+  const running = await startRoles({ ...environment, ...edge });
   let stopping: Promise<void> | undefined;
   const stop = async (signal?: StopSignal): Promise<void> => {
     await running.stop(signal);

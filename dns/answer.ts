@@ -11,6 +11,8 @@ import type { AnswerRecord, ResourceRecord } from './record.ts';
 export interface Question {
   readonly name: Name;
   readonly type: number;
+  /** The address of the client. Only the answers for virtual names depend on it. */
+  readonly client?: string;
 }
 
 /** Instances that have records of the requested type, and a function that builds these. */

@@ -7,7 +7,7 @@ import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
 import { octetsRecord } from './service-records.ts';
 
 /** The kinds of names that may be followed by a datacenter, besides `_web._tcp`. */
-const kinds = new Set(['service', 'node', 'instance', 'addr', 'port', 'query']);
+const kinds = new Set(['service', 'node', 'instance', 'addr', 'port', 'query', 'virtual']);
 
 /** The labels of the same name without its datacenter. */
 export function withoutDatacenter(labels: readonly string[], datacenter: string): readonly string[] {

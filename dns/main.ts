@@ -82,6 +82,7 @@ export async function serve(
     registry,
     news,
     isStarting,
+    virtual,
   }: Omit<SharedParts, 'client' | 'upstream'> & { readonly client: Service },
   values: DnsValues,
   environment: RoleEnvironment,
@@ -126,6 +127,7 @@ export async function serve(
     hosts,
     resolver,
     usage: registry.usage,
+    virtual,
     get freshness(): Freshness {
       return status.freshness;
     },

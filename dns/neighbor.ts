@@ -16,6 +16,7 @@ export function neighborOf(options: ResponderOptions & { readonly view: ZoneView
   const unreported: ZoneView = {
     ...view,
     usage: undefined,
+    isOnlyLooking: true,
     rights: rights && { current: (queryToken) => rights.current(queryToken, false) },
     get freshness() {
       return view.freshness;
@@ -24,6 +25,7 @@ export function neighborOf(options: ResponderOptions & { readonly view: ZoneView
   return {
     ...address,
     domain: view.zone.domain,
+    hasVirtualNames: view.virtual !== undefined,
     async respond(query) {
       // Clients get rotating records. With one seed, the page keeps its order while nothing changes.
       const own = { view: unreported, random: seededRandom(1), stats: createStats(), forwarder: undefined };

@@ -6,6 +6,7 @@ import type { AnswerRecords } from './answer.ts';
 import type { BootstrapNames } from './bootstrap.ts';
 import type { AnswerRecord, ResourceRecord } from './record.ts';
 import type { RegistryLookup } from './registry-lookup.ts';
+import type { VirtualLookup } from './virtual-owners.ts';
 import type { Zone } from './zone.ts';
 
 /** The known addresses of host names outside the zone (registry/resolve/host-addresses.ts). */
@@ -28,6 +29,8 @@ export interface Sources {
   readonly port?: string | undefined;
   /** SRV records point to `0a000005.addr`, because the names of the instances may have no answer. */
   readonly hasAddressTargets?: boolean;
+  /** Absent if the host has no virtual addresses. */
+  readonly virtual?: VirtualLookup | undefined;
   readonly bootstrap: BootstrapNames;
   readonly hosts: KnownHosts;
 }

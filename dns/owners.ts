@@ -5,6 +5,7 @@
 //   …service, …instance         see service-owners.ts
 //   …grpc.port                  the same for a named port, see port-owners.ts
 //   geo-db.query                A AAAA SRV, see query-owners.ts
+//   …virtual                    A, see virtual-owners.ts
 //   host-a.node                 A AAAA TXT; a name with dots has them here, too
 //   0a000005.addr               A AAAA, see consul-names.ts
 //   _services._dns-sd._udp      PTR, see browse-owners.ts
@@ -28,6 +29,7 @@ import type { ResourceRecord } from './record.ts';
 import { instanceOwner, serviceOwner } from './service-owners.ts';
 import { addressRecord, metaStrings, octetsRecord } from './service-records.ts';
 import { txtRecord } from './text-record.ts';
+import { virtualOwner } from './virtual-owners.ts';
 import { soaRecord, type Zone } from './zone.ts';
 
 /**
@@ -68,6 +70,8 @@ function findPlainOwner(sources: Sources, name: Name, labels: readonly string[])
       return portOwner(sources, name, below);
     case 'query':
       return queryOwner(sources, name, below);
+    case 'virtual':
+      return virtualOwner(sources, name, below);
     case 'node':
       return nodeOwner(sources, name, below);
     case 'addr':

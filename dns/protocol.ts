@@ -36,6 +36,7 @@ export const classIn = 1;
 export const ExtendedError = {
   STALE_ANSWER: 3,
   NOT_READY: 14,
+  PROHIBITED: 18,
   NOT_AUTHORITATIVE: 20,
   NO_REACHABLE_AUTHORITY: 22,
 } as const;

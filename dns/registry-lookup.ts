@@ -58,6 +58,11 @@ export class RegistryLookup {
     this.mayWait = mayWait;
   }
 
+  /** The datacenter that the name has, if any. */
+  get datacenter(): string | undefined {
+    return this.#datacenter;
+  }
+
   /** The instances of a service that the name stands for. `port`: the label of a named port. */
   select(service: string, selector: Selector, port?: string, datacenter = this.#datacenter): Selection {
     return this.#ask({ service, selector: atPort(selector, port), datacenter }, this.#limits, selector.tag);

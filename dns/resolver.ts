@@ -16,12 +16,17 @@ import { findOwner, isBootstrapName } from './owners.ts';
 import { ExtendedError, Rcode, RecordType } from './protocol.ts';
 import { RegistryLookup } from './registry-lookup.ts';
 import { reverseOwner } from './reverse-owners.ts';
+import type { AddressSource } from './virtual-owners.ts';
+import { VirtualLookup } from './virtual-owners.ts';
 import { negativeSoa, zoneOf } from './zone.ts';
 
 export interface ZoneView extends Pick<Sources, 'bootstrap' | 'hosts' | 'zone'> {
   readonly resolver: Resolver;
   readonly rights?: Pick<DnsRights, 'current'> | undefined;
   readonly usage?: HostUsage | undefined;
+  readonly virtual?: AddressSource | undefined;
+  /** Its questions leave no trace. */
+  readonly isOnlyLooking?: true;
   /** That of our own datacenter. */
   readonly freshness: Freshness;
 }
@@ -62,7 +67,8 @@ export function resolve(view: ZoneView, question: Question, mayWait = true): Ans
     view.rights,
   );
   const { catalog } = resolver.status;
-  const sources = { zone: zone ?? view.zone, bootstrap, hosts, registry, remote, catalog };
+  const virtual = view.virtual && new VirtualLookup(view.virtual, question.client ?? '', view.isOnlyLooking === true);
+  const sources = { zone: zone ?? view.zone, bootstrap, hosts, registry, remote, catalog, virtual };
   if (labels === undefined) return outsideDomain(sources, question);
   if (needsNoRegistry(sources, labels)) {
     return bootstrap.isKnown
@@ -93,6 +99,7 @@ function insideDomain(sources: Sources, question: Question, labels: readonly str
   // is SERVFAIL.
   const { obstacle, until } = registry;
   if (until !== undefined) return { ...refusal(Rcode.SERVFAIL, ExtendedError.NOT_READY), until };
+  if (sources.virtual?.refusal !== undefined) return sources.virtual.refusal;
   if (obstacle !== undefined) return refusal(Rcode.SERVFAIL, errorOf(obstacle));
   registry.finish();
   return result ?? absent(sources, labels);

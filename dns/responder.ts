@@ -175,7 +175,7 @@ export class Responder {
       if ('isRecursive' in view) return this.#ask(view, query, client);
       this.#stats.cacheMisses++;
       // The last two octets of the key are the type; the rest is the name.
-      const question = { name: query.key.slice(0, -2), type: query.type };
+      const question = { name: query.key.slice(0, -2), type: query.type, client: client.address };
       const mayWait = waits < waitsMax && this.#waiting < waitingMax;
       const made = this.#cache.add(query.key, question, recipient, () => resolve(view, question, mayWait));
       if ('rcode' in made) {

@@ -20,10 +20,12 @@ import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { homeOf } from '../registry/sites/site-options.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import { namespaceService } from './front/namespace-service.ts';
+import { Handover } from './handover/handover.ts';
 import type { ProxyValues } from './options.ts';
 import { createProxyMetrics } from './proxy-metrics.ts';
 import { createProxyService } from './proxy-service.ts';
 import { readonlyService } from './readonly-service.ts';
+import type { Inheritance } from './service-ports.ts';
 import { hasServicePorts, openServicePorts, readRoutes, type ServicePorts } from './service-ports.ts';
 import { UpstreamProbe } from './upstream-probe.ts';
 import { UsersGate } from './users-gate.ts';
@@ -59,8 +61,13 @@ export async function start(values: ProxyValues, environment: RoleEnvironment): 
 }
 
 /** Starts a proxy that listens, and finds its cluster, as `mode` says instead of `values`. */
-export function startProxy(values: ProxyValues, environment: RoleEnvironment, mode: ProxyMode): Promise<RunningRole> {
-  const roles = [() => prepare(values, environment, mode)];
+export async function startProxy(
+  values: ProxyValues,
+  environment: RoleEnvironment,
+  mode: ProxyMode,
+): Promise<RunningRole> {
+  const handover = await Handover.open(environment);
+  const roles = [() => prepare(values, environment, { mode, handover })];
   return startRoles({ ...environment, values, roles });
 }
 
@@ -78,7 +85,24 @@ export function unchosenMode(values: ProxyValues): ProxyMode {
   return { ...ownMode(values), needsUsers: values.cert !== '' && values.trustedCaFile === '' };
 }
 
-export function prepare(values: ProxyValues, environment: RoleEnvironment, mode = ownMode(values)): PreparedRole {
+export interface ProxyPlan {
+  readonly mode?: ProxyMode | undefined;
+  /** Opened before anything else, because its connections stand still until then. */
+  readonly handover?: Handover | undefined;
+  readonly hasVirtualRange?: boolean;
+}
+
+interface Serving extends Inheritance {
+  readonly name: string;
+  readonly mode: ProxyMode;
+  readonly values: ProxyValues;
+  readonly usesRegistry: boolean;
+}
+
+export function prepare(values: ProxyValues, environment: RoleEnvironment, plan: ProxyPlan = {}): PreparedRole {
+  const { handover, hasVirtualRange = false, mode = ownMode(values) } = plan;
+  const usesRegistry = hasServicePorts(values) || hasVirtualRange || handover?.isNeeded === true;
+  let onAttached: (() => void) | undefined;
   const name = proxyName(mode.listen[0]!, environment);
   return {
     name: `proxy on ${ownNodeName()}`,
@@ -90,15 +114,18 @@ export function prepare(values: ProxyValues, environment: RoleEnvironment, mode 
       proxyName: name,
       writesToLeader: true,
     },
-    usesRegistry: hasServicePorts(values),
+    usesRegistry,
     forwardsCalls: true,
-    start: (parts) => serve(parts, { name, mode, values }, environment),
+    beforeStart({ registry }) {
+      if (handover?.readerKey !== undefined) onAttached = registry.inheritRecord(handover.readerKey);
+    },
+    start: (parts) => serve(parts, { name, mode, values, usesRegistry, handover, onAttached }, environment),
   };
 }
 
 async function serve(
   parts: SharedParts,
-  { name, mode, values }: { readonly name: string; readonly mode: ProxyMode; readonly values: ProxyValues },
+  { name, mode, values, usesRegistry, ...inheritance }: Serving,
   environment: RoleEnvironment,
 ): Promise<RunningRole> {
   const { clock, random, log } = environment;
@@ -120,7 +147,7 @@ async function serve(
   try {
     const reached = hasInherited() ? probe.reach(reachMaxMs) : undefined;
     // These do not need the cluster: there may be a copy of the registry.
-    servicePorts = await openServicePorts(parts, values, environment);
+    if (usesRegistry) servicePorts = await openServicePorts({ ...parts, ...inheritance }, values, environment);
     await reached;
     const served = await serveService({
       service,
@@ -178,9 +205,10 @@ async function serve(
     const stop = async (): Promise<void> => {
       // For a server in proxy mode.
       await keepForNext();
-      const closed = [served.close(stopGraceMs, { farewell: true }), servicePorts?.close(stopGraceMs)];
+      const closed = served.close(stopGraceMs, { farewell: true });
+      const portsClosed = servicePorts?.close(stopGraceMs, closed);
       served.endEndless();
-      await Promise.all(closed);
+      await Promise.all([closed, portsClosed]);
       await release();
     };
     let stopping: Promise<void> | undefined;

@@ -3,17 +3,24 @@
 
 import { formatHostPort } from '../common/config/host-port.ts';
 import { listenFailure } from '../common/port/listener/listen-failure.ts';
+import type { ClientPort } from '../common/port/serve/client-port.ts';
+import { urlOf } from '../common/port/serve/client-port.ts';
 import type { ExposedPort } from '../common/port/serve/exposure.ts';
 import { type RoleEnvironment, StartError, UsageError } from '../common/runtime/role.ts';
 import type { SharedParts } from '../registry/start-roles.ts';
 import { AccessLog } from './access-log.ts';
-import { type HttpPort, openHttpPort } from './http/http-port.ts';
+import type { Handover } from './handover/handover.ts';
+import { rulesProblem } from './http/access-rules.ts';
+import { openHttpPort } from './http/http-port.ts';
+import { HttpSides } from './http/http-sides.ts';
 import type { ProxyValues } from './options.ts';
 import { parseRoute, type Route, repeatedAddress } from './routes/route.ts';
 import { RouteTable } from './routes/route-table.ts';
 import { RoutesFile } from './routes/routes-file.ts';
 import { followServices } from './routes/services.ts';
 import { registerServiceMetrics, statusReport } from './routes/status-report.ts';
+import { untilQuiet } from './routes/until-quiet.ts';
+import { VirtualPort } from './virtual-port.ts';
 
 /**
  * How long the ports stay closed until the registry has been read. Without the cluster, its saved
@@ -30,31 +37,48 @@ export interface ServicePorts {
   status(): Readonly<Record<string, unknown>>;
   /** Reads the routes file again, and reopens the access log. */
   reload(): Promise<void>;
-  /** Accepts no more connections, and gives those that are open `graceMs` to end. */
-  close(graceMs: number): Promise<void>;
+  /**
+   * Accepts no more connections, and gives those that are open `graceMs` to end. Those that go to the
+   * next process instead are served until `rest` has settled, which the process must still wait for.
+   */
+  close(graceMs: number, rest?: Promise<unknown>): Promise<void>;
+}
+
+/** What the last process has left to this one. */
+export interface Inheritance {
+  readonly handover: Handover | undefined;
+  /** Lets the record for drains be written. */
+  readonly onAttached: (() => void) | undefined;
 }
 
 export function hasServicePorts({ httpListen, route, routesFile }: ProxyValues): boolean {
   return route.length > 0 || routesFile !== '' || httpListen !== undefined;
 }
 
-/** Resolves with undefined if the settings ask for no such port. */
 export async function openServicePorts(
-  { metrics, registry }: SharedParts,
+  { handover, metrics, onAttached, registry, virtual: addresses }: SharedParts & Inheritance,
   values: ProxyValues,
   environment: RoleEnvironment,
-): Promise<ServicePorts | undefined> {
+): Promise<ServicePorts> {
   const { clock, log } = environment;
   const fixed = readRoutes(values.route);
-  if (!hasServicePorts(values)) return undefined;
+  const hasHttp = values.httpListen !== undefined;
+  const problem = hasHttp ? rulesProblem({ domains: values.domain, allowedHosts: values.httpAllowHost }) : undefined;
+  if (problem !== undefined) throw new UsageError(problem);
+  // A proxy whose last port was removed only finishes what it has inherited.
+  const isNeeded = hasServicePorts(values) || addresses !== undefined;
+  const isHandingOver = (): boolean => handover?.isDue === true && (isNeeded || handover.joined.size > 0);
   const accessLog = values.accessLog === '' ? undefined : await AccessLog.open(values.accessLog, log);
-  const services = followServices(registry, environment, metrics);
+  const services = followServices(registry, environment, metrics, isHandingOver);
   const keep = (routes: readonly Route[]): void => {
     for (const { service, datacenter } of routes) registry.keep(service, datacenter);
   };
   keep(fixed);
   registerServiceMetrics(metrics, services.balancer);
-  const table = new RouteTable({ balancer: services.balancer, clock, log, accessLog });
+  const context = { balancer: services.balancer, clock, log, accessLog, joined: handover?.joined };
+  const table = new RouteTable(context, () => virtual?.connections ?? 0);
+  let sides: HttpSides | undefined;
+  const httpSides = (): HttpSides => (sides ??= new HttpSides({ ...context, metrics, values }, environment));
   const replace = async (routes: readonly Route[]): Promise<void> => {
     keep(routes);
     for (const { route, error } of await table.replace([...fixed, ...routes])) {
@@ -65,27 +89,41 @@ export async function openServicePorts(
     }
   };
   let file: RoutesFile | undefined;
-  let http: HttpPort | undefined;
+  let http: ClientPort | undefined;
+  let virtual: VirtualPort | undefined;
   let closed: Promise<void> | undefined;
-  const closeAll = async (graceMs: number): Promise<void> => {
+  const closeAll = async (graceMs: number, rest?: Promise<unknown>): Promise<void> => {
     file?.close();
+    const keepsRecord = isHandingOver();
     await registry.leave();
-    await Promise.all([table.close(graceMs), http?.close(graceMs)]);
+    sides?.http.dismiss();
+    const farewell = { farewell: graceMs > 0 };
+    await Promise.all([table.dismiss(), virtual?.dismiss(farewell), http?.close(farewell)]);
+    if (handover?.isDue) {
+      const isBusy = (): boolean => [table, virtual, sides].some((part) => part?.isBusy);
+      await Promise.all([untilQuiet(clock, graceMs, isBusy), sides?.closeHttp2(graceMs), rest]);
+      handover.readerKey = keepsRecord ? registry.readerKey : undefined;
+      handover.pass(sides?.depart() ?? []);
+    }
+    const leftMs = handover?.isDue ? 0 : graceMs;
+    await Promise.all([table.close(leftMs), virtual?.close(leftMs), sides?.close(leftMs)]);
     services.close();
     await accessLog?.close();
   };
-  const close = (graceMs: number): Promise<void> => {
-    closed ??= closeAll(graceMs);
+  const close = (graceMs: number, rest?: Promise<unknown>): Promise<void> => {
+    closed ??= closeAll(graceMs, rest);
     return closed;
   };
   try {
+    void handover?.attach(context, httpSides).then(onAttached);
     if (values.routesFile !== '') {
       file = await RoutesFile.open({ path: values.routesFile, fixed, onRoutes: replace, clock, log });
     }
     await services.loaded(registryMsMax);
     await replace(file?.initial ?? []);
-    if (values.httpListen !== undefined) {
-      http = await openHttpPort({ values, balancer: services.balancer, accessLog, metrics }, environment);
+    if (hasHttp) http = await openHttpPort(httpSides(), values, environment);
+    if (addresses !== undefined) {
+      virtual = await VirtualPort.open({ addresses, context: table.context, sides: httpSides }, environment);
     }
   } catch (error) {
     await close(0);
@@ -96,7 +134,11 @@ export async function openServicePorts(
     ({ address, route }) => `route ${formatHostPort(address)}=${route.service}`,
   );
   return {
-    addresses: http === undefined ? routes : [...routes, `services ${http.url}`],
+    addresses: [
+      ...routes,
+      ...(http === undefined ? [] : [`services ${urlOf(http.address)}`]),
+      ...(addresses === undefined ? [] : [`virtual ${addresses.range}`]),
+    ],
     exposed: [
       ...Array.from(table.routes(), ({ address, route }) => ({
         address,

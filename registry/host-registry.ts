@@ -53,6 +53,8 @@ export interface Answering {
   readonly ttlSeconds?: number;
   readonly openTraffic?: () => readonly OpenTraffic[];
   readonly complaints?: () => readonly Complaint[];
+  /** Whether the next process takes over its open traffic, so that drains must go on waiting. */
+  readonly isHandingOver?: () => boolean;
 }
 
 export class HostRegistry {
@@ -177,6 +179,16 @@ export class HostRegistry {
     if (this.#options.values.follow === 'used') this.#presence.adds();
   }
 
+  /** See `ReaderPresence.inherit`. */
+  inheritRecord(key: string): () => void {
+    return this.#presence.inherit(key);
+  }
+
+  /** The key of the record for drains. */
+  get readerKey(): string | undefined {
+    return this.#presence.key;
+  }
+
   /** Over which time the hosts of this fleet spread their reports. */
   get jitterMs(): number {
     return this.home.jitterMs;
@@ -244,8 +256,12 @@ export class HostRegistry {
    * seconds, so roles go on answering meanwhile.
    */
   async leave(): Promise<void> {
-    const parts = [this.#keeper, this.#presence, this.#reporter];
-    this.#leaving ??= Promise.all([this.datacenters.saveLast(), ...parts.map((part) => part?.close())]);
+    this.#leaving ??= Promise.all([
+      this.datacenters.saveLast(),
+      this.#keeper.close(),
+      this.#presence.close({ keepsRecord: this.#answering.some((role) => role.isHandingOver?.()) }),
+      this.#reporter?.close(),
+    ]);
     await this.#leaving;
   }
 

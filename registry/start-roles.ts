@@ -24,6 +24,9 @@ import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
 import { registerSiteMetrics } from './resolve/site-metrics.ts';
 import { homeOf } from './sites/site-options.ts';
 import { registerVacancyMetric } from './usage/vacancy-metric.ts';
+import { openLedger, readLinks, readRoutes } from './virtual/network-tools.ts';
+import type { VirtualRange } from './virtual/range.ts';
+import { VirtualAddresses } from './virtual/virtual-addresses.ts';
 
 /** The second client gets the same announcements, and the first one checks them every minute. */
 const upstreamMembersMs = 3_600_000;
@@ -53,6 +56,7 @@ export interface SharedParts {
   /** Whether another role of this process does not listen yet. */
   readonly isStarting: () => boolean;
   readonly joined?: JoinedAccess | undefined;
+  readonly virtual?: VirtualAddresses | undefined;
 }
 
 /** A role that has checked its settings, and has not used the cluster yet. */
@@ -66,6 +70,8 @@ export interface PreparedRole {
   readonly forwardsToConsul?: boolean;
   /** It uses `upstream`. A keepalive on the same connection would wait for what it has queued. */
   readonly forwardsCalls?: boolean;
+  /** Called before any role of the process starts. */
+  beforeStart?(parts: SharedParts): void;
   start(parts: SharedParts): Promise<RunningRole>;
 }
 
@@ -75,6 +81,8 @@ export interface EdgeProcess extends RoleEnvironment {
   readonly roles: readonly ((closers: Closers) => PreparedRole | Promise<PreparedRole>)[];
   /** For a host that has joined: keeps its certificate and its rights up to date. */
   readonly joined?: JoinedProcess | undefined;
+  /** Only a process with a DNS responder and a proxy can have one. */
+  readonly virtualRange?: VirtualRange | undefined;
 }
 
 interface JoinedProcess extends JoinedAccess {
@@ -84,7 +92,12 @@ interface JoinedProcess extends JoinedAccess {
 }
 
 /** If one role cannot start, the others are stopped. */
-export async function startRoles({ roles, joined, ...options }: EdgeProcess): Promise<RunningRole> {
+export async function startRoles({
+  roles,
+  joined,
+  virtualRange: range,
+  ...options
+}: EdgeProcess): Promise<RunningRole> {
   const { clock, log, values } = options;
   const closers = new Closers();
   const running: RunningRole[] = [];
@@ -95,6 +108,8 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
   };
   try {
     if (values.dataDir !== '') await claimHostDirectory(values.dataDir, log);
+    const files = { dataDir: values.dataDir, disk: realDisk, machine: { openLedger, readLinks, readRoutes } };
+    const virtual = closers.own(range && (await VirtualAddresses.open({ ...options, ...files, range })));
     const prepared: PreparedRole[] = [];
     for (const prepare of roles) prepared.push(await prepare(closers));
     const news = new MemberNews();
@@ -155,7 +170,9 @@ export async function startRoles({ roles, joined, ...options }: EdgeProcess): Pr
       news,
       isStarting,
       joined,
+      virtual,
     };
+    for (const role of prepared) role.beforeStart?.(parts);
     for (const role of prepared) running.push(await role.start(parts));
     if (usesRegistry) {
       registry.campaign();

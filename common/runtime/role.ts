@@ -11,6 +11,7 @@ export interface DnsNeighbor {
   readonly host: string;
   readonly port: number;
   readonly domain: string;
+  readonly hasVirtualNames?: boolean;
   /** The response that such a client gets to this query. The caller owns the buffer. */
   respond(query: Buffer): Promise<Buffer>;
 }

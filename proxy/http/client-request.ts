@@ -2,15 +2,21 @@
 // http1-request.ts and http2-request.ts implement it.
 
 import type { Socket } from 'node:net';
+import type { SavedWork } from '../routes/attempts.ts';
 import type { ClientBytes } from '../routes/client-bytes.ts';
+import type { Destination } from '../routes/destination.ts';
 import type { InstanceLoad } from '../routes/instance-load.ts';
+import type { SocketWriter } from '../routes/socket-writer.ts';
 import type { MessageError, RawHeaders } from './header-fields.ts';
+import type { ReaderPosition } from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';
 import type { ResponseHead } from './response-head.ts';
 import type { UpstreamConnection } from './upstream-connection.ts';
 
 /** What all requests on one connection of a client share. */
 export interface Peer {
+  /** The service whose virtual address the client has dialed. Its requests go there, whatever host they name. */
+  readonly destination?: Destination | undefined;
   readonly socket: Socket;
   /** A closed socket no longer knows it. */
   readonly address: string | undefined;
@@ -18,6 +24,32 @@ export interface Peer {
   logins?: Map<string, InstanceLoad | undefined>;
   /** Connections to instances that no other client may use; upstream-pool.ts owns them. */
   connections?: Map<string, UpstreamConnection>;
+}
+
+/** An exchange whose request has been sent whole. Later releases read this form, so fields may only be added. */
+export interface SavedExchange extends Pick<RequestHead, 'method' | 'version'> {
+  readonly host: string;
+  readonly path: string;
+  /** 0 until the response begins. */
+  readonly status: number;
+  readonly position: ReaderPosition;
+  /** As in `Http1Request`. */
+  readonly framing?: 'counted' | 'chunked' | 'close' | undefined;
+}
+
+export interface DepartingExchange {
+  readonly instance: Socket;
+  readonly work: SavedWork;
+  readonly exchange: SavedExchange;
+}
+
+/** A connection that is ready for the next process. With one socket, it only needs its last bytes written. */
+export interface Departure {
+  /** The client's, and the instance's. */
+  readonly writers: readonly SocketWriter[];
+  readonly work?: SavedWork | undefined;
+  /** Absent if the sockets are joined. */
+  readonly exchange?: SavedExchange | undefined;
 }
 
 export interface RequestListener {
@@ -28,6 +60,8 @@ export interface RequestListener {
   /** The body of the request is invalid. */
   clientFailed(error: MessageError): void;
   clientLeft(): void;
+  /** What the next process needs to finish the exchange. Undefined if it could not. */
+  save(): DepartingExchange | undefined;
 }
 
 export interface ClientRequest {
@@ -47,5 +81,5 @@ export interface ClientRequest {
   /** The exchange is over. Drops the rest of the body, and breaks off an incomplete response. */
   release(): void;
   /** The connection is no longer HTTP. Returns its socket, paused. Not for HTTP/2. */
-  takeOver(): Socket;
+  takeOver(): SocketWriter;
 }

@@ -4,11 +4,13 @@
 import { hasOwnUserAgent } from '../../common/http/own-user-agent.ts';
 import { maskUrl } from '../../common/runtime/mask-urls.ts';
 import type { AccessRecord } from '../access-log.ts';
+import type { SavedWork } from '../routes/attempts.ts';
 import { Attempts, type Failure, type Repeat, type Target, type Work } from '../routes/attempts.ts';
 import type { ClientBytes } from '../routes/client-bytes.ts';
-import { joinSockets, resetSocket } from '../routes/joined-sockets.ts';
+import { abortJoined, JoinedSockets } from '../routes/joined-sockets.ts';
 import type { Leg } from '../routes/leg.ts';
-import type { ClientRequest, RequestListener } from './client-request.ts';
+import { SocketWriter } from '../routes/socket-writer.ts';
+import type { ClientRequest, DepartingExchange, RequestListener, SavedExchange } from './client-request.ts';
 import type { MessageError, RawHeaders } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { type Refusal, refusalOfFailure, refusalOfMessage, refuse } from './refusal.ts';
@@ -75,6 +77,35 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     this.#attempts.start();
   }
 
+  /** Instead of `start`, for a request that an earlier process has sent on the connection `fd`. */
+  resume({ position, status }: SavedExchange, work: SavedWork, fd: number): void {
+    this.#request.listener = this;
+    this.#status = status;
+    this.body.end();
+    this.body.forget();
+    const leg = this.#attempts.resume(work);
+    const connection = this.#context.pool.adopt(leg, fd);
+    this.#connections.push(connection);
+    leg.cancel = () => connection.cancel(leg);
+    connection.continueAt(position, { leg, user: this, head: this.#request.head, text: '' });
+  }
+
+  save(): DepartingExchange | undefined {
+    const { method, upgrade, version } = this.#request.head;
+    const { authority, path } = this.#parts.url;
+    const remainder = this.#connections.map((connection) => connection.remainder).find(Boolean);
+    if (remainder === undefined || upgrade !== '') return undefined;
+    const exchange = {
+      method,
+      version,
+      host: authority.text,
+      path,
+      status: this.#status,
+      position: remainder.position,
+    };
+    return { instance: remainder.socket, work: this.#attempts.save(remainder.leg), exchange };
+  }
+
   // Called by the loop.
 
   get repeat(): Repeat {
@@ -104,8 +135,7 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
 
   abort(failure: Failure): void {
     if (!this.#isUpgraded) this.#refuse(refusalOfFailure(failure, this.#parts.target));
-    else if (failure.kind === 'idle') this.#request.peer.socket.destroy();
-    else resetSocket(this.#request.peer.socket);
+    else abortJoined(this.#request.peer.socket, failure);
   }
 
   ended(service: string): void {
@@ -179,8 +209,9 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
 
   upgraded(connection: UpstreamConnection, leg: Leg): void {
     this.#isUpgraded = true;
-    const sockets = { client: this.#request.takeOver(), instance: connection.takeOver(), leg };
-    void joinSockets(sockets).then((problem) => this.#attempts.finish(problem));
+    leg.attempt?.countAsRequest(false);
+    const sockets = { client: this.#request.takeOver(), instance: new SocketWriter(connection.takeOver()) };
+    new JoinedSockets({ ...sockets, leg, attempts: this.#attempts }, this.#context.joined);
   }
 
   get #maySend(): boolean {

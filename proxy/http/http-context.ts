@@ -1,5 +1,6 @@
 // What all requests on the HTTP port share.
 
+import type { Socket } from 'node:net';
 import type { AttemptsContext, Limits } from '../routes/attempts.ts';
 import type { Peer } from './client-request.ts';
 import type { HttpMetrics } from './http-metrics.ts';
@@ -12,6 +13,8 @@ export interface HttpContext extends AttemptsContext {
   readonly http2Pool: Http2Pool;
   readonly limits: Limits;
   readonly metrics: HttpMetrics;
+  /** Who the client of a new connection is. */
+  readonly peerOf: (socket: Socket) => Peer;
   /** This proxy's name in Via: `1.1 rollcall-5f3a`. */
   readonly via: string;
   /** Undefined unless instances get X-Forwarded headers. */

@@ -6,6 +6,7 @@ import { errorResponse } from '../../common/wire/grpc/status-fields.ts';
 import { type StreamReceiver, silentReceiver } from '../../common/wire/http2/stream.ts';
 import type { AccessRecord } from '../access-log.ts';
 import type { Target } from '../routes/attempts.ts';
+import type { Destination } from '../routes/destination.ts';
 import { Tunnel } from '../routes/tunnel.ts';
 import type { AccessRules } from './access-rules.ts';
 import type { ClientRequest, Peer } from './client-request.ts';
@@ -15,7 +16,7 @@ import { itemsOf, type MessageError } from './header-fields.ts';
 import type { HttpContext } from './http-context.ts';
 import { badRequest, type Refusal, refusalOfFailure, refusalText, refuse } from './refusal.ts';
 import type { RequestHead } from './request-fields.ts';
-import { type Authority, parseAuthority, parseTarget, type RequestTarget } from './request-target.ts';
+import { parseAuthority, parseTarget, type RequestTarget } from './request-target.ts';
 
 /** More proxies than this are a loop, even if each has another name in Via. */
 const hopsMax = 20;
@@ -30,13 +31,17 @@ export class HttpProxy {
   }
 
   handle(request: ClientRequest): void {
-    const { head } = request;
-    const url = ownAnswer(head) ?? parseTarget(head);
+    const { head, peer } = request;
+    const url =
+      ownAnswer(head) ?? parseTarget(peer.destination === undefined ? head : withHost(head, peer.destination));
     if (typeof url === 'string' || 'error' in url) {
       this.#refuse(request, typeof url === 'string' ? badRequest(url) : url);
       return;
     }
-    const target = this.#targetOf(url.authority, head.via, head.method === 'CONNECT' ? 443 : 80);
+    const target =
+      this.#loop(head.via) ??
+      peer.destination ??
+      this.#rules.target(url.authority, head.method === 'CONNECT' ? 443 : 80);
     if ('error' in target) this.#refuse(request, target);
     else if (head.method === 'CONNECT') this.#connect(request, url, target);
     else new Exchange(this.#context, { request, url, target }).start();
@@ -45,7 +50,9 @@ export class HttpProxy {
   relay(call: GrpcCall, hasEnded: boolean): StreamReceiver {
     const authority = parseAuthority(call.head.authority);
     const via = call.head.fields.flatMap(({ name, value }) => (name === 'via' ? value : [])).join();
-    const target = authority ? this.#targetOf(authority, via, 80) : badRequest('the :authority is not a valid host');
+    const named = (): Target | Refusal =>
+      authority ? this.#rules.target(authority, 80) : badRequest('the :authority is not a valid host');
+    const target = this.#loop(via) ?? call.peer.destination ?? named();
     if (!('error' in target)) return new GrpcRelay(this.#context, call, target).start(hasEnded);
     call.client.sendHeaders(errorResponse(Status.PERMISSION_DENIED, `rollcall: ${target.message}`), true);
     this.#refused(callRecord(call, String(Status.PERMISSION_DENIED)), target);
@@ -57,21 +64,20 @@ export class HttpProxy {
     this.#refused({ kind: 'http', client: address, status: error.status }, error);
   }
 
-  #targetOf(authority: Authority, via: string, defaultPort: number): Target | Refusal {
+  #loop(via: string): Refusal | undefined {
     const ownName = this.#context.via.slice('1.1'.length);
-    if (via.includes(ownName) || itemsOf(via).length > hopsMax) {
-      return { status: 508, error: 'proxy_loop_detected', message: 'the request has already passed this proxy (Via)' };
-    }
-    return this.#rules.target(authority, defaultPort);
+    if (!via.includes(ownName) && itemsOf(via).length <= hopsMax) return undefined;
+    return { status: 508, error: 'proxy_loop_detected', message: 'the request has already passed this proxy (Via)' };
   }
 
   /** A service has its own port, whatever port the client names. */
   #connect(request: ClientRequest, url: RequestTarget, target: Target): void {
     const { limits, metrics, preambleFor } = this.#context;
-    const client = request.takeOver();
+    const client = request.takeOver().socket;
     let status = 0;
     new Tunnel(this.#context, {
       client,
+      address: request.peer.address,
       target,
       limits: { ...limits, hedgeMs: 0 },
       preamble: preambleFor(request.peer),
@@ -100,6 +106,11 @@ export class HttpProxy {
     metrics.finished('', status);
     accessLog?.write({ time: new Date(clock.wallMs()).toISOString(), ...record, problem: message });
   }
+}
+
+/** HTTP/1.0 needs no Host, but instances get HTTP/1.1. */
+function withHost(head: RequestHead, { service }: Destination): RequestHead {
+  return head.hosts.length === 0 && head.version === '1.0' ? { ...head, hosts: [service] } : head;
 }
 
 /** For requests that are not forwarded, whatever their host. */

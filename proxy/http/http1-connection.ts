@@ -4,11 +4,14 @@ import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import type { Activity, Occupant } from '../../common/wire/occupant.ts';
 import { resetSocket } from '../routes/joined-sockets.ts';
-import type { Peer } from './client-request.ts';
+import { SocketWriter } from '../routes/socket-writer.ts';
+import type { Departure, Peer, SavedExchange } from './client-request.ts';
 import { MessageError } from './header-fields.ts';
+import type { HttpContext } from './http-context.ts';
 import type { HttpProxy } from './http-proxy.ts';
 import { Http1Request } from './http1-request.ts';
 import { refusalOfMessage, refusalText } from './refusal.ts';
+import { readRequestHead } from './request-fields.ts';
 import { RequestParser } from './request-parser.ts';
 import type { TurnWrites } from './turn-writes.ts';
 
@@ -21,7 +24,7 @@ const lingerMs = 30_000;
 /** How long an exchange may stand still before the instance learns that the client has ended. */
 const halfOpenMs = 5_000;
 
-export interface ConnectionContext {
+export interface ConnectionContext extends Pick<HttpContext, 'joined' | 'peerOf'> {
   readonly handler: HttpProxy;
   readonly clock: Clock;
   readonly writes: TurnWrites;
@@ -32,6 +35,7 @@ export interface ConnectionContext {
 export class Http1Connection implements Occupant {
   readonly peer: Peer;
   readonly writes: TurnWrites;
+  readonly writer: SocketWriter;
   isDismissed = false;
   readonly #context: ConnectionContext;
   readonly #socket: Socket;
@@ -44,11 +48,13 @@ export class Http1Connection implements Occupant {
   #quietMs = 0;
   #halfOpen: Timer | undefined;
 
-  constructor(context: ConnectionContext, socket: Socket) {
+  constructor(context: ConnectionContext, writer: SocketWriter) {
+    const { socket } = writer;
+    this.writer = writer;
     this.#context = context;
     this.#socket = socket;
     this.writes = context.writes;
-    this.peer = { socket, address: socket.remoteAddress };
+    this.peer = context.peerOf(socket);
     socket.on('data', this.#read).on('end', this.#ended).on('drain', this.#drained);
     socket.on('close', () => {
       this.#halfOpen?.cancel();
@@ -63,6 +69,32 @@ export class Http1Connection implements Occupant {
     if (request === undefined || request.isReleased) return this.#state === 'new' ? 'waiting' : 'idle';
     // A client may send a body as slowly as headers.
     return request.body.isAwaited && request.framing === undefined ? 'waiting' : 'serving';
+  }
+
+  /** Whether a request is under way, or the client has not taken its response yet. */
+  get isBusy(): boolean {
+    if (this.#state === 'tunnel') return !this.#context.joined?.has(this.#socket);
+    return this.#state === 'head' || this.#request?.isReleased === false || this.#socket.writableLength > 0;
+  }
+
+  /** The request that an earlier process has sent to an instance. The connection ends after its response. */
+  resumeRequest({ framing, host, method, path, version }: SavedExchange): Http1Request {
+    const head = readRequestHead({ method, url: path, version }, ['Host', host, 'Connection', 'close']);
+    this.#state = 'closing';
+    this.#request = new Http1Request(this, head);
+    this.#request.framing = framing;
+    return this.#request;
+  }
+
+  /** What the next process can finish: an exchange, or the end of a response. */
+  depart(): Departure | undefined {
+    const [request, client] = [this.#request, this.writer];
+    if (this.#state === 'tunnel') return undefined;
+    if (request?.isReleased !== false) return this.#socket.writableLength > 0 ? { writers: [client] } : undefined;
+    const saved = request.listener?.save();
+    if (saved === undefined) return undefined;
+    const exchange = { ...saved.exchange, framing: request.framing };
+    return { writers: [client, new SocketWriter(saved.instance)], work: saved.work, exchange };
   }
 
   close(): void {
@@ -104,11 +136,12 @@ export class Http1Connection implements Occupant {
     else if (request.body.isComplete) this.#next();
   }
 
-  takeOver(): Socket {
+  takeOver(): SocketWriter {
     this.#state = 'tunnel';
     this.#request = undefined;
     this.#halfOpen?.cancel();
-    return this.#socket.off('data', this.#read).off('end', this.#ended).off('drain', this.#drained).pause();
+    this.#socket.off('data', this.#read).off('end', this.#ended).off('drain', this.#drained).pause();
+    return this.writer;
   }
 
   readonly #read = (chunk: Buffer): void => {
@@ -139,7 +172,7 @@ export class Http1Connection implements Occupant {
   #invalid(error: MessageError, request: Http1Request | undefined): void {
     if (request === undefined) {
       this.#context.handler.unreadable(this.peer, error);
-      this.#socket.write(refusalText(refusalOfMessage(error)));
+      this.writer.write(Buffer.from(refusalText(refusalOfMessage(error))));
     } else {
       request.isPersistent = false;
       request.listener?.clientFailed(error);

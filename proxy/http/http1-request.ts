@@ -1,9 +1,8 @@
 // The response to one request of an HTTP/1 client, as bytes: its head, and a framing that this
 // client understands. Small pieces are collected until `flush`, so most responses are one write.
 
-import type { Socket } from 'node:net';
-import { writeBorrowed } from '../routes/borrowed-bytes.ts';
 import { ClientBytes } from '../routes/client-bytes.ts';
+import type { SocketWriter } from '../routes/socket-writer.ts';
 import type { ClientRequest, Peer, RequestListener } from './client-request.ts';
 import { linesOf, type RawHeaders } from './header-fields.ts';
 import type { Http1Connection } from './http1-connection.ts';
@@ -61,7 +60,7 @@ export class Http1Request implements ClientRequest {
       const { socket } = this.peer;
       if (socket.writableCorked === 0) socket.cork();
       this.#write();
-      writeBorrowed(socket, chunk);
+      this.#owner.writer.writeBorrowed(chunk);
     }
     if (this.framing === 'chunked') this.#unwritten += '\r\n';
   }
@@ -91,14 +90,14 @@ export class Http1Request implements ClientRequest {
     this.#owner.released();
   }
 
-  takeOver(): Socket {
+  takeOver(): SocketWriter {
     this.listener = undefined;
     this.flush();
     return this.#owner.takeOver();
   }
 
   #write(): void {
-    if (this.#unwritten !== '') this.peer.socket.write(this.#unwritten, 'latin1');
+    if (this.#unwritten !== '') this.#owner.writer.write(this.#unwritten);
     this.#unwritten = '';
   }
 }

@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net';
 import type { HttpAcceptor } from '../../common/port/serve/client-port.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
-import type { Occupant } from '../../common/wire/occupant.ts';
+import { SocketWriter } from '../routes/socket-writer.ts';
 import { type ConnectionContext, Http1Connection, sweepMs } from './http1-connection.ts';
 
 export class Http1Side implements HttpAcceptor {
@@ -20,8 +20,12 @@ export class Http1Side implements HttpAcceptor {
     });
   }
 
-  accept(socket: Socket): Occupant {
-    const connection = new Http1Connection(this.#context, socket);
+  get connections(): ReadonlySet<Http1Connection> {
+    return this.#connections;
+  }
+
+  accept(socket: Socket, writer = new SocketWriter(socket)): Http1Connection {
+    const connection = new Http1Connection(this.#context, writer);
     connection.isDismissed = this.#isDismissed;
     this.#connections.add(connection);
     socket.once('close', () => {

@@ -1,7 +1,6 @@
 // A request on an HTTP/2 stream that is no gRPC call. It goes to an instance as HTTP/1.1, which
 // every web server understands.
 
-import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../common/runtime/clock.ts';
 import { ErrorCode } from '../../common/wire/http2/error-code.ts';
 import { type HeaderField, makeField } from '../../common/wire/http2/header-field.ts';
@@ -98,7 +97,7 @@ export class Http2Request implements ClientRequest, StreamReceiver {
     this.#hold(0);
   }
 
-  takeOver(): Socket {
+  takeOver(): never {
     throw new Error('a stream of HTTP/2 has no socket');
   }
 

@@ -11,7 +11,7 @@ import type { HttpContext } from './http-context.ts';
 import type { HttpProxy } from './http-proxy.ts';
 import { type Http2Peer, Http2Request } from './http2-request.ts';
 
-export function createHttp2Side({ clock, limits }: HttpContext, proxy: HttpProxy): Http2Acceptor {
+export function createHttp2Side({ clock, limits, peerOf }: HttpContext, proxy: HttpProxy): Http2Acceptor {
   const turns = new SharedTurns(clock, startsPerTurnMin);
   return createGrpcServer({
     methods: [],
@@ -22,8 +22,7 @@ export function createHttp2Side({ clock, limits }: HttpContext, proxy: HttpProxy
     times: { unreadMs: limits.idleMs || Number.POSITIVE_INFINITY },
     fallback: (duplex) => {
       // The port passes sockets of TCP or TLS.
-      const socket = duplex as Socket;
-      const peer: Http2Peer = { socket, address: socket.remoteAddress, heldBytes: 0 };
+      const peer: Http2Peer = { ...peerOf(duplex as Socket), heldBytes: 0 };
       const queue = new RequestQueue({ clock, turns });
       return (stream, head, endStream) => {
         if (isGrpc(head)) return proxy.relay({ client: stream, head, peer }, endStream);

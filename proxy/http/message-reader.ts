@@ -22,6 +22,14 @@ const statusLine = /^HTTP\/1\.([0-9]) +([1-9][0-9][0-9])(?: (.*))?$/;
 
 type State = 'head' | 'length' | 'chunk size' | 'chunk' | 'chunk end' | 'trailers' | 'close' | 'complete';
 
+/** How far a response has been read, for the next process. Later releases read this form. */
+export interface ReaderPosition {
+  readonly state: State;
+  readonly partial: string;
+  /** Absent if the body ends with the connection. */
+  readonly left?: number | undefined;
+}
+
 export class MessageReader {
   /** Valid when the message is complete. */
   trailers: RawHeaders = [];
@@ -46,6 +54,18 @@ export class MessageReader {
   /** The body ends with the connection. */
   get isUntilClose(): boolean {
     return this.#state === 'close';
+  }
+
+  /** Undefined in the middle of a head or of trailers. */
+  get position(): ReaderPosition | undefined {
+    if (this.#startLine !== undefined || this.#state === 'trailers' || this.isComplete) return undefined;
+    return { state: this.#state, partial: this.#partial, left: Number.isFinite(this.#left) ? this.#left : undefined };
+  }
+
+  continueAt({ left = Number.POSITIVE_INFINITY, partial, state }: ReaderPosition): void {
+    this.#state = state;
+    this.#partial = partial;
+    this.#left = left;
   }
 
   /** The next bytes begin a message. */

@@ -7,14 +7,16 @@
 //   web.service.dc2.rollcall.internal     web in the datacenter dc2; also `dc2.dc`
 //   geo-db.query.rollcall.internal        what the prepared query geo-db finds
 //
-// Each but the last may name a port before its datacenter: `web.service.grpc.port.dc2.rollcall.internal`.
+//   web.virtual.rollcall.internal         the same as web.service; also after `instance` and `query`
+//
+// Each but a query may name a port before its datacenter: `web.service.grpc.port.dc2.rollcall.internal`.
 
 import type { Destination } from '../routes/balancer.ts';
 
 /** Clients repeat a few names. The cache starts again when it is full. */
 const cachedMax = 1_000;
 
-const kinds: ReadonlySet<string> = new Set(['service', 'instance', 'query']);
+const kinds: ReadonlySet<string> = new Set(['service', 'instance', 'query', 'virtual']);
 
 export class ServiceNames {
   readonly #suffixes: readonly string[];
@@ -58,9 +60,22 @@ function portLabelAt(labels: readonly string[]): number | undefined {
 function destinationOf(labels: string[]): Destination | undefined {
   if (labels.at(-1) === 'dc' && kinds.has(labels.at(-3) ?? '')) labels.pop();
   // A service may itself be called `service`.
-  const at = kinds.has(labels.at(-1)!) ? labels.length - 1 : labels.length - 2;
-  const [kind, datacenter] = labels.slice(Math.max(0, at));
+  // `web.service.virtual` has always been in a datacenter of that name.
+  const isLast = kinds.has(labels.at(-1)!) && !(labels.length > 2 && labels.slice(-2).join('.') === 'service.virtual');
+  const at = labels.length - (isLast ? 1 : 2);
+  const kind = labels[at];
   if (at < 1 || kind === undefined || !kinds.has(kind)) return undefined;
+  if (kind === 'virtual') {
+    const [twin, place] = [labels.slice(0, at), labels.slice(at + 1)];
+    const hasKind = at > 1 && (twin.at(-1) === 'query' || (twin.at(-1) === 'instance' && at === 3));
+    return destinationAt([...twin, ...(hasKind ? [] : ['service']), ...place], hasKind ? at - 1 : at);
+  }
+  return destinationAt(labels, at);
+}
+
+/** `at`: the position of the kind. */
+function destinationAt(labels: readonly string[], at: number): Destination | undefined {
+  const [kind, datacenter] = labels.slice(at);
   const service = { service: labels[at - 1]!, ...(datacenter && { datacenter }) };
   if (kind === 'query') return { ...service, service: labels.slice(0, at).join('.'), isQuery: true };
   if (kind === 'instance') return at === 2 ? { ...service, id: labels[0]! } : undefined;

@@ -4,8 +4,9 @@
 import type { Socket } from 'node:net';
 import type { ClientBytes, Sink } from '../routes/client-bytes.ts';
 import type { Leg } from '../routes/leg.ts';
-import { openInstance, type Place } from '../routes/open-instance.ts';
+import { adoptInstance, openInstance, type Place } from '../routes/open-instance.ts';
 import { linesOf, MessageError, type RawHeaders } from './header-fields.ts';
+import type { ReaderPosition } from './message-reader.ts';
 import { type Framing, MessageReader, type MessageReceiver } from './message-reader.ts';
 import type { RequestHead } from './request-fields.ts';
 import { type ResponseHead, readResponseHead } from './response-head.ts';
@@ -45,6 +46,8 @@ export interface ConnectionOptions {
   /** The instance has closed the connection while it was idle, or just when it was used again. */
   readonly onStale: () => void;
   readonly writes: TurnWrites;
+  /** The descriptor of a connection that an earlier process has opened. */
+  readonly fd?: number | undefined;
 }
 
 const interimMax = 1_000;
@@ -71,10 +74,12 @@ export class UpstreamConnection implements MessageReceiver, Sink {
   #hasExcess = false;
 
   constructor(place: Place, options: ConnectionOptions) {
-    const { preamble, becomesStream } = options;
+    const { fd, preamble, becomesStream } = options;
     this.key = keyOf(place);
     this.options = options;
-    const socket = openInstance(place, { opened: () => this.#begin(), read: becomesStream ? undefined : this.#read });
+    const read = becomesStream ? undefined : this.#read;
+    const socket =
+      fd === undefined ? openInstance(place, { opened: () => this.#begin(), read }) : adoptInstance(fd, read);
     if (preamble !== undefined) socket.write(preamble);
     if (becomesStream) socket.on('data', this.#read);
     socket.on('drain', this.#drained).on('end', this.#ended).on('error', this.#failed);
@@ -95,6 +100,22 @@ export class UpstreamConnection implements MessageReceiver, Sink {
     this.#isAnswered = false;
     this.#reader.reset();
     if (this.idleSinceMs !== undefined) this.#begin();
+  }
+
+  /** Instead of `send`, for a request that an earlier process has sent. */
+  continueAt(position: ReaderPosition, delivery: Delivery): void {
+    // That process may have sent a login or a PROXY header.
+    this.hasLogin = true;
+    this.#delivery = delivery;
+    this.#isSent = true;
+    this.#reader.continueAt(position);
+  }
+
+  /** What the next process needs to read the rest of the response. Undefined if it could not. */
+  get remainder(): { readonly leg: Leg; readonly socket: Socket; readonly position: ReaderPosition } | undefined {
+    const [socket, { position }] = [this.#socket, this.#reader];
+    const isSettled = this.#isSent && socket.writableLength === 0 && socket.readableLength === 0;
+    return isSettled && position && this.#delivery ? { leg: this.#delivery.leg, socket, position } : undefined;
   }
 
   /** Closes it if it still works for this leg. */

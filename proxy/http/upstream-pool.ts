@@ -75,6 +75,12 @@ export class UpstreamPool {
     return shelf!.idle.pop();
   }
 
+  /** For a connection that an earlier process has opened. */
+  adopt(place: Place, fd: number): UpstreamConnection {
+    const options = { fd, preamble: undefined, becomesStream: false, onStale: () => {}, writes: this.#writes };
+    return new UpstreamConnection(place, options);
+  }
+
   open(place: Place, { peer, becomesStream }: Need): UpstreamConnection {
     const preamble = this.#preambleFor(peer);
     const onStale = (): void => this.#stale(connection);

@@ -12,8 +12,11 @@ import type { UseMark } from '../../registry/usage/use-mark.ts';
 import type { AccessLog, AccessRecord } from '../access-log.ts';
 import type { Absence, Balancer, Destination } from './balancer.ts';
 import { doubtMs, type InstanceLoad } from './instance-load.ts';
+import type { JoinedTable } from './joined-sockets.ts';
 import { Leg, type LegOwner, type Loss } from './leg.ts';
 import type { Place } from './open-instance.ts';
+import type { SavedInstance } from './saved-instance.ts';
+import { savedInstance } from './saved-instance.ts';
 
 const deliveriesMax = 2;
 /** Limits the work for one client while most instances of a large service are down. */
@@ -21,6 +24,8 @@ const legsMax = 32;
 /** Any instance that is not avoided. */
 const anyPriority = 0xffff;
 const tickMsMin = 25;
+/** A host stops following a service that nobody asks for, and drains of it would not know of this proxy. */
+const askAgainMs = 3_600_000;
 
 /** Instances of a service, or one host that is none. */
 export type Target = Destination | Place;
@@ -73,6 +78,8 @@ export interface AttemptsContext {
   readonly balancer: Balancer;
   readonly clock: Clock;
   readonly accessLog: Pick<AccessLog, 'write'> | undefined;
+  /** Absent if no connection outlives this process. */
+  readonly joined?: JoinedTable | undefined;
 }
 
 export interface Plan {
@@ -86,11 +93,27 @@ export interface Plan {
   readonly isProbe?: boolean;
 }
 
+/** Work at an instance, as the next process gets it. Later releases read it, so fields may only be added. */
+export interface SavedWork extends Pick<Plan, 'address' | 'limits' | 'target'> {
+  readonly place: Place;
+  /** Absent for a host that is no instance. */
+  readonly instance?: SavedInstance | undefined;
+  readonly record: AccessRecord;
+  readonly ageMs: number;
+  /** The age at which the answer began. */
+  readonly answeredMs?: number | undefined;
+  readonly bytesSent: number;
+  readonly bytesReceived: number;
+}
+
 export class Attempts implements LegOwner {
   readonly #context: AttemptsContext;
   readonly #work: Work;
   readonly #plan: Plan;
-  readonly #beganMs: number;
+  #beganMs: number;
+  #unaskedMs = 0;
+  /** The next process writes the line of the access log. */
+  #isSaved = false;
   readonly #tried: InstanceLoad[] = [];
   /** Those that are open: one, or two while the work is hedged. */
   #legs: Leg[] = [];
@@ -118,17 +141,63 @@ export class Attempts implements LegOwner {
   }
 
   start(): void {
+    this.#whenKnown(() => {
+      if (!this.#openNext()) this.#giveUp('');
+    });
+  }
+
+  /** Instead of `start`: continues the work of an earlier process, on the leg that is returned. */
+  resume({ ageMs, answeredMs, bytesReceived, bytesSent, instance, place }: SavedWork): Leg {
+    const attempt = instance && this.#context.balancer.adopt(instance, place.host);
+    attempt?.countAsRequest(this.#work.isRequest);
+    const leg = Object.assign(new Leg(this, place, attempt), { bytesSent, bytesReceived, isConnected: true });
+    this.#beganMs -= ageMs;
+    this.#answeredAtMs = answeredMs === undefined ? undefined : this.#beganMs + answeredMs;
+    this.#legs = [leg];
+    this.#latest = leg;
+    this.#legCount = 1;
+    this.#whenKnown(() => {});
+    return leg;
+  }
+
+  /** The work on this leg. The caller ends it in this process. */
+  save(leg = this.#latest!): SavedWork {
+    const { address, limits, target } = this.#plan;
+    const { attempt, bytesReceived, bytesSent, host, port } = leg;
+    this.#isSaved = true;
+    return {
+      target,
+      limits,
+      address,
+      place: { host, port },
+      instance: attempt && savedInstance(attempt.instance),
+      record: this.#work.record(),
+      ageMs: this.#context.clock.monotonicMs() - this.#beganMs,
+      answeredMs: this.#answeredAtMs === undefined ? undefined : this.#answeredAtMs - this.#beganMs,
+      bytesSent,
+      bytesReceived,
+    };
+  }
+
+  /** Waits until the resolver has an answer. Then the work counts as a use, and its time limits run. */
+  #whenKnown(next: () => void): void {
     const { target } = this.#plan;
     const begin = (): void => {
       if (this.#isOver) return;
       this.#use = 'service' in target && !this.#plan.isProbe ? this.#context.balancer.useOf(target) : undefined;
       this.#use?.set(this.#plan.address);
       this.#scheduleTick();
-      if (!this.#openNext()) this.#giveUp('');
+      next();
     };
-    const pending = 'service' in target ? this.#context.balancer.pending(target) : undefined;
+    const pending = this.#ask();
     if (pending === undefined) begin();
     else void pending.then(begin);
+  }
+
+  #ask(): Promise<unknown> | undefined {
+    const { target } = this.#plan;
+    this.#unaskedMs = 0;
+    return 'service' in target ? this.#context.balancer.pending(target) : undefined;
   }
 
   answered(leg: Leg): void {
@@ -166,7 +235,7 @@ export class Attempts implements LegOwner {
     this.#abandon(this.#legs);
     for (const leg of this.#legs) this.#end(leg);
     this.#work.ended(this.#latest?.attempt?.instance.service ?? '');
-    this.#context.accessLog?.write(this.#record(problem));
+    if (!this.#isSaved) this.#context.accessLog?.write(this.#record(problem));
   }
 
   /** Returns false if there is no instance that may get the work. */
@@ -239,6 +308,8 @@ export class Attempts implements LegOwner {
     this.#timer = this.#context.clock.after(tickMs, () => {
       // A connection that stays open is a use that lasts.
       this.#use?.set(this.#plan.address);
+      this.#unaskedMs += tickMs;
+      if (this.#unaskedMs >= askAgainMs) void this.#ask();
       for (const leg of this.#legs) if (this.#legs.includes(leg)) this.#tick(leg, tickMs);
       if (!this.#isOver) this.#scheduleTick();
     });

@@ -15,8 +15,11 @@ import type { HostUsage } from '../../registry/usage/host-usage.ts';
 import type { UseMark } from '../../registry/usage/use-mark.ts';
 import { Attempt, type AttemptEnvironment } from './attempt.ts';
 import { type Absence, absenceOf, type Destination, locate } from './destination.ts';
+import { speaksHttp } from './http-services.ts';
 import type { InstanceLoad } from './instance-load.ts';
-import { priorityValueMax, type Rotation, type Wish } from './rotation.ts';
+import { priorityValueMax, Rotation, type Wish } from './rotation.ts';
+import type { SavedInstance } from './saved-instance.ts';
+import { restoredInstance } from './saved-instance.ts';
 import { ServiceLoad } from './service-load.ts';
 
 export type { Absence, Destination };
@@ -48,6 +51,11 @@ export class Balancer {
   pending(destination: Destination): Promise<unknown> | undefined {
     const ask = (mayWait: boolean) => locate(this.#options.resolver, destination, mayWait).resolution ?? noQuery;
     return ask(true).kind === 'pending' ? settled(ask) : undefined;
+  }
+
+  /** See `speaksHttp`. Call this when nothing is pending. */
+  isHttp(destination: Destination): boolean {
+    return speaksHttp(this.#resolve(destination));
   }
 
   /** What counts a client of this destination. Undefined if nothing does. */
@@ -97,6 +105,17 @@ export class Balancer {
     if (isRepetition) service.budget.spend();
     else if (wish.tried.length === 0) service.budget.earn(nowMs, service.open);
     return new Attempt(this.#options, { service, load, rotation, host: this.#hostOf(load), nowMs });
+  }
+
+  /** Counts a connection that an earlier process has opened to `host`. */
+  adopt(saved: SavedInstance, host: string): Attempt {
+    const { clock, random } = this.#options;
+    const label = labelOfService(saved.service);
+    const name = saved.datacenter === undefined ? label : `${label}.${saved.datacenter}`;
+    const service = this.#services.get(name) ?? this.#follow(name);
+    const load = service.adopt(restoredInstance(saved));
+    const rotation = new Rotation([load], undefined, random);
+    return new Attempt(this.#options, { service, load, rotation, host, nowMs: clock.monotonicMs() });
   }
 
   /** Whether the destination still leads to the instance of this attempt. */

@@ -1,8 +1,8 @@
 // Adapter: opens the connection to an instance, and refuses one that ends at Rollcall itself.
 
-import { Socket } from 'node:net';
-import { readBuffer } from './borrowed-bytes.ts';
-import { isOwnPort } from './own-ports.ts';
+import { Socket, type SocketConstructorOpts } from 'node:net';
+import { isOwnPort, isVirtual } from './own-ports.ts';
+import { readBuffer } from './socket-writer.ts';
 
 /** After this silence, the system checks that the other side of a connection still exists. */
 export const keepAliveMs = 30_000;
@@ -42,13 +42,15 @@ export interface InstanceListener {
 
 /** The socket is half-open. If it does not open, it emits `error`. */
 export function openInstance({ host, port }: Place, { opened, read }: InstanceListener): Socket {
-  const callback = (bytes: number): boolean => {
-    read!(readBuffer.subarray(0, bytes));
-    return true;
+  const options = { ...readingWith(read), noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs };
+  const socket = new InstanceSocket(options);
+  const refuseVirtual = (address: string): void => {
+    if (isVirtual(address)) socket.destroy(new Error(`${address} is a virtual address, which no instance can have`));
   };
-  const onread = read && { buffer: readBuffer, callback };
-  const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs, onread };
-  const socket = new InstanceSocket(options).connect({ host, port }).pause();
+  refuseVirtual(host);
+  if (socket.destroyed) return socket;
+  socket.on('lookup', (error, address) => error ?? refuseVirtual(address));
+  socket.connect({ host, port }).pause();
   const decide = (isOwn: boolean): void => {
     if (isOwn)
       socket.destroy(new Error(`${host} port ${port} belongs to Rollcall on this machine, and is not proxied`));
@@ -61,4 +63,17 @@ export function openInstance({ host, port }: Place, { opened, read }: InstanceLi
     if (typeof isOwn === 'boolean') decide(isOwn);
     else isOwn.then(decide, (error: Error) => socket.destroy(error));
   });
+}
+
+/** The same for a connection that an earlier process has opened. */
+export function adoptInstance(fd: number, read: InstanceListener['read']): Socket {
+  return new InstanceSocket({ ...readingWith(read), fd, readable: true, writable: true });
+}
+
+function readingWith(read: InstanceListener['read']): SocketConstructorOpts {
+  const callback = (bytes: number): boolean => {
+    read!(readBuffer.subarray(0, bytes));
+    return true;
+  };
+  return { allowHalfOpen: true, ...(read && { onread: { buffer: readBuffer, callback } }) };
 }

@@ -6,6 +6,7 @@ import { createSocket } from 'node:dgram';
 import { isIPv4, type Socket } from 'node:net';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { isMarked, isMarkedHere, plainAddress } from '../../common/port/listener/port-marks.ts';
+import type { Block } from '../../registry/virtual/range.ts';
 
 /** How long a place where something listens, and for which there is no mark, stays unmarked. */
 const knownMs = 1_000;
@@ -14,6 +15,17 @@ let knownUntilMs = 0;
 const discardPort = 9;
 /** Binding fails for the address of another machine; with `ip_nonlocal_bind`, connecting does. */
 const foreign: readonly unknown[] = ['EADDRNOTAVAIL', 'ENETUNREACH', 'EINVAL'];
+
+/** The virtual addresses of this process. A connection to one would come back to the proxy. */
+let virtualRange: Pick<Block, 'has'> | undefined;
+
+export function setVirtualRange(range: Pick<Block, 'has'> | undefined): void {
+  virtualRange = range;
+}
+
+export function isVirtual(address: string): boolean {
+  return virtualRange?.has(address) ?? false;
+}
 
 /** `socket` is connected. Takes no time for a place that was just asked about. May reject. */
 export function isOwnPort({ localAddress, remoteAddress, remotePort: port }: Socket): boolean | Promise<boolean> {

@@ -12,13 +12,9 @@ const versionAndLocal = 0x20;
 const tcpOverIpv4 = 0x11;
 const tcpOverIpv6 = 0x21;
 
-/** The header for the connection of this client. */
-export function proxyHeaderFor({
-  remoteAddress = '',
-  remotePort = 0,
-  localAddress = '',
-  localPort = 0,
-}: Socket): Buffer {
+/** The header for the connection of this client. `remoteAddress`: its address, if the socket shows another. */
+export function proxyHeaderFor(socket: Socket, remoteAddress = socket.remoteAddress ?? ''): Buffer {
+  const { remotePort = 0, localAddress = '', localPort = 0 } = socket;
   const octets = [octetsOf(remoteAddress), octetsOf(localAddress)];
   const isVersion4 = octets.every(({ length }) => length === 4);
   const ports = Buffer.alloc(4);

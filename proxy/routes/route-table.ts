@@ -19,7 +19,7 @@ export interface RouteFailure {
 }
 
 export class RouteTable {
-  readonly #context: RouteContext;
+  readonly context: RouteContext;
   readonly #open = new Map<string, TcpRoute>();
   /** Removed routes that still have connections. */
   readonly #leaving = new Set<TcpRoute>();
@@ -30,8 +30,9 @@ export class RouteTable {
   #retry: Timer | undefined;
   #isClosed = false;
 
-  constructor(context: Omit<RouteContext, 'hasDescriptors'>) {
-    this.#context = { ...context, hasDescriptors: () => this.#connections() < connectionsMax };
+  /** `others` counts the connections that share the descriptors with those of the routes. */
+  constructor(context: Omit<RouteContext, 'hasDescriptors'>, others: () => number = () => 0) {
+    this.context = { ...context, hasDescriptors: () => this.#connections() + others() < connectionsMax };
   }
 
   routes(): Iterable<TcpRoute> {
@@ -68,25 +69,35 @@ export class RouteTable {
         continue;
       }
       try {
-        this.#open.set(key, await TcpRoute.open(route, this.#context));
-        if (this.#failing.delete(key)) this.#context.log.info('opened a route at last', { route: key });
+        this.#open.set(key, await TcpRoute.open(route, this.context));
+        if (this.#failing.delete(key)) this.context.log.info('opened a route at last', { route: key });
       } catch (error) {
         failures.push({ route, error: error as NodeJS.ErrnoException });
         this.#failing.add(key);
       }
     }
     for (const key of this.#failing) if (!wanted.has(key)) this.#failing.delete(key);
-    if (failures.length > 0) this.#retry = this.#context.clock.after(retryMs, () => void this.replace(this.#wanted));
+    if (failures.length > 0) this.#retry = this.context.clock.after(retryMs, () => void this.replace(this.#wanted));
     return failures;
+  }
+
+  get isBusy(): boolean {
+    return [...this.#open.values(), ...this.#leaving].some((route) => route.isConnecting);
+  }
+
+  /** Accepts no more connections. */
+  async dismiss(): Promise<void> {
+    this.#isClosed = true;
+    await this.#replacing;
+    this.#retry?.cancel();
+    for (const route of this.#open.values()) void route.close();
   }
 
   /** Gives open connections `graceMs` to end, then closes them. */
   async close(graceMs: number): Promise<void> {
-    this.#isClosed = true;
-    await this.#replacing;
-    this.#retry?.cancel();
+    await this.dismiss();
     const all = [...this.#open.values(), ...this.#leaving];
-    const timer = this.#context.clock.after(graceMs, () => {
+    const timer = this.context.clock.after(graceMs, () => {
       for (const route of all) route.closeConnections();
     });
     await Promise.all(all.map((route) => route.close()));

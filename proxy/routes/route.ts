@@ -10,6 +10,7 @@ import { formatHostPort, type HostPort, parseListenAddress } from '../../common/
 import { nearestName } from '../../common/config/nearest.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { labelProblem, quoted } from '../../registry/model/dns-label.ts';
+import type { Limits } from './attempts.ts';
 import type { Destination } from './balancer.ts';
 
 export interface Route extends Destination {
@@ -38,6 +39,29 @@ const frozenTimeoutMsDefault = 60_000;
 const connectionsMaxDefault = 10_000;
 /** Timers have 31 bits of milliseconds. */
 const timeoutMsMax = 2 ** 31 - 1;
+
+/** The settings of a route that has none. */
+export const routeDefaults = {
+  tag: undefined,
+  proxyProtocol: undefined,
+  connectTimeoutMs: connectTimeoutMsDefault,
+  answerTimeoutMs: 0,
+  frozenTimeoutMs: frozenTimeoutMsDefault,
+  idleTimeoutMs: 0,
+  unmatchedTimeoutMs: 0,
+  connectionsMax: connectionsMaxDefault,
+} as const;
+
+export function limitsOf(route: Pick<Route, Extract<keyof Route, `${string}TimeoutMs`>>): Limits {
+  return {
+    connectMs: route.connectTimeoutMs,
+    hedgeMs: route.answerTimeoutMs,
+    responseMs: 0,
+    idleMs: route.idleTimeoutMs,
+    frozenMs: route.frozenTimeoutMs,
+    unmatchedMs: route.unmatchedTimeoutMs,
+  };
+}
 
 export type ParsedRoute = { readonly route: Route } | { readonly problem: string };
 
@@ -86,18 +110,7 @@ export function parseRoute(text: string): ParsedRoute {
     return { problem: `${quoted(address)} is not an address; expected PORT, ADDR:PORT or [ADDR]:PORT` };
   }
   if (!/^[\w.-]+$/.test(service)) return { problem: `${quoted(service)} is not the name of a service` };
-  const route: Settings = {
-    listen,
-    service,
-    tag: undefined,
-    proxyProtocol: undefined,
-    connectTimeoutMs: connectTimeoutMsDefault,
-    answerTimeoutMs: 0,
-    frozenTimeoutMs: frozenTimeoutMsDefault,
-    idleTimeoutMs: 0,
-    unmatchedTimeoutMs: 0,
-    connectionsMax: connectionsMaxDefault,
-  };
+  const route: Settings = { listen, service, ...routeDefaults };
   for (const [name, value] of new URLSearchParams(query)) {
     const setter = Object.hasOwn(setters, name) ? setters[name] : undefined;
     if (setter === undefined) return { problem: unknownSetting(name) };

@@ -60,6 +60,11 @@ export class ServiceLoad {
     return rotation;
   }
 
+  /** For a connection that is already open. The catalog's record of the instance takes precedence. */
+  adopt(instance: Instance): InstanceLoad {
+    return this.#loads.get(keyOf(instance)) ?? this.#follow(instance);
+  }
+
   #follow(instance: Instance): InstanceLoad {
     const key = keyOf(instance);
     const known = this.#loads.get(key);

@@ -26,6 +26,7 @@ export function followServices(
   registry: HostRegistry,
   { clock, random, log }: RoleEnvironment,
   metrics?: MetricsRegistry,
+  isHandingOver: () => boolean = () => false,
 ): Services {
   const { resolver, usage } = registry;
   const hosts = new HostAddresses({ isOwn: () => false, lookup: lookUpHost, clock, log });
@@ -59,7 +60,11 @@ export function followServices(
     random: seededRandom(random.below(2 ** 31)),
     log,
   });
-  registry.answer({ openTraffic: () => balancer.leftOpen(), complaints: () => complaints?.reported ?? [] });
+  registry.answer({
+    isHandingOver,
+    openTraffic: () => balancer.leftOpen(),
+    complaints: () => complaints?.reported ?? [],
+  });
   return {
     balancer,
     loaded: (timeoutMs) => loaded(registry, timeoutMs, clock),

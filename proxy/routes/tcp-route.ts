@@ -12,6 +12,7 @@ import { resetSocket } from './joined-sockets.ts';
 import { keepAliveMs } from './open-instance.ts';
 import { proxyHeaderFor } from './proxy-protocol.ts';
 import type { Route } from './route.ts';
+import { limitsOf } from './route.ts';
 import { Tunnel } from './tunnel.ts';
 
 export interface RouteContext extends AttemptsContext {
@@ -19,6 +20,15 @@ export interface RouteContext extends AttemptsContext {
   /** Whether the process may open more sockets. */
   readonly hasDescriptors: () => boolean;
 }
+
+/** A client's bytes wait in its socket until an instance has accepted the connection. */
+export const clientSocketOptions = {
+  allowHalfOpen: true,
+  pauseOnConnect: true,
+  noDelay: true,
+  keepAlive: true,
+  keepAliveInitialDelay: keepAliveMs,
+} as const;
 
 export class TcpRoute {
   readonly #context: RouteContext;
@@ -39,13 +49,7 @@ export class TcpRoute {
     this.address = route.listen;
     this.#context = context;
     this.#fullLog = new ThrottledLog(context.log, context.clock, { burst: 1, perSecond: 0.1 });
-    this.#server = createServer({
-      allowHalfOpen: true,
-      pauseOnConnect: true,
-      noDelay: true,
-      keepAlive: true,
-      keepAliveInitialDelay: keepAliveMs,
-    });
+    this.#server = createServer(clientSocketOptions);
     this.#server.on('connection', (client) => this.#serve(client));
   }
 
@@ -59,6 +63,11 @@ export class TcpRoute {
 
   get connections(): number {
     return this.#clients.size;
+  }
+
+  /** Whether a client is not joined with an instance yet. */
+  get isConnecting(): boolean {
+    return [...this.#clients].some((client) => !this.#context.joined?.has(client));
   }
 
   /** Accepts no more connections. Resolves when those that are open have ended. */
@@ -84,18 +93,13 @@ export class TcpRoute {
     this.#clients.add(client);
     client.once('close', () => this.#clients.delete(client));
     // The addresses of a closed socket are unknown.
-    const peer = formatHostPort({ host: client.remoteAddress ?? '', port: client.remotePort ?? 0 });
+    const { remoteAddress: address, remotePort: port = 0 } = client;
+    const peer = formatHostPort({ host: address ?? '', port });
     new Tunnel(this.#context, {
       client,
+      address,
       target: route,
-      limits: {
-        connectMs: route.connectTimeoutMs,
-        hedgeMs: route.answerTimeoutMs,
-        responseMs: 0,
-        idleMs: route.idleTimeoutMs,
-        frozenMs: route.frozenTimeoutMs,
-        unmatchedMs: route.unmatchedTimeoutMs,
-      },
+      limits: limitsOf(route),
       preamble: route.proxyProtocol === 'v2' ? proxyHeaderFor(client) : undefined,
       accept: () => this.#accepted(),
       refuse: (failure) => this.#refuse(client, failure),

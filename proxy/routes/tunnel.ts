@@ -5,11 +5,12 @@
 import type { Socket } from 'node:net';
 import type { AccessRecord } from '../access-log.ts';
 import { Attempts, type AttemptsContext, type Failure, type Plan, type Repeat, type Work } from './attempts.ts';
-import { writeBorrowed } from './borrowed-bytes.ts';
 import { ClientBytes, type Sink } from './client-bytes.ts';
-import { joinSockets, resetSocket } from './joined-sockets.ts';
+import type { JoinedTable } from './joined-sockets.ts';
+import { abortJoined, JoinedSockets } from './joined-sockets.ts';
 import type { Leg } from './leg.ts';
 import { openInstance } from './open-instance.ts';
+import { SocketWriter } from './socket-writer.ts';
 
 export interface TunnelParts extends Plan {
   /** Paused, and half-open. */
@@ -33,11 +34,15 @@ export class Tunnel implements Work {
   readonly #attempts: Attempts;
   /** Undefined without an answer timeout. */
   readonly #firstBytes: ClientBytes | undefined;
+  readonly #joined: JoinedTable | undefined;
+  readonly #client: SocketWriter;
   #isJoined = false;
 
   constructor(context: AttemptsContext, parts: TunnelParts) {
     this.#parts = parts;
-    this.#attempts = new Attempts(context, this, { ...parts, address: parts.client.remoteAddress });
+    this.#joined = context.joined;
+    this.#client = new SocketWriter(parts.client);
+    this.#attempts = new Attempts(context, this, parts);
     this.#firstBytes = parts.limits.hedgeMs > 0 ? new ClientBytes(parts.client) : undefined;
   }
 
@@ -75,7 +80,7 @@ export class Tunnel implements Work {
       if (this.#isJoined) return;
       this.#join(leg, instance);
       leg.received(chunk.length);
-      if (!writeBorrowed(client, chunk)) instance.pause();
+      if (!this.#client.writeBorrowed(chunk)) instance.pause();
     });
     instance.once('end', () => {
       if (leg.isHeard) return;
@@ -89,9 +94,7 @@ export class Tunnel implements Work {
   }
 
   abort(failure: Failure): void {
-    const { client } = this.#parts;
-    if (failure.kind === 'idle') client.destroy();
-    else if (this.#isJoined) resetSocket(client);
+    if (this.#isJoined || failure.kind === 'idle') abortJoined(this.#parts.client, failure);
     else this.#parts.refuse(failure);
   }
 
@@ -135,6 +138,7 @@ export class Tunnel implements Work {
     leg.answered();
     this.#firstBytes?.forget();
     this.#parts.accept();
-    void joinSockets({ client, instance, leg }).then((problem) => this.#attempts.finish(problem));
+    const sockets = { client: this.#client, instance: new SocketWriter(instance) };
+    new JoinedSockets({ ...sockets, leg, attempts: this.#attempts }, this.#joined);
   }
 }

@@ -48,6 +48,9 @@ export class ReaderPresence {
   #isStarted = false;
   /** The key of the last put. */
   #key: Buffer | undefined;
+  /** The record of the last process stays until this one knows what it has taken over. */
+  #isHeld = false;
+  #inheritedKey: Buffer | undefined;
   /** Runs until this reader's turn to confirm a mark. */
   #turn: Timer | undefined;
   #spreadMs = 0;
@@ -64,7 +67,7 @@ export class ReaderPresence {
       name: 'confirm drains',
       retry,
       fields: { consequence: 'a drain may end without waiting for this process' },
-      isReady: () => this.#leaseId !== undefined,
+      isReady: () => this.#leaseId !== undefined && !this.#isHeld,
       run: () => this.#write(),
     });
   }
@@ -100,6 +103,24 @@ export class ReaderPresence {
     });
   }
 
+  /**
+   * The last process has left its record at `key`, because this one has its connections. That record
+   * is replaced after the result is called.
+   */
+  inherit(key: string): () => void {
+    this.#isHeld = true;
+    this.#inheritedKey = Buffer.from(key);
+    return () => {
+      this.#isHeld = false;
+      this.changed();
+    };
+  }
+
+  /** The key of the record that is in the cluster, as far as this process knows. */
+  get key(): string | undefined {
+    return (this.#key ?? this.#inheritedKey)?.toString();
+  }
+
   /** A mark has changed, and its readers confirm that within `spreadMs`. */
   marked(spreadMs: number): void {
     const { clock, random } = this.#options;
@@ -133,11 +154,12 @@ export class ReaderPresence {
     this.#task.hurry();
   }
 
-  /** Operators no longer wait for this process. */
-  async close(): Promise<void> {
+  /** Operators no longer wait for this process. With `keepsRecord`, they wait for the next one. */
+  async close({ keepsRecord } = { keepsRecord: false }): Promise<void> {
     if (this.#task.isStopped) return;
     const written = this.#task.stop();
     for (const timer of [this.#turn, this.#recount, this.#adding]) timer?.cancel();
+    if (keepsRecord) return this.#lease?.close();
     await (this.#lease?.revoke(callTimeoutMs) ?? this.#delete(written)).catch(() => {}); // otherwise, it expires
   }
 
@@ -145,7 +167,11 @@ export class ReaderPresence {
   async #delete(written: Promise<void>): Promise<void> {
     if (this.#key === undefined) return;
     await written;
-    const request = DeleteRangeRequest.create({ key: this.#key });
+    await this.#deleteKey(this.#key);
+  }
+
+  async #deleteKey(key: Buffer): Promise<void> {
+    const request = DeleteRangeRequest.create({ key });
     await this.#options.service.deleteRange(request, outgoingCall({ timeoutMs: callTimeoutMs }));
   }
 
@@ -165,6 +191,8 @@ export class ReaderPresence {
       put,
       outgoingCall({ metadata: this.#isReport ? inBackground : undefined, timeoutMs: callTimeoutMs }),
     );
+    if (this.#inheritedKey?.equals(this.#key) === false) await this.#deleteKey(this.#inheritedKey);
+    this.#inheritedKey = undefined;
     if (open === '' || this.#task.isStopped) return;
     this.#recount = clock.every(Math.max(recountMs, this.#spreadMs), () => {
       if (this.#turn === undefined && openText(state()) !== open) this.changed();

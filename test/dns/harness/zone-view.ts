@@ -7,8 +7,10 @@ import { seededRandom } from '../../../common/runtime/random.ts';
 import { KeyValue } from '../../../common/wire/api/generated/messages.ts';
 import { type BootstrapMember, BootstrapNames } from '../../../dns/bootstrap.ts';
 import type { Forwarder } from '../../../dns/recursion/forwarder.ts';
+import type { ZoneView } from '../../../dns/resolver.ts';
 import { type Client, Responder, type Transport } from '../../../dns/responder.ts';
 import { createStats, type DnsStats } from '../../../dns/stats.ts';
+import type { AddressSource } from '../../../dns/virtual-owners.ts';
 import { createZone, type Zone } from '../../../dns/zone.ts';
 import { Catalog } from '../../../registry/catalog/catalog.ts';
 import type { Freshness } from '../../../registry/catalog/source.ts';
@@ -59,6 +61,8 @@ export class TestZone {
   readonly stats: DnsStats = createStats();
   readonly responder: Responder;
   freshness: Freshness = 'live';
+  virtual: AddressSource | undefined;
+  rights: ZoneView['rights'];
 
   readonly hosts: { version: number; octets(host: string): readonly Buffer[] | undefined };
 

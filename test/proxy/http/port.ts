@@ -10,11 +10,14 @@ import {
 } from 'node:http';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { MetricsRegistry } from '../../../common/metrics/metrics.ts';
+import { urlOf } from '../../../common/port/serve/client-port.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
 import { realClock } from '../../../common/runtime/real-clock.ts';
 import type { AccessRecord } from '../../../proxy/access-log.ts';
 import { type HttpPortValues, openHttpPort } from '../../../proxy/http/http-port.ts';
+import type { HttpValues } from '../../../proxy/http/http-sides.ts';
+import { HttpSides } from '../../../proxy/http/http-sides.ts';
 import { Balancer } from '../../../proxy/routes/balancer.ts';
 import { nextEvent } from '../../harness/next-event.ts';
 import { RecordingLogger } from '../../harness/recording-logger.ts';
@@ -60,7 +63,7 @@ export async function startPort(
     random,
     log,
   });
-  const defaults: HttpPortValues = {
+  const defaults: HttpPortValues & HttpValues = {
     httpListen: { host: '127.0.0.1', port: 0 },
     domain: ['rollcall.internal'],
     httpAllowHost: [],
@@ -79,11 +82,14 @@ export async function startPort(
   const lines: AccessRecord[] = [];
   const accessLog = { write: (line: AccessRecord) => void lines.push(line) };
   const parts = { values: { ...defaults, ...values }, balancer, accessLog, metrics: new MetricsRegistry() };
-  const opened = await openHttpPort(parts, { clock: withRealTurns(clock), random, log });
-  t.teardown(() => opened.close(0));
+  const environment = { clock: withRealTurns(clock), random, log };
+  const sides = new HttpSides(parts, environment);
+  t.teardown(() => sides.close(0));
+  const opened = await openHttpPort(sides, parts.values, environment);
+  t.teardown(() => opened.close());
   return {
-    port: Number(new URL(opened.url).port),
-    url: opened.url,
+    port: opened.address.port,
+    url: urlOf(opened.address),
     registry,
     balancer,
     lines,

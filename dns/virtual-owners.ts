@@ -1,0 +1,113 @@
+// The names below `virtual`. Each is the twin of another name, exists if that does, and has one A
+// record whatever the health of its instances. A datacenter may follow, and except for queries a port.
+//
+//   web.virtual, v2.web.virtual   for web.service, v2.web.service
+//   web-1.web.instance.virtual    for web-1.web.instance
+//   geo-db.query.virtual          for geo-db.query
+//   _proxy.virtual                the address at which `doctor` tests the way to the proxy
+
+import { dnsLabel } from '../registry/model/dns-label.ts';
+import { isTemplate } from '../registry/model/prepared-query.ts';
+import { byId, byTag } from '../registry/resolve/selector.ts';
+import { testLabel } from '../registry/virtual/machine-setup.ts';
+import type { VirtualAddresses } from '../registry/virtual/virtual-addresses.ts';
+import type { VirtualName } from '../registry/virtual/virtual-name.ts';
+import type { Refusal } from './answer.ts';
+import type { Name } from './name.ts';
+import { bare, emptyOwner, type Owner, owner, type Sources } from './owner.ts';
+import { ExtendedError, Rcode, RecordType } from './protocol.ts';
+import { queryOwner } from './query-owners.ts';
+import { instanceOwner, serviceOwner } from './service-owners.ts';
+import { addressRecord } from './service-records.ts';
+
+/** What the responder needs of `VirtualAddresses`. */
+export type AddressSource = Pick<VirtualAddresses, 'addressOf' | 'admits' | 'allocate' | 'setup'>;
+
+interface Meaning {
+  readonly name: VirtualName;
+  readonly isOfTemplate?: boolean;
+}
+
+/** The virtual addresses for one query. */
+export class VirtualLookup {
+  /** Set if the query gets this instead of an answer. */
+  refusal: Refusal | undefined;
+  readonly #addresses: AddressSource;
+  readonly #client: string;
+  readonly #isLook: boolean;
+
+  /** `isLook`: the query comes from the dashboard, which neither takes an address nor keeps one in use. */
+  constructor(addresses: AddressSource, client: string, isLook: boolean) {
+    this.#addresses = addresses;
+    this.#client = client;
+    this.#isLook = isLook;
+  }
+
+  get testAddress(): string | undefined {
+    return this.#addresses.setup?.range.testAddress;
+  }
+
+  /** Another machine has another table, in which the same address may be another service. */
+  admits(mayWait: boolean): boolean {
+    const admitted = this.#addresses.admits(this.#client, mayWait);
+    if (admitted === true) return true;
+    const refusal = { rcode: Rcode.REFUSED, extendedError: ExtendedError.PROHIBITED };
+    this.refusal ??= admitted === false ? refusal : { ...refusal, until: admitted };
+    return false;
+  }
+
+  /** Undefined if the name has none yet. */
+  addressOf({ isOfTemplate = false, name }: Meaning, mayWait: boolean): string | undefined {
+    const address = this.#addresses.addressOf(name, !this.#isLook);
+    if (address !== undefined || this.#isLook || this.refusal !== undefined) return address;
+    const refusal = { rcode: Rcode.SERVFAIL, extendedError: ExtendedError.NOT_READY };
+    this.refusal = mayWait ? { ...refusal, until: this.#addresses.allocate(name, { isOfTemplate }) } : refusal;
+    return undefined;
+  }
+}
+
+/** `labels` are the labels above `virtual`. The answers depend on the client, so none is cached. */
+export function virtualOwner(sources: Sources, name: Name, labels: readonly string[]): Owner | undefined {
+  const { registry, virtual, zone } = sources;
+  if (!virtual?.admits(registry.mayWait)) return undefined;
+  const ownerOf = (find: () => string | undefined): Owner =>
+    owner(undefined, (type) => {
+      if (type !== RecordType.A) return [];
+      const address = find();
+      return address === undefined ? 'unknown' : bare([addressRecord(name, address, zone.ttlSeconds)], type);
+    });
+  if (labels.length === 0) return emptyOwner(undefined);
+  if (labels.length === 1 && labels[0] === testLabel) return ownerOf(() => virtual.testAddress);
+  const meaning = kindMeaning(sources, labels) ?? serviceMeaning(sources, labels);
+  if (meaning !== undefined) return ownerOf(() => virtual.addressOf(meaning, registry.mayWait));
+  return hasTwin(sources, name, labels) ? emptyOwner(undefined) : undefined;
+}
+
+/** A service may be called `query` or `instance` too. Its tags count if these find nothing. */
+function kindMeaning({ port, registry }: Sources, labels: readonly string[]): Meaning | undefined {
+  const [kind, below] = [labels.at(-1), labels.slice(0, -1)];
+  const { datacenter } = registry;
+  if (kind === 'instance' && below.length === 2) {
+    const [id, service] = below as [string, string];
+    const isFound = registry.select(service, byId(dnsLabel(id)), port).size > 0;
+    return isFound ? { name: { service, id, portName: port, datacenter } } : undefined;
+  }
+  const found = kind === 'query' && below.length > 0 && port === undefined && registry.execute(below.join('.'));
+  if (!found || found.selection.size === 0) return undefined;
+  const isOfTemplate = isTemplate(found.execution.query);
+  return { name: { service: below.join('.'), isQuery: true, datacenter }, isOfTemplate };
+}
+
+function serviceMeaning({ port, registry }: Sources, labels: readonly string[]): Meaning | undefined {
+  const [service, tag] = [labels.at(-1)!, labels.slice(0, -1).join('.') || undefined];
+  if (service.startsWith('_') || registry.select(service, byTag(tag), port).size === 0) return undefined;
+  return { name: { service, tag, portName: port, datacenter: registry.datacenter } };
+}
+
+/** For names that exist without an address: those above others, and those in the form of RFC 2782. */
+function hasTwin(sources: Sources, name: Name, labels: readonly string[]): boolean {
+  const [kind, below] = [labels.at(-1), labels.slice(0, -1)];
+  if (kind === 'query' && queryOwner(sources, name, below) !== undefined) return true;
+  if (kind === 'instance' && instanceOwner(sources, name, below) !== undefined) return true;
+  return serviceOwner(sources, name, labels) !== undefined;
+}

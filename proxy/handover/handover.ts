@@ -1,0 +1,168 @@
+// Takes over the open connections of the last process, and passes those of this one to the next.
+// Joined connections move bytes again before any role starts, and get their place in the balancer
+// when the proxy has one. ../DESIGN.md has the rules.
+
+import { closeSync } from 'node:fs';
+import type { Logger } from '../../common/log.ts';
+import type { Passage } from '../../common/port/listener/kept-sockets.ts';
+import { keepsSockets, openPassage } from '../../common/port/listener/kept-sockets.ts';
+import type { Parcel } from '../../common/port/listener/parcel-queue.ts';
+import type { SocketFacts } from '../../common/port/listener/socket-facts.ts';
+import { socketFacts } from '../../common/port/listener/socket-facts.ts';
+import { assert } from '../../common/runtime/assert.ts';
+import { loadCLibrary } from '../../common/runtime/c-library.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { Departure } from '../http/client-request.ts';
+import type { HttpSides } from '../http/http-sides.ts';
+import type { AttemptsContext, SavedWork, Work } from '../routes/attempts.ts';
+import { Attempts } from '../routes/attempts.ts';
+import type { JoinedTable } from '../routes/joined-sockets.ts';
+import { abortJoined, JoinedSockets, resetSocket } from '../routes/joined-sockets.ts';
+import type { SocketWriter } from '../routes/socket-writer.ts';
+import type { ConnectionParcel } from './connection-parcel.ts';
+import { pack, parcelFormat, unpackClient, unpackJoined } from './connection-parcel.ts';
+import { StartShare } from './start-share.ts';
+
+/** The label of the parcel without sockets. */
+interface ProcessLabel {
+  readonly format: number;
+  /** The key of the record for drains that the process has left in the cluster. */
+  readonly readerKey?: string | undefined;
+}
+
+/** How long a client may leave the last bytes of its connection unread. */
+const endingMs = 3_600_000;
+
+export class Handover {
+  readonly joined: JoinedTable = new Map();
+  /** See `ProcessLabel`. That of the last process, until this one sets its own. */
+  readerKey: string | undefined;
+  /** Whether the last process has left something that needs the registry, even if no setting does. */
+  readonly isNeeded: boolean;
+  readonly #passage: Passage;
+  readonly #facts: SocketFacts;
+  readonly #log: Logger;
+  readonly #share: StartShare;
+  /** Sockets that close after their last bytes. */
+  readonly #ending = new Set<SocketWriter>();
+  /** Exchanges that wait for the proxy to start. */
+  #exchanges: ConnectionParcel[] = [];
+  #hasPassed = false;
+
+  /** Undefined if no connection can outlive this process. */
+  static async open(environment: Pick<RoleEnvironment, 'clock' | 'log'>): Promise<Handover | undefined> {
+    const library = keepsSockets() ? await loadCLibrary() : undefined;
+    const passage = library && openPassage(library);
+    return passage && new Handover(passage, socketFacts(library), environment);
+  }
+
+  private constructor(passage: Passage, facts: SocketFacts, { clock, log }: Pick<RoleEnvironment, 'clock' | 'log'>) {
+    this.#share = new StartShare(clock, this.joined);
+    this.#passage = passage;
+    this.#facts = facts;
+    this.#log = log;
+    const connections = passage.received.filter((parcel) => this.#receive(parcel)).length;
+    if (connections > 0) log.info('took over the connections of the last process', { connections });
+    this.isNeeded = this.joined.size + this.#exchanges.length > 0 || this.readerKey !== undefined;
+    passage.onExit(() => this.pass([]));
+  }
+
+  /** Whether this process ends, and its connections go to the next one. */
+  get isDue(): boolean {
+    return this.#passage.isDue;
+  }
+
+  /** Call this before the proxy accepts a client. Resolves when the registry has answered for all services in use. */
+  async attach(context: AttemptsContext, sides: () => HttpSides): Promise<void> {
+    this.#share.end();
+    const works = Array.from(this.joined.values(), (joined) => resumeJoined(joined, context));
+    for (const parcel of this.#exchanges.splice(0)) {
+      const [exchange, work] = [parcel.label.exchange!, parcel.label.work!];
+      sides().resume(unpackClient(parcel), parcel.fds[1]!, { exchange, work });
+      works.push(work);
+    }
+    await Promise.all(works.map(({ target }) => ('service' in target ? context.balancer.pending(target) : undefined)));
+  }
+
+  /** Sends the joined connections and `others`, and closes them here. Does nothing unless that is due. */
+  pass(others: readonly Departure[]): void {
+    if (this.#hasPassed || !this.isDue) return;
+    this.#hasPassed = true;
+    const ending = Array.from(this.#ending, (writer) => ({ writers: [writer] }));
+    const departures = [...Array.from(this.joined.values(), departureOf), ...ending, ...others].filter(
+      ({ writers }) => writers.length > 0,
+    );
+    const parcels = departures.map((departure) => pack(departure, this.#facts));
+    const packed = [...this.#exchanges, ...parcels.filter((parcel) => parcel !== undefined)];
+    const label: ProcessLabel = { format: parcelFormat, readerKey: this.readerKey };
+    const counts = { connections: packed.length, ended: parcels.filter((parcel) => parcel === undefined).length };
+    try {
+      this.#passage.send([{ label, buffers: [], fds: [] }, ...packed]);
+      if (departures.length > 0) this.#log.info('left the open connections to the next process', counts);
+    } catch (error) {
+      this.#log.error('cannot leave all open connections to the next process', { error: messageOf(error) });
+    }
+    for (const [at, { writers }] of departures.entries()) {
+      for (const { socket } of writers) {
+        if (parcels[at] === undefined) resetSocket(socket);
+        socket.destroy();
+      }
+    }
+  }
+
+  /** Returns whether the parcel is a connection that continues. */
+  #receive(received: Parcel): boolean {
+    const { fds } = received;
+    const { format, readerKey } = received.label as ProcessLabel;
+    if (format !== parcelFormat) {
+      for (const fd of fds) closeSync(fd);
+      if (fds.length === 0) this.#log.warn('ended the connections of the last process: its release has another format');
+      return false;
+    }
+    const parcel = received as ConnectionParcel;
+    if (fds.length === 0) this.readerKey = readerKey;
+    else if (fds.length === 1) this.#end(unpackClient(parcel));
+    else if (parcel.label.exchange !== undefined) this.#exchanges.push(parcel);
+    else {
+      const attempts = { finish: () => {}, save: () => parcel.label.work! };
+      new JoinedSockets({ ...unpackJoined(parcel), leg: this.#share, attempts }, this.joined);
+    }
+    return fds.length > 0;
+  }
+
+  #end(writer: SocketWriter): void {
+    const { socket } = writer;
+    this.#ending.add(writer);
+    socket.once('close', () => this.#ending.delete(writer));
+    socket
+      .setTimeout(endingMs, () => socket.destroy())
+      .resume()
+      .end();
+  }
+}
+
+/** One socket may have ended in both directions while the other still writes. */
+function departureOf({ client, instance, owner }: JoinedSockets): Departure {
+  const writers = [client, instance].filter(({ socket }) => !socket.destroyed);
+  return { writers, work: writers.length === 2 ? owner.attempts.save() : undefined };
+}
+
+/** Gives a joined connection of the last process its time limits, its share of the load, and its line in the log. */
+function resumeJoined(joined: JoinedSockets, context: AttemptsContext): SavedWork {
+  const saved = joined.owner.attempts.save();
+  const work: Work = {
+    isRequest: false,
+    isClientsTurn: false,
+    repeat: 'never',
+    open: () => assert(false, 'work that is never repeated gets no further leg'),
+    abort: (failure) => abortJoined(joined.client.socket, failure),
+    ended: () => {},
+    record: () => saved.record,
+  };
+  const attempts = new Attempts(context, work, saved);
+  const leg = attempts.resume(saved);
+  leg.cancel = () => joined.instance.socket.destroy();
+  joined.owner = { attempts, leg };
+  return saved;
+}

@@ -1,0 +1,185 @@
+// Adapter: the one socket at which the connections to all virtual addresses arrive. It finds out
+// which address a client has dialed, and serves it like a TCP route or like the HTTP port.
+// registry/virtual/DESIGN.md says how they get here.
+
+import { createServer, type Server, type Socket } from 'node:net';
+import { formatHostPort, type HostPort } from '../common/config/host-port.ts';
+import type { LogFields } from '../common/log.ts';
+import { bind, unbind } from '../common/port/listener/bind.ts';
+import { farewell } from '../common/port/listener/farewell.ts';
+import type { SocketFacts } from '../common/port/listener/socket-facts.ts';
+import { descriptorOf, socketFacts } from '../common/port/listener/socket-facts.ts';
+import { Sniffer } from '../common/port/serve/client-port.ts';
+import { loadCLibrary } from '../common/runtime/c-library.ts';
+import { codeOf } from '../common/runtime/error-text.ts';
+import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
+import { Task } from '../common/runtime/task.ts';
+import { ThrottledLog } from '../common/throttled-log.ts';
+import { testGreeting } from '../registry/virtual/machine-setup.ts';
+import type { VirtualAddresses } from '../registry/virtual/virtual-addresses.ts';
+import { nameText } from '../registry/virtual/virtual-name.ts';
+import type { HttpSides } from './http/http-sides.ts';
+import type { Destination } from './routes/balancer.ts';
+import { causeOf } from './routes/destination.ts';
+import { resetSocket } from './routes/joined-sockets.ts';
+import { setVirtualRange } from './routes/own-ports.ts';
+import { limitsOf, routeDefaults } from './routes/route.ts';
+import type { RouteContext } from './routes/tcp-route.ts';
+import { clientSocketOptions } from './routes/tcp-route.ts';
+import { Tunnel } from './routes/tunnel.ts';
+import { untilQuiet } from './routes/until-quiet.ts';
+
+export interface VirtualPortParts {
+  readonly addresses: VirtualAddresses;
+  readonly context: RouteContext;
+  /** Made at the first client of an HTTP service. */
+  readonly sides: () => HttpSides;
+}
+
+const limits = limitsOf(routeDefaults);
+/** The rule gives the connections of local programs the address that they have dialed as their source. */
+const localClient = '127.0.0.1';
+const warningRate = { burst: 5, perSecond: 0.1 } as const;
+
+export class VirtualPort {
+  readonly #parts: VirtualPortParts;
+  readonly #facts: SocketFacts | undefined;
+  readonly #listening: Task;
+  readonly #warnings: ThrottledLog;
+  /** Those that are not served as HTTP. */
+  readonly #clients = new Set<Socket>();
+  #listener: { readonly server: Server; readonly place: HostPort } | undefined;
+  #sniffer: Sniffer | undefined;
+
+  private constructor(parts: VirtualPortParts, facts: SocketFacts | undefined, environment: RoleEnvironment) {
+    this.#parts = parts;
+    this.#facts = facts;
+    this.#warnings = new ThrottledLog(environment.log, environment.clock, warningRate);
+    this.#listening = new Task(environment, { name: 'listen for virtual addresses', run: () => this.#listen() });
+  }
+
+  /** Listens as soon as the machine is set up. Rejects with a StartError if it is, and this user may not listen. */
+  static async open(parts: VirtualPortParts, environment: RoleEnvironment): Promise<VirtualPort> {
+    const library = await loadCLibrary();
+    const opened = new VirtualPort(parts, library && socketFacts(library), environment);
+    parts.addresses.onSetup = () => opened.#listening.want();
+    await opened.#listening.runNow();
+    const { failure } = opened.#listening;
+    if (failure?.code !== 'EACCES') return opened;
+    await opened.close(0);
+    throw new StartError(failure.error);
+  }
+
+  get connections(): number {
+    return this.#clients.size + (this.#sniffer?.connections ?? 0);
+  }
+
+  /** Whether a client is not joined with an instance yet. */
+  get isBusy(): boolean {
+    return [...this.#clients].some((client) => !this.#parts.context.joined?.has(client));
+  }
+
+  /** Like `ClientPort.close`. */
+  async dismiss(options = { farewell: false }): Promise<void> {
+    await this.#listening.stop();
+    this.#unbind();
+    if (options.farewell && this.#sniffer?.connections) await farewell(this.#parts.context.clock);
+  }
+
+  /** Gives TCP connections `graceMs` to end. The owner of the HTTP sides closes the others. */
+  async close(graceMs: number): Promise<void> {
+    await this.dismiss();
+    setVirtualRange(undefined);
+    await untilQuiet(this.#parts.context.clock, graceMs, () => this.#clients.size > 0);
+    this.#sniffer?.close();
+    for (const client of this.#clients) client.destroy();
+  }
+
+  async #listen(): Promise<void> {
+    const { setup } = this.#parts.addresses;
+    if (setup === undefined || setup.port === this.#listener?.place.port) return;
+    const place = { host: setup.range.gateway, port: setup.port };
+    const server = createServer(clientSocketOptions, (client) => this.#accept(client));
+    const user = process.getuid!();
+    if (setup.users.length > 0 && !setup.users.includes(user)) throw notPermitted(`user ${user} may not serve them`);
+    await bind(server, place).catch((error: unknown) => {
+      throw codeOf(error) === 'EACCES' ? notPermitted(`port ${place.port} needs CAP_NET_BIND_SERVICE`) : error;
+    });
+    server.on('error', (error) => this.#warnings.warn('accepting a connection failed', { error: error.message }));
+    this.#unbind();
+    this.#listener = { server, place };
+    setVirtualRange(setup.range);
+  }
+
+  #unbind(): void {
+    if (this.#listener !== undefined) unbind(this.#listener.server, this.#listener.place, () => {});
+    this.#listener = undefined;
+  }
+
+  #accept(client: Socket): void {
+    const { addresses, context } = this.#parts;
+    const { remoteAddress = '', remotePort = 0 } = client.on('error', () => {});
+    const isLocal = addresses.range.has(remoteAddress);
+    const dialed = (isLocal ? remoteAddress : this.#facts?.dialedAddress(descriptorOf(client) ?? -1)) ?? '';
+    const from = { host: isLocal ? localClient : remoteAddress, port: remotePort };
+    const destination = addresses.nameAt(dialed);
+    if (dialed === addresses.range.testAddress) client.end(testGreeting).destroySoon();
+    else if (destination === undefined) this.#refuse(client, { address: dialed, cause: 'no name has this address' });
+    else if (!context.hasDescriptors()) this.#refuse(client, { address: dialed, cause: 'too many open files' });
+    else {
+      this.#clients.add(client);
+      client.once('close', () => this.#clients.delete(client));
+      const pending = context.balancer.pending(destination);
+      if (pending === undefined) this.#serve({ client, destination, dialed, from });
+      else void pending.then(() => this.#serve({ client, destination, dialed, from }));
+    }
+  }
+
+  #serve({ client, destination, dialed, from }: Dialing): void {
+    const { context, sides } = this.#parts;
+    if (client.destroyed) return;
+    if (context.balancer.isHttp(destination)) {
+      const { http, http2, peers } = sides();
+      const { clock, log } = context;
+      this.#clients.delete(client);
+      peers.set(client, { socket: client, address: from.host, destination });
+      this.#sniffer ??= new Sniffer({ clock, log, http, http2, option: '--virtual-range' });
+      this.#sniffer.admit(client.resume());
+      return;
+    }
+    new Tunnel(context, {
+      client,
+      address: from.host,
+      target: destination,
+      limits,
+      preamble: undefined,
+      accept: () => {},
+      refuse: ({ absence, cause }) => {
+        this.#refuse(client, {
+          address: dialed,
+          name: nameText(destination),
+          cause: absence ? causeOf(absence) : cause,
+        });
+      },
+      record: () => ({ kind: 'tcp', listen: dialed, client: formatHostPort(from) }),
+    }).start();
+  }
+
+  #refuse(client: Socket, fields: LogFields): void {
+    resetSocket(client);
+    this.#warnings.warn('reset a connection to a virtual address', fields);
+  }
+}
+
+interface Dialing {
+  readonly client: Socket;
+  readonly destination: Destination;
+  /** The virtual address. */
+  readonly dialed: string;
+  readonly from: HostPort;
+}
+
+function notPermitted(why: string): Error {
+  const advice = 'run "rollcall virtual setup" again with --host-user and the user of this host';
+  return Object.assign(new Error(`cannot listen for virtual addresses: ${why}; ${advice}`), { code: 'EACCES' });
+}
