@@ -154,6 +154,16 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
     return 0;
   }
   const values: unknown = loaded.values;
+  const { positionals: args, afterDashes, origins } = loaded;
+  const invocation = { args, afterDashes, values: loaded.values, given: origins };
+  if (verb.isOffline) {
+    const session = createSession(environment, {
+      global: values as GlobalValues,
+      endpoints: [],
+      credentials: undefined,
+    });
+    return verb.run({ ...invocation, session, advice: {} });
+  }
   const shared = withHostSettings(values as GlobalValues, loaded.origins, environment.readFile);
   const host = withMachineSettings(shared, loaded.origins, environment.findMachine ?? (() => undefined));
   const { global } = host;
@@ -174,8 +184,7 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
   const given = loaded.origins.get('endpoints') ?? loaded.origins.get('discovery-srv');
   const settings = { host, endpoints: given, isAnonymous: credentials === undefined };
   try {
-    const { positionals: args, afterDashes, origins, values } = loaded;
-    return await verb.run({ args, afterDashes, values, given: origins, session, advice: machineAdvice(settings) });
+    return await verb.run({ ...invocation, session, advice: machineAdvice(settings) });
   } catch (error) {
     throw withSettingsHint(error, settings);
   } finally {

@@ -31,6 +31,8 @@ export interface Verb {
   readonly prefixes?: readonly string[];
   /** It knows what the keys of the registry mean. Default: whether it is one of `registryVerbs`. */
   readonly usesRegistry?: boolean;
+  /** It is about this machine alone, so it looks for no cluster and asks for no password. */
+  readonly isOffline?: boolean;
   /** Resolves with the exit code; throws ExitError. */
   run(invocation: Invocation): Promise<number>;
 }

@@ -63,6 +63,8 @@ import { txn } from './verbs/txn.ts';
 import { userAdd, userDelete, userGet, userGrantRole, userList, userPasswd, userRevokeRole } from './verbs/user.ts';
 import { version } from './verbs/version.ts';
 import { watch } from './verbs/watch.ts';
+import { virtualList } from './virtual/list.ts';
+import { virtualSetup } from './virtual/setup.ts';
 
 /** The verbs that know what the keys of the registry mean. */
 export const registryVerbs: readonly Verb[] = [
@@ -156,6 +158,8 @@ export const verbs: readonly Verb[] = [
   joinTokenRevoke,
   joinTokenPrepare,
   tokenCreate,
+  virtualSetup,
+  virtualList,
   corednsAdd,
   corednsRemove,
   makeMirror,
@@ -189,6 +193,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   cert: 'creates and renews certificates, for TLS on every connection',
   'join-token': 'tokens with which hosts and core nodes join a secure cluster',
   token: "tokens for the agent's HTTP API",
+  virtual: 'addresses at which any program reaches a service through the local proxy',
   coredns: 'makes the CoreDNS of a Kubernetes cluster forward the domain',
   check: 'measures whether the cluster is fit for a load',
 };

@@ -14,7 +14,7 @@ import { keyLabel, reads, wholeCatalog, writes } from '../registry/acl/route-nee
 import { labelOfService } from '../registry/model/dns-label.ts';
 import { dataPrefix, defaultPrefix } from '../registry/model/key-kinds.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
-import { dnsAnswer } from './dns-answer.ts';
+import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
 import { readKey, readLevel } from './key-reader.ts';
 import type { ServiceDetails } from './messages.ts';
@@ -129,7 +129,9 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const details = serviceDetails({ catalog, entries, label, leases, troubles, vacantName, nowMs: clock.wallMs() });
       if (details === undefined)
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
-      return { ...details, dns: await dnsAnswer(labelOfService(details.name), dns?.()) } satisfies ServiceDetails;
+      const [asked, responder] = [labelOfService(details.name), dns?.()];
+      const answers = { dns: await dnsAnswer(asked, responder), virtual: await virtualAnswer(asked, responder) };
+      return { ...details, ...answers } satisfies ServiceDetails;
     }),
   );
   router.get('/ui/data/callers/:label', overview, (context) =>

@@ -4,7 +4,7 @@
 import type { Resource } from 'dns2';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
-import type { DnsAnswer } from './messages.ts';
+import type { DnsAnswer, VirtualAnswer } from './messages.ts';
 
 const recordsMax = 50;
 /** By their numbers (RFC 1035 section 4.1.1). */
@@ -23,6 +23,13 @@ export async function dnsAnswer(label: string, dns: DnsNeighbor | undefined): Pr
     if (answer.lines.length > 0 || answer.status !== 'NOERROR') return { command: commandFor(type), ...answer };
   }
   return { command: commandFor('SRV'), lines: [], more: 0, status: 'NOERROR' };
+}
+
+export async function virtualAnswer(label: string, dns: DnsNeighbor | undefined): Promise<VirtualAnswer | undefined> {
+  if (!dns?.hasVirtualNames) return undefined;
+  const name = `${label}.virtual.${dns.domain}`;
+  const [line] = (await ask(dns, name, 'A')).lines;
+  return { name, address: line?.split(' ').at(-1) };
 }
 
 async function ask(dns: DnsNeighbor, name: string, type: RecordType): Promise<Omit<DnsAnswer, 'command'>> {

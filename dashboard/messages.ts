@@ -253,6 +253,12 @@ export interface DnsAnswer {
   readonly status?: string;
 }
 
+export interface VirtualAnswer {
+  readonly name: string;
+  /** Absent until a program on the host has looked the name up. */
+  readonly address?: string | undefined;
+}
+
 export interface ServiceDetails {
   readonly label: string;
   readonly name: string;
@@ -262,6 +268,8 @@ export interface ServiceDetails {
   /** Those that disappeared in the last day, latest first. */
   readonly gone: readonly JournalEntry[];
   readonly dns: DnsAnswer;
+  /** Absent if the host has no virtual addresses. */
+  readonly virtual?: VirtualAnswer | undefined;
   /** The command that shows the same. */
   readonly command: string;
 }

@@ -29,8 +29,16 @@ const listingPatienceMs = 1_000;
 
 export type Progress = DrainProgress & Pick<BridgeProgress, 'listings'>;
 
-/** `timeoutMs` limits the wait for confirmations and requests, not that for the TTL. */
-export async function awaitDrain(session: Session, drain: Drain, timeoutMs: number): Promise<Progress> {
+export type OpenKind = 'requests' | 'connections';
+
+export interface Patience {
+  /** It limits the wait for confirmations and open traffic, not that for the TTL. */
+  readonly timeoutMs: number;
+  /** The open traffic that is waited for. */
+  readonly kinds: readonly OpenKind[];
+}
+
+export async function awaitDrain(session: Session, drain: Drain, patience: Patience): Promise<Progress> {
   const { datacenters } = (await readRoutingIfAllowed(session)).table;
   const remotes = Array.from(datacenters.values(), (record) => new RemoteDrain(session, record));
   const access = { service: session.client, call: () => session.call() };
@@ -47,13 +55,17 @@ export async function awaitDrain(session: Session, drain: Drain, timeoutMs: numb
     return { ...readers, missing: [...readers.missing, ...missing], listings };
   };
   try {
-    return await poll(session, read, timeoutMs);
+    return await poll(session, read, patience);
   } finally {
     await Promise.all(remotes.map((remote) => remote.close()));
   }
 }
 
-async function poll({ clock, out }: Session, read: () => Promise<Progress>, timeoutMs: number): Promise<Progress> {
+async function poll(
+  { clock, out }: Session,
+  read: () => Promise<Progress>,
+  { kinds, timeoutMs }: Patience,
+): Promise<Progress> {
   const beganMs = clock.monotonicMs();
   let confirmedAtMs: number | undefined;
   let reported = { text: '', atMs: beganMs };
@@ -64,7 +76,7 @@ async function poll({ clock, out }: Session, read: () => Promise<Progress>, time
     const nowMs = clock.monotonicMs();
     if (missing.length === 0) confirmedAtMs ??= nowMs;
     const isCached = confirmedAtMs !== undefined && nowMs < confirmedAtMs + 1000 * ttlSeconds;
-    const requests = openText(progress, 'requests');
+    const requests = openText(progress, ...kinds);
     const mayChange = progress.listings.length > 0 && nowMs < beganMs + listingPatienceMs;
     const isDone = missing.length === 0 && requests === '' && !mayChange;
     if (!isCached && (nowMs >= beganMs + timeoutMs || isDone)) return progress;
@@ -84,9 +96,11 @@ async function poll({ clock, out }: Session, read: () => Promise<Progress>, time
 }
 
 /** `2 requests at web/web-1 through proxy on host-a`; empty if there are none. */
-export function openText({ open }: DrainProgress, kind: 'requests' | 'connections'): string {
-  const texts = open.flatMap(({ [kind]: count, service, slot, reader }) =>
-    count === 0 ? [] : `${count} ${count === 1 ? kind.slice(0, -1) : kind} at ${service}/${slot} through ${reader}`,
+export function openText({ open }: DrainProgress, ...kinds: readonly OpenKind[]): string {
+  const texts = kinds.flatMap((kind) =>
+    open.flatMap(({ [kind]: count, service, slot, reader }) =>
+      count === 0 ? [] : `${count} ${count === 1 ? kind.slice(0, -1) : kind} at ${service}/${slot} through ${reader}`,
+    ),
   );
   return listed(texts);
 }

@@ -20,6 +20,7 @@ import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag } from '../verb.ts';
 import { type MarkChange, type Marked, markDrained, markNode, readMarks } from './drain-marks.ts';
+import type { OpenKind } from './drain-wait.ts';
 import { awaitDrain, openText } from './drain-wait.ts';
 import { findInstance } from './find-instance.ts';
 import { readJournalIfPossible } from './journal-read.ts';
@@ -27,6 +28,7 @@ import { kubernetesLine, listingLines } from './other-registries.ts';
 
 const options = {
   undo: flag('return the instance again'),
+  connections: flag('also wait for the connections of routes, virtual addresses, tunnels and WebSockets'),
   timeout: {
     kind: 'duration',
     default: '30s',
@@ -40,7 +42,7 @@ const options = {
 const details =
   'Returns when every DNS responder and proxy has confirmed that it no longer returns the instance, the TTL of\n' +
   'older answers has passed, and the HTTP requests and gRPC calls that proxies had there are over. After --timeout,\n' +
-  'it names what is missing and exits with 1. Connections of routes, tunnels and WebSockets stay, and are named.\n' +
+  'it names what is missing and exits with 1. Other connections stay, and are named, unless --connections waits for them.\n' +
   'It also waits for the other datacenters, and names those that it cannot read. During a move from Consul, it exits\n' +
   'with 1 while Consul returns the instance, and says how to end that.\n';
 
@@ -157,6 +159,7 @@ async function undoProcess(session: Session, instance: Instance, request: DrainR
 
 interface DrainRequest {
   readonly timeout: number;
+  readonly connections?: boolean;
   /** For messages. */
   readonly what: string;
   readonly command: string;
@@ -171,8 +174,9 @@ async function undo(session: Session, marks: readonly Marked[], { command, what 
 
 async function drain(session: Session, instances: readonly Marked[], request: DrainRequest): Promise<void> {
   const { timeout, what, command } = request;
+  const kinds: readonly OpenKind[] = request.connections ? ['requests', 'connections'] : ['requests'];
   const revision = await markDrained(session, instances, { isDrained: true, command });
-  const progress = await awaitDrain(session, { instances, revision }, timeout);
+  const progress = await awaitDrain(session, { instances, revision }, { timeoutMs: timeout, kinds });
   const { confirmed: count, missing } = progress;
   if (missing.length > 0) {
     const rest = 'the drain stays in force, and the same command waits again; restart what does not answer';
@@ -186,7 +190,7 @@ async function drain(session: Session, instances: readonly Marked[], request: Dr
       `not confirmed by ${missing.join(', ')}: clients may still get ${what}; ${rest}${advice}`,
     );
   }
-  const requests = openText(progress, 'requests');
+  const requests = openText(progress, ...kinds);
   if (requests !== '') {
     const rest = 'the drain stays in force, and the same command waits again';
     throw new ExitError(exitCodes.error, `still in progress: ${requests}; ${rest}`);

@@ -20,6 +20,7 @@ import { type PlacedInstances, placeInstances } from '../sites/placed-instances.
 import { placementJson, placementText } from '../sites/placement-text.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, noOptions } from '../verb.ts';
+import { addressesOf, addressesText } from '../virtual/list.ts';
 import { readAllLayouts } from './all-layouts.ts';
 import { foundElsewhere } from './elsewhere.ts';
 import { explanationText } from './explanation-text.ts';
@@ -77,13 +78,17 @@ async function explainOne(session: Session, service: string, id: string | undefi
     (trouble) =>
       labelOfService(trouble.service) === labelOfService(service) && (id === undefined || !trouble.datacenter),
   );
+  const virtualAddresses = id === undefined ? await addressesOf(session, service) : undefined;
   if (printer.format === 'json') {
     const placement = policy && placementJson(placed, explanation);
     const slots = [...refusing].map(({ slot }) => slot);
-    out.write(`${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, troubles })}\n`);
+    out.write(
+      `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, troubles, virtualAddresses })}\n`,
+    );
   } else if (isFound) {
     if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation)}\n`);
     out.write(explanationText(explanation, { id, nowMs, refusing, troubles }));
+    if (virtualAddresses !== undefined) out.write(`\n${addressesText(service, virtualAddresses)}`);
   }
   for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);
   for (const { key, problem } of unreadable) out.complain(`unreadable, so not answered: ${key}: ${problem}`);

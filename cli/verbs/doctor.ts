@@ -64,6 +64,7 @@ import {
   memberCertificateFindings,
   releaseFindings,
 } from '../doctor/upkeep-findings.ts';
+import { virtualFindings } from '../doctor/virtual-findings.ts';
 import { exitCodes } from '../exit-error.ts';
 import { readMembers } from '../join/cluster-records.ts';
 import { readAclState } from '../reads/acl-read.ts';
@@ -81,6 +82,7 @@ import type { Session } from '../session.ts';
 import type { MachineAdvice } from '../settings-hint.ts';
 import { readRoutingIfAllowed } from '../sites/routing-read.ts';
 import { defineVerb, textFlag } from '../verb.ts';
+import { testWay } from '../virtual/way-test.ts';
 
 const answerMs = 3_000;
 /** A busy member gets a second, longer chance. */
@@ -96,7 +98,7 @@ export const doctor = defineVerb({
   async run({ advice, values, session }) {
     const cluster = await clusterFindings(session, advice);
     const registry = await registryFindings(session, { ...values, members: cluster.releases, advice });
-    const findings = [...cluster.findings, ...registry];
+    const findings = [...cluster.findings, ...registry, ...(await virtualCheck(values.domain))];
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(findings)}\n`);
     else session.out.write(findings.map(lineOf).join(''));
     return findings.some(({ state }) => state === 'problem') ? exitCodes.error : 0;
@@ -300,6 +302,15 @@ async function lossFindings(session: Session, listed: readonly ListedInstance[])
     // A user who may read only services still gets the other findings.
     const advice = 'run doctor as a user who may read the whole registry; see docs/security.md';
     return [warning('nodes', `cannot be read: ${messageOf(error)}`, advice), ...services];
+  }
+}
+
+async function virtualCheck(domain: string): Promise<Finding[]> {
+  try {
+    const way = await testWay(domain);
+    return way === undefined ? [] : virtualFindings(way);
+  } catch (error) {
+    return [warning('virtual addresses', `cannot be tested: ${messageOf(error)}`, 'the host needs the same program')];
   }
 }
 

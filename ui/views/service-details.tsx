@@ -57,7 +57,7 @@ export function ServiceDetails() {
 }
 
 function Content({ details }: { readonly details: Details }) {
-  const { label, name, instances, total, gone, dns, command } = details;
+  const { label, name, instances, total, gone, dns, virtual, command } = details;
   return (
     <>
       <ol class="instances">
@@ -86,6 +86,12 @@ function Content({ details }: { readonly details: Details }) {
       <h3>DNS answer</h3>
       <Command text={dns.command} />
       {dns.status === undefined ? <NoResponder /> : <Records dns={dns} />}
+      {virtual === undefined ? null : (
+        <>
+          <h3>Virtual address on this host</h3>
+          <pre class="output">{`${virtual.name}  ${virtual.address ?? 'gets one at its first lookup'}`}</pre>
+        </>
+      )}
       <p class="note">
         <a class="link" href={hashOf({ view: 'events', item: '' })} onClick={() => (eventFilter.value = name)}>
           What happened to {line(name)}

@@ -1,0 +1,82 @@
+// `virtual list`, and what `explain` says about virtual addresses. They read the ledger of this machine,
+// so they work while the host or the cluster is away, and only for root and the user of the host.
+
+import { printableLine } from '../../common/printable-text.ts';
+import { labelOfService } from '../../registry/model/dns-label.ts';
+import type { Setup } from '../../registry/virtual/machine-setup.ts';
+import { readLedger, readSetup } from '../../registry/virtual/network-tools.ts';
+import type { VirtualName } from '../../registry/virtual/virtual-name.ts';
+import { dayMs, nameOfKey, nameText } from '../../registry/virtual/virtual-name.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import { columns } from '../format/columns.ts';
+import { usageError } from '../service-arguments.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, noOptions, type Verb } from '../verb.ts';
+
+export interface ListedAddress extends VirtualName {
+  readonly address: string;
+  /** Without the domain. */
+  readonly name: string;
+  /** UTC: `2026-03-01`. */
+  readonly lastUsed: string;
+  readonly isWithheld: boolean;
+}
+
+export const virtualList: Verb = {
+  ...defineVerb({
+    name: 'virtual list',
+    usage: '',
+    summary: 'lists the virtual addresses of this machine, with their names',
+    options: noOptions,
+    async run({ args, session }) {
+      if (args.length > 0) throw usageError('virtual list takes no arguments');
+      const setup = await readSetup();
+      if (setup === undefined) {
+        throw new ExitError(
+          exitCodes.error,
+          'this machine has no virtual addresses; see "rollcall virtual setup --help"',
+        );
+      }
+      const addresses = await listAddresses(session, setup);
+      if (addresses === undefined)
+        throw new ExitError(exitCodes.error, 'only root and the user of the host may read the table');
+      const rows = addresses.map(({ address, isWithheld, lastUsed, name }) => [
+        address,
+        name,
+        lastUsed,
+        isWithheld ? 'fails until its name is looked up again' : '',
+      ]);
+      const json = `${JSON.stringify({ range: String(setup.range), addresses })}\n`;
+      session.out.write(
+        session.printer.format === 'json' ? json : columns(['ADDRESS', 'NAME', 'LAST USED', 'NOTE'], rows),
+      );
+      return 0;
+    },
+  }),
+  isOffline: true,
+};
+
+/** The addresses of a service's names. Undefined on a machine without any, and for a user who may not know. */
+export async function addressesOf(session: Session, service: string): Promise<ListedAddress[] | undefined> {
+  const setup = await readSetup().catch(() => undefined); // doctor reports why
+  const all = setup && (await listAddresses(session, setup));
+  return all?.filter((each) => !each.isQuery && !each.isWithheld && each.service === labelOfService(service));
+}
+
+export function addressesText(service: string, addresses: readonly ListedAddress[]): string {
+  const none = `none yet; the first lookup of ${labelOfService(service)}.virtual.DOMAIN makes one`;
+  const lines = addresses.length === 0 ? [none] : addresses.map(({ address, name }) => `${address} for ${name}`);
+  return lines.map((line) => `virtual address on this machine: ${printableLine(line)}\n`).join('');
+}
+
+async function listAddresses({ random }: Session, setup: Setup): Promise<ListedAddress[] | undefined> {
+  const entries = await readLedger(setup, random);
+  const listed = Array.from(entries ?? [], ([address, { isServed, key, usedDay }]) => ({
+    address,
+    name: nameText(nameOfKey(key)),
+    ...nameOfKey(key),
+    lastUsed: new Date(usedDay * dayMs).toISOString().slice(0, 10),
+    isWithheld: !isServed,
+  }));
+  return entries && listed.sort((one, other) => (one.name < other.name ? -1 : 1));
+}

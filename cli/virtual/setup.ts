@@ -1,0 +1,148 @@
+// `virtual setup`: checks that a range and its interfaces fit this machine, and only then changes it.
+
+import { virtualBridge } from '../../common/host/host-network.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
+import { quoted } from '../../registry/model/dns-label.ts';
+import type { IpRoute, Link, Setup } from '../../registry/virtual/machine-setup.ts';
+import { aliasOf, isNamedBy, overlapsOf, overlapText, setupIn } from '../../registry/virtual/machine-setup.ts';
+import type { Command } from '../../registry/virtual/network-tools.ts';
+import { ledgerDirectories, readLinks, readRoutes, runTool } from '../../registry/virtual/network-tools.ts';
+import type { VirtualRange } from '../../registry/virtual/range.ts';
+import { parseRange } from '../../registry/virtual/range.ts';
+import { ExitError, exitCodes } from '../exit-error.ts';
+import { usageError } from '../service-arguments.ts';
+import type { Session } from '../session.ts';
+import { defineVerb, flag, textFlag, type Verb } from '../verb.ts';
+import { guardedPort, privilegedPort, rulesOf, scriptOf, setupCommands, undoCommands } from './setup-plan.ts';
+
+/** The user of the package's unit. */
+const packageUser = 'rollcall';
+/** The alias of an interface has 255 characters. */
+const aliasCharsMax = 255;
+
+interface Wishes {
+  readonly range: string;
+  readonly interface: readonly string[];
+  readonly hostUser: string;
+  readonly print: boolean;
+}
+
+export const virtualSetup: Verb = {
+  ...defineVerb({
+    name: 'virtual setup',
+    usage: '--range RANGE [flags]',
+    summary: 'prepares this machine for virtual addresses; needs root',
+    details:
+      'Adds the bridge rollcall-v with a route, and the nftables table rollcall. They last until a reboot; the unit\n' +
+      'rollcall-virtual makes them again. It can be repeated, and then replaces the earlier settings.\n' +
+      'The variables ROLLCALL_VIRTUAL_RANGE and ROLLCALL_VIRTUAL_INTERFACES count where a flag is missing.',
+    options: {
+      range: textFlag('', 'RANGE', 'IPv4 addresses that nothing else on your network uses, such as 198.18.0.0/16'),
+      interface: {
+        kind: 'list',
+        default: '',
+        repeatable: true,
+        placeholder: 'NAME,…',
+        section: 'Flags',
+        help: 'also serve the containers behind these interfaces: docker0, br-*',
+      },
+      'host-user': textFlag(
+        '',
+        'USER',
+        'let this user run the host without CAP_NET_BIND_SERVICE; default: the caller of sudo',
+      ),
+      print: flag('print the commands as a shell script, and change nothing'),
+      undo: flag('remove everything that the set-up has added'),
+    },
+    async run({ args, session, values }) {
+      if (args.length > 0) throw usageError('virtual setup takes no arguments; give the range with --range');
+      await (values.undo ? undo(session, values.print) : setUp(session, values)).catch((error: unknown) => {
+        if (error instanceof ExitError) throw error;
+        const advice = /not permitted|permission denied/i.test(messageOf(error)) ? '; run it as root' : '';
+        throw new ExitError(exitCodes.error, messageOf(error) + advice);
+      });
+      return 0;
+    },
+  }),
+  isOffline: true,
+};
+
+async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<void> {
+  const range = rangeOf(wishes.range || env.ROLLCALL_HOST_VIRTUAL_RANGE || env.ROLLCALL_VIRTUAL_RANGE);
+  const listed =
+    wishes.interface.length > 0 ? wishes.interface : (env.ROLLCALL_VIRTUAL_INTERFACES?.split(/[, ]/) ?? []);
+  const interfaces = [...new Set(listed.filter((name) => name !== ''))];
+  if (!wishes.print) await runTool({ argv: ['nft', '--version'] });
+  const [links, routes] = [await readLinks(), await readRoutes()];
+  const overlaps = overlapsOf(range, links, routes);
+  if (overlaps.length > 0) throw usageError(overlapText(range, overlaps));
+  for (const name of interfaces) checkInterface(name, routes);
+  const hostUser = wishes.hostUser || env.SUDO_USER || 'root';
+  const [user, packaged] = [await userId(hostUser), await userId(packageUser)];
+  if (user === undefined) throw usageError(`--host-user: there is no user ${quoted(hostUser)}`);
+  const owners = [...new Set([0, packaged ?? 0, user])];
+  const isPrivileged = user === 0 || (wishes.hostUser === '' && user === packaged);
+  // A script may run on another machine.
+  const before = wishes.print ? undefined : setupIn(links);
+  const id = before?.id ?? random.bits64().toString(16);
+  const access = isPrivileged ? { port: privilegedPort, users: [] } : { port: guardedPort, users: owners };
+  const setup: Setup = { id, range, interfaces, ...access };
+  if (aliasOf(setup).length > aliasCharsMax)
+    throw usageError('--interface: too many names; use a pattern such as br-*');
+  const commands = setupCommands(setup, { before, owners, hasBridge: !wishes.print && hasBridge(links) });
+  if (wishes.print) return out.write(scriptOf(commands));
+  await runTool({ argv: ['nft', '--check', '-f', '-'], input: rulesOf(setup) });
+  await runAll(commands).catch(async (error: unknown) => {
+    if (before === undefined) await runAll(await undoing(setup)).catch(() => {}); // the first error says more
+    throw error;
+  });
+  out.write(
+    `${range} is ready for virtual addresses${interfaces.length > 0 ? `, also behind ${interfaces.join(', ')}` : ''}\n`,
+  );
+  const who = isPrivileged ? 'with CAP_NET_BIND_SERVICE, which the unit rollcall-host has' : `as ${hostUser}`;
+  out.write(`next, run "rollcall host --virtual-range ${range}" ${who}\n`);
+  for (const name of interfaces) {
+    if (!links.some((link) => isNamedBy(name, link.name))) out.complain(`Warning: there is no interface ${name} yet`);
+  }
+}
+
+async function undo({ out }: Session, isPrinted: boolean): Promise<void> {
+  const commands = await undoing(setupIn(await readLinks()));
+  if (isPrinted) return out.write(scriptOf(commands));
+  await runAll(commands);
+  out.write('this machine has no set-up for virtual addresses now\n');
+}
+
+async function undoing(setup: Setup | undefined): Promise<Command[]> {
+  const ledgers = setup === undefined ? [] : await ledgerDirectories(setup);
+  return undoCommands({ hasBridge: hasBridge(await readLinks()), ledgers });
+}
+
+async function runAll(commands: readonly Command[]): Promise<void> {
+  for (const command of commands) await runTool(command);
+}
+
+function rangeOf(text: string | undefined): VirtualRange {
+  // Any default could collide with a real network.
+  if (!text) throw usageError('virtual setup needs --range, such as --range 198.18.0.0/16');
+  const range = parseRange(text);
+  if (typeof range === 'string') throw usageError(`--range: ${range}`);
+  return range;
+}
+
+function checkInterface(name: string, routes: readonly IpRoute[]): void {
+  if (!/^(?=.{1,15}$)[\w.@-]+\*?$/.test(name))
+    throw usageError(`--interface: ${quoted(name)} is not the name of an interface`);
+  const uplink = routes.find(({ destination, device = '' }) => destination === 'default' && isNamedBy(name, device));
+  if (uplink === undefined) return;
+  throw usageError(`--interface: ${uplink.device} has the default route, so it would admit other machines`);
+}
+
+function hasBridge(links: readonly Link[]): boolean {
+  return links.some(({ name }) => name === virtualBridge);
+}
+
+async function userId(name: string): Promise<number | undefined> {
+  if (/^\d{1,9}$/.test(name)) return Number(name);
+  return runTool({ argv: ['id', '-u', '--', name] }).then(Number, () => undefined);
+}
