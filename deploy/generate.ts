@@ -134,6 +134,8 @@ const units: Readonly<Record<RoleName, UnitLines>> = {
   },
   proxy: {
     lines: [
+      '# A restart leaves the open connections to the next process (SIGTERM); a stop lets them end (SIGINT).',
+      `ExecStop=+/bin/sh -c '${leaveWhenStopped('host')}'`,
       'RuntimeDirectory=rollcall/proxy',
       ...registryCopy('proxy'),
       'LimitNOFILE=65536',

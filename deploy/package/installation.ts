@@ -77,7 +77,7 @@ fi`;
 /** Runs before the old files go, also in an upgrade. `isRemoval` is a shell condition. */
 export function beforeRemoval(isRemoval: string): string {
   return `if ${isRemoval} && [ -d /run/systemd/system ]; then
-  systemctl --no-reload disable --now ${units} rollcall-backup.timer || true
+  systemctl --no-reload disable --now ${units} rollcall-backup.timer rollcall-virtual.service || true
 fi`;
 }
 

@@ -7,6 +7,7 @@ import { eventually } from '../harness/eventually.ts';
 import { execute, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 import { buildPackages, missingBuilder } from './build-packages.ts';
+import { tryVirtualAddresses, virtualPackages } from './virtual-on-debian.ts';
 
 const roles = ['server', 'agent', 'dns', 'proxy'].map((role) => `rollcall-${role}`).join(' ');
 const allActive = 'active\nactive\nactive\nactive\n';
@@ -15,7 +16,8 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   t.timeout(1_200_000);
   const out = temporaryDirectory(t);
   await buildPackages(out, '--only=deb');
-  const { root, run } = await bootMachine(t, ['bind9-dnsutils']);
+  const machine = await bootMachine(t, ['bind9-dnsutils', ...virtualPackages]);
+  const { root, run } = machine;
   const first = join(out, readdirSync(out).find((name) => name.endsWith('.deb'))!);
   copyFileSync(first, join(root, 'srv/first.deb'));
   // The next release also has a new comment in every settings file.
@@ -101,6 +103,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   const ofHost = JSON.parse(await succeed('/usr/lib/rollcall/bin/node /srv/restarts.mjs rollcall-host=3'));
   t.deepEqual(ofHost.failed, [], 'no client notices a restart of the host');
   t.is(await created(), before);
+  await tryVirtualAddresses(t, machine);
   await succeed('systemctl stop rollcall-host');
   t.is(await created(), '');
 
@@ -124,6 +127,7 @@ testUnless(missingBuilder ?? (await missingMachine()))('the package works on a b
   await succeed(
     'test -e /var/lib/rollcall/server && test -e /etc/rollcall/rollcall.env && ! test -e /usr/lib/rollcall',
   );
+  await succeed('! ip link show rollcall-v');
   await succeed('apt-get purge -y rollcall');
   await succeed('! test -e /var/lib/rollcall && ! test -e /etc/rollcall && ! id rollcall');
   t.is(await succeed('stat -c %U /var/lib/rollcall-backups/*'), 'rollcall-server\n');
