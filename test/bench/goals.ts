@@ -90,6 +90,13 @@ export const goals: Readonly<Record<string, Goals>> = {
     'change of health, a host to Consul, p99': { kind: 'within', figure: 250 },
     'instances written while idle': { kind: 'within', figure: 0 },
   },
+  virtual: {
+    'a connection to a virtual address, as a multiple': { kind: 'within', figure: 1.1 },
+    'restart: longest pause of a busy connection': { kind: 'within', figure: 1_000 },
+    'restart: connections that ended': { kind: 'within', figure: 0 },
+    'added by the addresses, when they are new': { kind: 'within', figure: 10 },
+    'added by the addresses, after a restart': { kind: 'within', figure: 10 },
+  },
   acls: { 'with ACLs, as a multiple': { kind: 'within', figure: 1.1 } },
   usage: {
     'new callers to service callers': { kind: 'within', figure: 30 },

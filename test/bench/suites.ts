@@ -25,6 +25,7 @@ import { sizes } from './suites/sizes.ts';
 import { steady } from './suites/steady.ts';
 import { storeOfOne, storeOfThree } from './suites/store.ts';
 import { usage } from './suites/usage.ts';
+import { virtual } from './suites/virtual.ts';
 import { watch } from './suites/watch.ts';
 
 export const suites: readonly Suite[] = [
@@ -43,6 +44,7 @@ export const suites: readonly Suite[] = [
   proxy,
   tcpRoute,
   httpRoute,
+  virtual,
   dns,
   sites,
   kubernetes,

@@ -25,6 +25,12 @@ const postBytes = 500;
 const resources = Object.entries({ users: 120, orders: 400, items: 900, search: 2_500 });
 const bulkBytes = [500_000, 750_000, 1_000_000, 1_250_000, 1_500_000];
 
+export const bulkRequests = bulkBytes.map((bytes) => ({
+  method: 'GET',
+  path: `/bulk-${bytes}`,
+  headers: { Host: 'web' },
+}));
+
 const hostOf = (service: string): string => `${service}.service.rollcall.internal`;
 
 interface Front {
@@ -44,8 +50,7 @@ export const tcpRoute: Suite = {
   missing: () => missingOf('nginx', 'haproxy', 'wrk'),
   async run(run: Run): Promise<void> {
     const front = await start(run, 'tcp');
-    const requests = bulkBytes.map((bytes) => ({ method: 'GET', path: `/bulk-${bytes}`, headers: { Host: 'web' } }));
-    const bulk = await runVaried(run, { ...front, requests, connections: 10, responseBytesMin: 900_000 });
+    const bulk = await runVaried(run, { ...front, requests: bulkRequests, connections: 10, responseBytesMin: 900_000 });
     const title = 'answers of 1 MB, 10 connections';
     run.record(title, units.megabytesPerSecond, bulk.bytesPerSecond / 1e6);
     run.record(costOf(title), units.microseconds, bulk.microseconds);
@@ -152,7 +157,7 @@ async function start(run: Run, protocol: 'tcp' | 'http'): Promise<Front> {
   return { instance, url, pid, checkChanges };
 }
 
-function haproxyConfig(port: number, instances: readonly number[]): string {
+export function haproxyConfig(port: number, instances: readonly number[]): string {
   const servers = instances.map((instance) => ` server i${instance} 127.0.0.1:${instance}\n`);
   return `global\n nbthread 1\ndefaults\n mode tcp\n timeout connect 5s\n timeout client 60s\n timeout server 60s
 listen web\n bind 127.0.0.1:${port}\n${servers.join('')}`;
