@@ -26,12 +26,13 @@ export async function deployFiles(): Promise<GeneratedFile[]> {
  * A shell script for the unit: systemd reads `$$` as `$`, and kills the agent when the script ends.
  * The start of `successor` also stops the unit, and that is a handover like a restart.
  */
-const leaveWhenStopped = (successor: RoleName): string =>
-  [
-    'if systemctl list-jobs --no-legend %n | grep -q " stop " &&',
-    `! systemctl list-jobs --no-legend rollcall-${successor}.service | grep -q "start "; then`,
+const leaveWhenStopped = (successor?: RoleName): string => {
+  const unlessReplaced = ` && ! systemctl list-jobs --no-legend rollcall-${successor}.service | grep -q "start "`;
+  return [
+    `if systemctl list-jobs --no-legend %n | grep -q " stop "${successor ? unlessReplaced : ''}; then`,
     'kill -INT $$MAINPID; while kill -0 $$MAINPID 2>/dev/null; do sleep 0.1; done; fi',
   ].join(' ');
+};
 
 /** The number of ports that a role may have. Each has a second socket, its mark for proxies. */
 const keptSockets = (count: number): readonly string[] => [
@@ -135,7 +136,7 @@ const units: Readonly<Record<RoleName, UnitLines>> = {
   proxy: {
     lines: [
       '# A restart leaves the open connections to the next process (SIGTERM); a stop lets them end (SIGINT).',
-      `ExecStop=+/bin/sh -c '${leaveWhenStopped('host')}'`,
+      `ExecStop=+/bin/sh -c '${leaveWhenStopped()}'`,
       'RuntimeDirectory=rollcall/proxy',
       ...registryCopy('proxy'),
       'LimitNOFILE=65536',

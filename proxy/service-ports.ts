@@ -10,7 +10,6 @@ import { type RoleEnvironment, StartError, UsageError } from '../common/runtime/
 import type { SharedParts } from '../registry/start-roles.ts';
 import { AccessLog } from './access-log.ts';
 import type { Handover } from './handover/handover.ts';
-import { rulesProblem } from './http/access-rules.ts';
 import { openHttpPort } from './http/http-port.ts';
 import { HttpSides } from './http/http-sides.ts';
 import type { ProxyValues } from './options.ts';
@@ -62,9 +61,6 @@ export async function openServicePorts(
 ): Promise<ServicePorts> {
   const { clock, log } = environment;
   const fixed = readRoutes(values.route);
-  const hasHttp = values.httpListen !== undefined;
-  const problem = hasHttp ? rulesProblem({ domains: values.domain, allowedHosts: values.httpAllowHost }) : undefined;
-  if (problem !== undefined) throw new UsageError(problem);
   // A proxy whose last port was removed only finishes what it has inherited.
   const isNeeded = hasServicePorts(values) || addresses !== undefined;
   const isHandingOver = (): boolean => handover?.isDue === true && (isNeeded || handover.joined.size > 0);
@@ -121,7 +117,7 @@ export async function openServicePorts(
     }
     await services.loaded(registryMsMax);
     await replace(file?.initial ?? []);
-    if (hasHttp) http = await openHttpPort(httpSides(), values, environment);
+    if (values.httpListen !== undefined) http = await openHttpPort(httpSides(), values, environment);
     if (addresses !== undefined) {
       virtual = await VirtualPort.open({ addresses, context: table.context, sides: httpSides }, environment);
     }
@@ -137,7 +133,7 @@ export async function openServicePorts(
     addresses: [
       ...routes,
       ...(http === undefined ? [] : [`services ${urlOf(http.address)}`]),
-      ...(addresses === undefined ? [] : [`virtual ${addresses.range}`]),
+      ...(addresses?.setup === undefined ? [] : [`virtual ${addresses.range}`]),
     ],
     exposed: [
       ...Array.from(table.routes(), ({ address, route }) => ({

@@ -60,8 +60,10 @@ export interface RequestListener {
   /** The body of the request is invalid. */
   clientFailed(error: MessageError): void;
   clientLeft(): void;
-  /** What the next process needs to finish the exchange. Undefined if it could not. */
-  save(): DepartingExchange | undefined;
+  /** Whether the next process could finish the exchange. */
+  readonly isPassable: boolean;
+  /** What it needs for that. Call this only if it could. */
+  save(): DepartingExchange;
 }
 
 export interface ClientRequest {

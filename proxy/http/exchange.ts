@@ -90,11 +90,14 @@ export class Exchange implements Work, RequestListener, ConnectionUser {
     connection.continueAt(position, { leg, user: this, head: this.#request.head, text: '' });
   }
 
-  save(): DepartingExchange | undefined {
-    const { method, upgrade, version } = this.#request.head;
+  get isPassable(): boolean {
+    return this.#request.head.upgrade === '' && this.#connections.some(({ remainder }) => remainder);
+  }
+
+  save(): DepartingExchange {
+    const { method, version } = this.#request.head;
     const { authority, path } = this.#parts.url;
-    const remainder = this.#connections.map((connection) => connection.remainder).find(Boolean);
-    if (remainder === undefined || upgrade !== '') return undefined;
+    const remainder = this.#connections.map((connection) => connection.remainder).find(Boolean)!;
     const exchange = {
       method,
       version,

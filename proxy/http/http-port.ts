@@ -5,10 +5,11 @@ import { type ClientPort, listen, type Sides } from '../../common/port/serve/cli
 import { type RoleEnvironment, UsageError } from '../../common/runtime/role.ts';
 import { readServerTls, wantsTls } from '../../common/tls/server-tls.ts';
 import type { ProxyValues } from '../options.ts';
+import { rulesProblem } from './access-rules.ts';
 
 export type HttpPortValues = Pick<
   ProxyValues,
-  'httpListen' | 'httpTls' | 'certFile' | 'keyFile' | 'trustedCaFile' | 'clientCertAuth'
+  'domain' | 'httpAllowHost' | 'httpListen' | 'httpTls' | 'certFile' | 'keyFile' | 'trustedCaFile' | 'clientCertAuth'
 >;
 
 /** Rejects with a UsageError for invalid settings, and a StartError for an unusable address. */
@@ -17,6 +18,8 @@ export async function openHttpPort(
   values: HttpPortValues,
   { clock, log }: RoleEnvironment,
 ): Promise<ClientPort> {
+  const problem = rulesProblem({ domains: values.domain, allowedHosts: values.httpAllowHost });
+  if (problem !== undefined) throw new UsageError(problem);
   if (values.httpTls && !wantsTls(values)) throw new UsageError('--http-tls needs --cert-file and --key-file');
   const tls = values.httpTls ? { tls: readServerTls(values) } : {};
   return listen({ ...values.httpListen!, ...tls, http, http2, clock, log, option: '--http-listen' });

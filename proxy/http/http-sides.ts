@@ -69,7 +69,7 @@ export class HttpSides implements Sides {
     this.http2 = createHttp2Side(this.#context, handler);
   }
 
-  /** Whether an HTTP/1 request is under way. */
+  /** See `Http1Connection.isBusy`. */
   get isBusy(): boolean {
     return [...this.http.connections].some((connection) => connection.isBusy);
   }

@@ -71,10 +71,12 @@ export class Http1Connection implements Occupant {
     return request.body.isAwaited && request.framing === undefined ? 'waiting' : 'serving';
   }
 
-  /** Whether a request is under way, or the client has not taken its response yet. */
+  /** Whether something is under way that the next process could not finish. */
   get isBusy(): boolean {
-    if (this.#state === 'tunnel') return !this.#context.joined?.has(this.#socket);
-    return this.#state === 'head' || this.#request?.isReleased === false || this.#socket.writableLength > 0;
+    const [request, socket] = [this.#request, this.#socket];
+    if (this.#state === 'tunnel') return !this.#context.joined?.has(socket);
+    if (request?.isReleased === false) return 'encrypted' in socket || !request.listener?.isPassable;
+    return this.#state === 'head' || ('encrypted' in socket && socket.writableLength > 0);
   }
 
   /** The request that an earlier process has sent to an instance. The connection ends after its response. */
@@ -91,8 +93,8 @@ export class Http1Connection implements Occupant {
     const [request, client] = [this.#request, this.writer];
     if (this.#state === 'tunnel') return undefined;
     if (request?.isReleased !== false) return this.#socket.writableLength > 0 ? { writers: [client] } : undefined;
-    const saved = request.listener?.save();
-    if (saved === undefined) return undefined;
+    if (!request.listener?.isPassable) return undefined;
+    const saved = request.listener.save();
     const exchange = { ...saved.exchange, framing: request.framing };
     return { writers: [client, new SocketWriter(saved.instance)], work: saved.work, exchange };
   }

@@ -12,7 +12,7 @@ import type { Timer } from '../../common/runtime/clock.ts';
 import type { TaskEnvironment } from '../../common/runtime/task.ts';
 import { Task } from '../../common/runtime/task.ts';
 import { inBackground } from '../../common/wire/api/background-call.ts';
-import { DeleteRangeRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
+import { DeleteRangeRequest, LeaseGrantRequest, PutRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { ReaderRecord, ReaderState } from '../model/reader-record.ts';
 import { readerRecordsOf } from '../model/reader-record.ts';
@@ -159,8 +159,23 @@ export class ReaderPresence {
     if (this.#task.isStopped) return;
     const written = this.#task.stop();
     for (const timer of [this.#turn, this.#recount, this.#adding]) timer?.cancel();
-    if (keepsRecord) return this.#lease?.close();
-    await (this.#lease?.revoke(callTimeoutMs) ?? this.#delete(written)).catch(() => {}); // otherwise, it expires
+    if (keepsRecord) this.#lease?.close();
+    const ended = keepsRecord ? this.#keep(written) : (this.#lease?.revoke(callTimeoutMs) ?? this.#delete(written));
+    await ended.catch(() => {}); // otherwise, it expires
+  }
+
+  /**
+   * The next agent may revoke the lease of this one at once, or keep it for ever without being a reader.
+   * So the record gets a lease that nobody renews.
+   */
+  async #keep(written: Promise<void>): Promise<void> {
+    await written;
+    const before = this.#key;
+    if (this.#borrowed === undefined || before === undefined) return;
+    const request = LeaseGrantRequest.create({ ttl: leaseTtlSeconds });
+    const { id } = await this.#options.service.leaseGrant(request, outgoingCall({ timeoutMs: callTimeoutMs }));
+    await this.#write(id);
+    await this.#deleteKey(before);
   }
 
   /** An agent leaves its lease to its successor. */
@@ -179,10 +194,9 @@ export class ReaderPresence {
     return this.#isStarted ? (this.#borrowed ?? this.#lease)?.leaseId : undefined;
   }
 
-  async #write(): Promise<void> {
+  async #write(lease = this.#leaseId!): Promise<void> {
     const { clock, name, prefix, service, state } = this.#options;
     this.#recount?.cancel();
-    const lease = this.#leaseId!;
     const record: ReaderRecord = { name, ...state(), ...(this.#adding && { isAdding: true }) };
     const open = openText(record);
     this.#key = Buffer.from(readerRecordsOf(name, prefix) + lease.toString(16));

@@ -37,6 +37,7 @@ export async function tryVirtualAddresses(t: ExecutionContext, { run }: BootedMa
     'systemctl reload nftables',
     'systemctl restart nftables',
     'systemctl reload rollcall-virtual',
+    'systemctl restart rollcall-virtual',
     'systemctl restart rollcall-host',
   ]) {
     await succeed(command);

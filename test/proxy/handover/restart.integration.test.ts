@@ -222,3 +222,22 @@ for (const how of ['a stop', 'a restart without a store of descriptors']) {
     t.is((await host.rollcall('get', '--prefix', '/rollcall/answering/')).stdout, '');
   });
 }
+
+test('the record that a host leaves for drains expires if no reader follows it', async (t) => {
+  const host = await restartedHost(t);
+  await host.register('db', echoServer());
+  await host.unit.start();
+  await echo(await host.connect(host.routePort), 'before');
+  const leases = async (prefix: string) => {
+    const { stdout } = await host.rollcall('get', '--prefix', prefix, '-w', 'fields');
+    return Array.from(stdout.matchAll(/"Lease" : (\d+)/g), ([, id]) => id);
+  };
+  const [ofAgent] = await eventually('the record', async () => {
+    const found = await leases('/rollcall/answering/');
+    return found.length > 0 && found;
+  });
+  await host.unit.process.end('SIGTERM');
+  const left = await leases('/rollcall/answering/');
+  t.is(left.length, 1);
+  t.false([ofAgent, '0'].includes(left[0]));
+});
