@@ -210,14 +210,14 @@ function groupHelp(group: string): string {
   ].join('\n');
 }
 
-function verbHelp({ name, usage, summary, details, options }: Verb): string {
+function verbHelp({ name, usage, summary, details, options, isOffline }: Verb): string {
   return [
     `rollcall ${name} - ${summary}`,
     '',
     `Usage: rollcall ${name} ${usage}`.trimEnd(),
     '',
     ...(details === undefined ? [] : [details, '']),
-    flagsHelp({ ...options, ...globalOptions }),
+    flagsHelp({ ...options, ...(isOffline ? { 'write-out': globalOptions['write-out'] } : globalOptions) }),
     '',
   ].join('\n');
 }

@@ -24,7 +24,7 @@ import { registerRegistryMetrics } from './resolve/registry-metrics.ts';
 import { registerSiteMetrics } from './resolve/site-metrics.ts';
 import { homeOf } from './sites/site-options.ts';
 import { registerVacancyMetric } from './usage/vacancy-metric.ts';
-import { openLedger, readLinks, readRoutes } from './virtual/network-tools.ts';
+import { hasBridge, openLedger, readLinks, readRoutes } from './virtual/network-tools.ts';
 import type { VirtualRange } from './virtual/range.ts';
 import { VirtualAddresses } from './virtual/virtual-addresses.ts';
 
@@ -108,7 +108,11 @@ export async function startRoles({
   };
   try {
     if (values.dataDir !== '') await claimHostDirectory(values.dataDir, log);
-    const files = { dataDir: values.dataDir, disk: realDisk, machine: { openLedger, readLinks, readRoutes } };
+    const files = {
+      dataDir: values.dataDir,
+      disk: realDisk,
+      machine: { hasBridge, openLedger, readLinks, readRoutes },
+    };
     const virtual = closers.own(range && (await VirtualAddresses.open({ ...options, ...files, range })));
     const prepared: PreparedRole[] = [];
     for (const prepare of roles) prepared.push(await prepare(closers));

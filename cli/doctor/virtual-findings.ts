@@ -2,25 +2,20 @@
 
 import type { Setup } from '../../registry/virtual/machine-setup.ts';
 import { listed } from '../format/columns.ts';
+import type { ClosedChain } from '../virtual/closed-chains.ts';
+import { closedChains } from '../virtual/closed-chains.ts';
 import type { TestedWay } from '../virtual/way-test.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 
 const subject = 'virtual addresses';
-
-/** A chain of another table that drops what none of its rules accepts. */
-interface ClosedChain {
-  readonly hook: 'input' | 'output';
-  /** For people: `inet filter input`. */
-  readonly name: string;
-  /** The whole table, because the chain may jump to others. */
-  readonly rules: string;
-}
+const fullShare = 0.9;
 
 export function virtualFindings(way: TestedWay): Finding[] {
   const { name, overlaps, setup } = way;
   const advice = 'programs cannot reach these networks over TCP; set up another range, and give that to the host';
   const found = [
     ...(overlaps.length === 0 ? [] : [problem(subject, `${setup.range} overlaps ${listed(overlaps)}`, advice)]),
+    ...spaceFindings(way),
     ...nameFindings(way),
     ...connectionFindings(way),
     ...containerFindings(way),
@@ -28,10 +23,19 @@ export function virtualFindings(way: TestedWay): Finding[] {
   return found.length > 0 ? found : [ok(subject, `${name} resolves, and ${setup.range} leads to the proxy`)];
 }
 
+function spaceFindings({ setup: { range }, taken }: TestedWay): Finding[] {
+  if (taken < fullShare * range.capacity) return [];
+  const text = `${taken} of the ${range.capacity} addresses in ${range} are taken`;
+  const advice = 'a new name gets SERVFAIL when none is left that was unused for 35 days; set up a larger range';
+  return [(taken < range.capacity ? warning : problem)(subject, text, advice)];
+}
+
 function nameFindings({ found, name, setup: { range } }: TestedWay): Finding[] {
   if (!(found instanceof Error) && found.includes(range.testAddress)) return [];
   const result = found instanceof Error ? found.message : found.join(', ') || 'no address';
-  const advice = `this machine's resolver must ask the host on this machine, which needs --virtual-range ${range}; see docs/dns-forwarding.md`;
+  const advice =
+    `the set-up has ${range}, and the host must run with the same range ("systemctl restart rollcall-virtual" applies a new one); ` +
+    'and the resolver must ask the host on this machine: see docs/dns-forwarding.md';
   return [problem(subject, `${name} should be ${range.testAddress}, but the resolver says: ${result}`, advice)];
 }
 
@@ -73,26 +77,9 @@ function containerFindings({ rules, setup }: TestedWay): Finding[] {
   });
 }
 
-function closedChains(rules: TestedWay['rules']): ClosedChain[] {
-  const tables = rules?.nft.split(/^(?=table )/m).filter((text) => /^table (ip|inet) (?!rollcall )/.test(text)) ?? [];
-  const ofNft = tables.flatMap((text) =>
-    text.split(/^\tchain /m).flatMap((chain): ClosedChain[] => {
-      const hook = /type filter hook (input|output) /.exec(chain)?.[1] as ClosedChain['hook'] | undefined;
-      const drops = /policy drop;|^\t\t(counter packets \d+ bytes \d+ )?(drop|reject)\b/m.test(chain);
-      const name = `${text.slice('table '.length, text.indexOf(' {'))} ${chain.slice(0, chain.indexOf(' {'))}`;
-      return hook !== undefined && drops ? [{ hook, name, rules: text }] : [];
-    }),
-  );
-  const legacy = rules?.iptables ?? '';
-  const ofIptables = (['input', 'output'] as const)
-    .filter((hook) => new RegExp(`^(:${hook} DROP|-A ${hook} -j (DROP|REJECT))`, 'im').test(legacy))
-    .map((hook) => ({ hook, name: `${hook.toUpperCase()} of iptables`, rules: legacy }));
-  return [...ofNft, ...ofIptables];
-}
-
 /** Whether a rule seems to accept the connections that come through this interface. */
 function opens({ hook, rules }: ClosedChain, { port, range }: Setup, device: string): boolean {
-  const accepting = rules.split('\n').filter((line) => /\baccept\b/i.test(line) && !line.includes('policy '));
+  const accepting = rules.filter((line) => /\baccept\b/i.test(line) && !line.includes('policy '));
   return accepting.some((line) => {
     const words = line
       .replace(/counter packets \d+ bytes \d+/, '')
@@ -113,6 +100,10 @@ function dropText({ name }: ClosedChain): string {
   return `the firewall's chain ${name} drops by default`;
 }
 
-function openingOf({ name }: ClosedChain, { port, range }: Setup): string {
-  return `let ${name} accept TCP to ${range.gateway} port ${port}; in nftables: ip daddr ${range.gateway} tcp dport ${port} accept`;
+function openingOf({ hook, iptables, name }: ClosedChain, { port, range }: Setup): string {
+  const command =
+    iptables === undefined
+      ? `nft insert rule ${name} ip daddr ${range.gateway} tcp dport ${port} accept`
+      : `${iptables} -I ${hook.toUpperCase()} -d ${range.gateway} -p tcp --dport ${port} -j ACCEPT`;
+  return `run "${command}", and add that rule to the settings of the firewall`;
 }

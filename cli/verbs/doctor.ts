@@ -98,7 +98,7 @@ export const doctor = defineVerb({
   async run({ advice, values, session }) {
     const cluster = await clusterFindings(session, advice);
     const registry = await registryFindings(session, { ...values, members: cluster.releases, advice });
-    const findings = [...cluster.findings, ...registry, ...(await virtualCheck(values.domain))];
+    const findings = [...cluster.findings, ...registry, ...(await virtualCheck(session, values.domain))];
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(findings)}\n`);
     else session.out.write(findings.map(lineOf).join(''));
     return findings.some(({ state }) => state === 'problem') ? exitCodes.error : 0;
@@ -305,9 +305,9 @@ async function lossFindings(session: Session, listed: readonly ListedInstance[])
   }
 }
 
-async function virtualCheck(domain: string): Promise<Finding[]> {
+async function virtualCheck({ random }: Session, domain: string): Promise<Finding[]> {
   try {
-    const way = await testWay(domain);
+    const way = await testWay(domain, random);
     return way === undefined ? [] : virtualFindings(way);
   } catch (error) {
     return [warning('virtual addresses', `cannot be tested: ${messageOf(error)}`, 'the host needs the same program')];

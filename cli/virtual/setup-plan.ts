@@ -33,7 +33,12 @@ export function rulesOf({ interfaces, port, range, users }: Setup): string {
     chain('sources', 'nat hook postrouting priority 90', [
       `oifname "lo" ip daddr ${gateway} tcp dport ${port} snat to ct original ip daddr`,
     ]),
-    chain('output', 'filter hook output priority -10', [...guard, `ip daddr ${range} meta l4proto != tcp reject`]),
+    chain('output', 'filter hook output priority -10', [
+      ...guard,
+      `ip daddr ${range} meta l4proto != tcp reject`,
+      // The kernel never translates a connection that began while the rules were missing.
+      `ip daddr ${range} ip daddr != ${gateway} tcp flags & (syn | ack) == syn reject with tcp reset`,
+    ]),
     chain('input', 'filter hook input priority -10', [
       `ip daddr ${gateway} ct status dnat accept`,
       `ip daddr ${gateway} iifname != "lo" meta l4proto tcp reject with tcp reset`,

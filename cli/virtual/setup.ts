@@ -1,12 +1,11 @@
 // `virtual setup`: checks that a range and its interfaces fit this machine, and only then changes it.
 
-import { virtualBridge } from '../../common/host/host-network.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
-import type { IpRoute, Link, Setup } from '../../registry/virtual/machine-setup.ts';
+import type { IpRoute, Setup } from '../../registry/virtual/machine-setup.ts';
 import { aliasOf, isNamedBy, overlapsOf, overlapText, setupIn } from '../../registry/virtual/machine-setup.ts';
 import type { Command } from '../../registry/virtual/network-tools.ts';
-import { ledgerDirectories, readLinks, readRoutes, runTool } from '../../registry/virtual/network-tools.ts';
+import { hasBridge, ledgerDirectories, readLinks, readRoutes, runTool } from '../../registry/virtual/network-tools.ts';
 import type { VirtualRange } from '../../registry/virtual/range.ts';
 import { parseRange } from '../../registry/virtual/range.ts';
 import { ExitError, exitCodes } from '../exit-error.ts';
@@ -85,11 +84,13 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
   // A script may run on another machine.
   const before = wishes.print ? undefined : setupIn(links);
   const id = before?.id ?? random.bits64().toString(16);
-  const access = isPrivileged ? { port: privilegedPort, users: [] } : { port: guardedPort, users: owners };
-  const setup: Setup = { id, range, interfaces, ...access };
+  const wanted = isPrivileged ? { port: privilegedPort, users: [] } : { port: guardedPort, users: owners };
+  // A host may be listening, so only the flag changes the port.
+  const { port, users } = (wishes.hostUser === '' && before) || wanted;
+  const setup: Setup = { id, range, interfaces, port, users };
   if (aliasOf(setup).length > aliasCharsMax)
     throw usageError('--interface: too many names; use a pattern such as br-*');
-  const commands = setupCommands(setup, { before, owners, hasBridge: !wishes.print && hasBridge(links) });
+  const commands = setupCommands(setup, { before, owners, hasBridge: !wishes.print && hasBridge() });
   if (wishes.print) return out.write(scriptOf(commands));
   await runTool({ argv: ['nft', '--check', '-f', '-'], input: rulesOf(setup) });
   await runAll(commands).catch(async (error: unknown) => {
@@ -99,8 +100,13 @@ async function setUp({ env, out, random }: Session, wishes: Wishes): Promise<voi
   out.write(
     `${range} is ready for virtual addresses${interfaces.length > 0 ? `, also behind ${interfaces.join(', ')}` : ''}\n`,
   );
-  const who = isPrivileged ? 'with CAP_NET_BIND_SERVICE, which the unit rollcall-host has' : `as ${hostUser}`;
+  const who =
+    users.length === 0
+      ? 'with CAP_NET_BIND_SERVICE, which the unit rollcall-host has'
+      : `as the user with the id ${users.join(' or ')}`;
   out.write(`next, run "rollcall host --virtual-range ${range}" ${who}\n`);
+  if (before !== undefined && before.port !== port)
+    out.complain('Warning: the port has changed; restart the host if it runs');
   for (const name of interfaces) {
     if (!links.some((link) => isNamedBy(name, link.name))) out.complain(`Warning: there is no interface ${name} yet`);
   }
@@ -115,7 +121,7 @@ async function undo({ out }: Session, isPrinted: boolean): Promise<void> {
 
 async function undoing(setup: Setup | undefined): Promise<Command[]> {
   const ledgers = setup === undefined ? [] : await ledgerDirectories(setup);
-  return undoCommands({ hasBridge: hasBridge(await readLinks()), ledgers });
+  return undoCommands({ hasBridge: hasBridge(), ledgers });
 }
 
 async function runAll(commands: readonly Command[]): Promise<void> {
@@ -136,10 +142,6 @@ function checkInterface(name: string, routes: readonly IpRoute[]): void {
   const uplink = routes.find(({ destination, device = '' }) => destination === 'default' && isNamedBy(name, device));
   if (uplink === undefined) return;
   throw usageError(`--interface: ${uplink.device} has the default route, so it would admit other machines`);
-}
-
-function hasBridge(links: readonly Link[]): boolean {
-  return links.some(({ name }) => name === virtualBridge);
 }
 
 async function userId(name: string): Promise<number | undefined> {

@@ -4,27 +4,31 @@
 import { connect } from 'node:net';
 import { lookUpHost } from '../../common/host/look-up-host.ts';
 import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import type { Random } from '../../common/runtime/random.ts';
 import type { Setup } from '../../registry/virtual/machine-setup.ts';
 import { overlapsOf, testGreeting, testLabel } from '../../registry/virtual/machine-setup.ts';
-import { readLinks, readRoutes, readSetup, runTool } from '../../registry/virtual/network-tools.ts';
+import { readLedger, readLinks, readRoutes, readSetup, runTool } from '../../registry/virtual/network-tools.ts';
+import type { FirewallRules } from './closed-chains.ts';
 
 /** What this machine has, and what happened on the way. */
 export interface TestedWay {
   readonly setup: Setup;
   readonly overlaps: readonly string[];
+  /** How many addresses are taken; 0 if this user may not know. */
+  readonly taken: number;
   readonly name: string;
   /** What the resolver of this machine returns for `name`. */
   readonly found: readonly string[] | Error;
   /** `greeted`, `foreign` for any other answer, or the code of an error. */
   readonly outcome: string;
-  /** The output of `nft list ruleset` and of `iptables-save`; undefined if this user may not read it. */
-  readonly rules: { readonly nft: string; readonly iptables: string } | undefined;
+  /** Undefined if this user may not read them. */
+  readonly rules: FirewallRules | undefined;
 }
 
 const answerMs = 2_000;
 
 /** Undefined on a machine that is not set up. */
-export async function testWay(domain: string): Promise<TestedWay | undefined> {
+export async function testWay(domain: string, random: Random): Promise<TestedWay | undefined> {
   const setup = await readSetup();
   if (setup === undefined) return undefined;
   const name = `${testLabel}.virtual.${domain}`;
@@ -38,7 +42,8 @@ export async function testWay(domain: string): Promise<TestedWay | undefined> {
     output('iptables-legacy-save'),
   ]);
   const rules = nft === undefined ? undefined : { nft, iptables };
-  return { setup, overlaps: overlapsOf(setup.range, links, routes), name, found, outcome, rules };
+  const taken = (await readLedger(setup, random))?.size ?? 0;
+  return { setup, taken, overlaps: overlapsOf(setup.range, links, routes), name, found, outcome, rules };
 }
 
 function greeting(host: string): Promise<string> {

@@ -13,7 +13,6 @@ export type AddressFile = Pick<DurableMap, 'entries' | 'set'>;
 
 /** Only the day of a use is known, so this is at least 35 whole days. */
 const reclaimAfterDays = 36;
-const entriesMax = 65_536;
 /** A template answers any number of names. They get addresses only while queries have less than this. */
 const templateShare = 0.25;
 const templateNamesMax = 1_024;
@@ -53,7 +52,7 @@ export class AddressTable {
   constructor(options: TableOptions) {
     const { clock, range, saved } = options;
     this.#options = options;
-    this.#capacity = Math.min(range.size - 2, entriesMax);
+    this.#capacity = range.capacity;
     this.#epochMs = clock.wallMs() - clock.monotonicMs();
     for (const entry of this.#entriesIn(saved)) this.#put(entry);
   }

@@ -2,10 +2,12 @@
 // no privilege.
 
 import { execFile } from 'node:child_process';
-import { lstat, mkdir, readdir, readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { lstat, mkdir, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { virtualBridge } from '../../common/host/host-network.ts';
 import { DurableMap } from '../../common/runtime/durable-map.ts';
+import { codeOf } from '../../common/runtime/error-text.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { realDisk } from '../../common/runtime/real-disk.ts';
 import type { IpRoute, Link, Setup } from './machine-setup.ts';
@@ -70,10 +72,18 @@ export async function readRoutes(): Promise<IpRoute[]> {
   return listed.map(({ dev, dst }) => ({ destination: dst, device: dev }));
 }
 
-/** Starts no program on a machine without the bridge. */
+/** Cheap, because it starts no program. */
+export function hasBridge(): boolean {
+  try {
+    return readFileSync('/proc/self/net/dev', 'latin1').includes(`${virtualBridge}:`);
+  } catch (error) {
+    // Too many open files say nothing about the bridge.
+    return codeOf(error) !== 'ENOENT';
+  }
+}
+
 export async function readSetup(): Promise<Setup | undefined> {
-  const devices = await readFile('/proc/self/net/dev', 'latin1').catch(() => '');
-  return devices.includes(`${virtualBridge}:`) ? setupIn(await readLinks()) : undefined;
+  return hasBridge() ? setupIn(await readLinks()) : undefined;
 }
 
 /** The ledger of this user. Its directory is in a place where everybody may write, so it is checked. */

@@ -9,6 +9,7 @@ import { quoted } from '../model/dns-label.ts';
 
 const bitsMin = 8;
 const bitsMax = 30;
+const namesMax = 65_536;
 
 /** A block of IPv4 addresses, which are numbers here. */
 export class Block {
@@ -52,6 +53,8 @@ export class Block {
 export class VirtualRange extends Block {
   readonly testAddress = addressText(this.first);
   readonly gateway = addressText(this.last);
+  /** How many names can have an address. */
+  readonly capacity = Math.min(this.size - 2, namesMax);
 }
 
 const reserved: readonly (readonly [block: string, why: string])[] = [

@@ -20,6 +20,7 @@ import type { VirtualName } from './virtual-name.ts';
 
 /** How the machine is read. `network-tools.ts` is the real one. */
 export interface VirtualMachine {
+  hasBridge(): boolean;
   readLinks(): Promise<Link[]>;
   readRoutes(): Promise<IpRoute[]>;
   openLedger(setup: Setup, random: Random): Promise<DurableMap>;
@@ -34,8 +35,8 @@ export interface VirtualOptions extends RoleEnvironment {
 }
 
 const tableFile = 'virtual-addresses.log';
-/** A query makes the host read the set-up again after this time; that of a stranger, sooner. */
-const setupAgeMs = { known: 60_000, stranger: 250 } as const;
+/** The set-up is read again after this time, and sooner if a query suggests that it has changed. */
+const setupAgeMs = { usual: 60_000, inDoubt: 250 } as const;
 const retry = { minMs: 200, maxMs: 5_000 } as const;
 /** A query waits this long for the disk or for `ip`. */
 const waitMsMax = 2_000;
@@ -54,6 +55,7 @@ export class VirtualAddresses {
   #table: AddressTable | undefined;
   #admits: (client: string) => boolean = isLoopback;
   #readAtMs = 0;
+  #lookedAtMs = 0;
   #rereading: Promise<boolean> | undefined;
 
   private constructor(options: VirtualOptions) {
@@ -80,14 +82,20 @@ export class VirtualAddresses {
 
   /** Whether this client may learn addresses. With a promise, ask again when it resolves. */
   admits(client: string, mayWait: boolean): boolean | Promise<boolean> {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - this.#lookedAtMs >= setupAgeMs.inDoubt) {
+      this.#lookedAtMs = nowMs;
+      // Without the bridge, an address would leave the machine by its default route.
+      if (!this.#options.machine.hasBridge()) this.setup = undefined;
+    }
     const isAdmitted = this.#admits(client);
-    const ageMs = this.#options.clock.monotonicMs() - this.#readAtMs;
-    if (ageMs >= (isAdmitted ? setupAgeMs.known : setupAgeMs.stranger)) {
+    if (isAdmitted && this.setup !== undefined) return true;
+    if (nowMs - this.#readAtMs >= setupAgeMs.inDoubt) {
       this.#rereading ??= this.#inTime(this.#reading.runNow()).finally(() => {
         this.#rereading = undefined;
       });
     }
-    return isAdmitted || (mayWait && (this.#rereading ?? false));
+    return (mayWait && this.#rereading) || isAdmitted;
   }
 
   /** The address of a name, if it has one. With `isUse`, it keeps the address for another 35 days. */
@@ -124,7 +132,7 @@ export class VirtualAddresses {
     await Promise.all([this.#saved?.close(), this.#ledger?.file.close()]);
   }
 
-  async #read(): Promise<void> {
+  async #read(): Promise<number> {
     const { clock, machine } = this.#options;
     const links = await machine.readLinks().finally(() => {
       this.#readAtMs = clock.monotonicMs();
@@ -138,6 +146,7 @@ export class VirtualAddresses {
     this.#admits = admission(links, setup);
     this.setup = setup;
     this.onSetup();
+    return setupAgeMs.usual;
   }
 
   async #unprepared(links: readonly Link[], other: Setup | undefined): Promise<Error> {
@@ -146,7 +155,10 @@ export class VirtualAddresses {
     const [code, message] =
       overlaps.length > 0
         ? ['OVERLAP', overlapText(this.range, overlaps)]
-        : ['NOT_SET_UP', `this machine ${state}; run "rollcall virtual setup --range ${this.range}" as root`];
+        : [
+            'NOT_SET_UP',
+            `this machine ${state}; as root, run "rollcall virtual setup --range ${this.range}", or "systemctl restart rollcall-virtual" with the package`,
+          ];
     return Object.assign(new Error(message), { code });
   }
 

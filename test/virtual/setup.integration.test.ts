@@ -44,7 +44,7 @@ test('a set-up can be repeated, printed and undone, and one that is refused chan
   await machine.shell(script);
   const prepared = await machine.shell(state);
   t.regex(prepared, /dnat to 198.18.255.255:986/);
-  t.like(await setup(`--range=${range}`), { code: 0 });
+  t.like(await machine.run(command, { SUDO_USER: 'nobody' }), { code: 0 });
   t.is(await machine.shell(state), prepared);
   t.like(await setup('--range=198.19.0.0/24', '--interface=br-*'), {
     code: 0,
@@ -78,6 +78,13 @@ test('without the rule, the host or a name, a connection fails, and no local pro
   await world.setUp();
   await machine.shell('ip link add tun0 up type bridge; ip route add 198.18.0.0/15 dev tun0');
   t.regex(await doctor(), /198.18.0.0\/16 overlaps 198.18.0.0\/15 on tun0/);
+
+  await machine.shell('ip link delete tun0');
+  await world.rollcall('virtual', 'setup', '--undo');
+  await eventually('no more addresses', async () => (await resolve(machine, 'db.virtual'))[0] === 'ESERVFAIL', 20_000);
+  await world.setUp();
+  t.is(await dial(machine, await world.addressOf('db.virtual')), 'db/a');
+  t.is(await dial(machine, await world.addressOf('a.db.instance.virtual')), 'db/a');
 
   await world.host.stop();
   t.is(await dial(machine, address), 'ECONNREFUSED');
@@ -148,9 +155,7 @@ E`);
   await machine.shell(`nft '${closed('output')}'`);
   const report = await doctor();
   t.regex(report, /PROBLEM +virtual addresses: .* inet filter output drops by default/);
-  for (const [, chain, rule] of report.matchAll(/let (inet filter \w+) accept .* in nftables: (.*)/g)) {
-    await machine.shell(`nft add rule ${chain} ${rule}`);
-  }
+  for (const [, command] of report.matchAll(/run "(nft .*)"/g)) await machine.shell(command!);
   t.is(await dial(container, address), 'db/a');
   t.regex(await doctor(), /^ok +virtual addresses/m);
 });
@@ -172,4 +177,17 @@ test('an open connection outlasts the absence of the rules', async (t) => {
   await world.machine.shell('nft flush ruleset');
   await world.setUp();
   await t.notThrowsAsync(client.waitFor('.'.repeat(client.stdout.length + 200)));
+});
+
+test('a connection that began while the rules were missing fails, and does not hang', async (t) => {
+  const world = await VirtualWorld.create(t);
+  await world.setUp();
+  // The kernel tracks the connection, and its first packet is lost.
+  const gap =
+    'add table ip gap; add chain ip gap out { type filter hook output priority 0; }; add rule ip gap out ct state new counter';
+  await world.machine.shell(`ip link set rollcall-v arp off; nft 'flush ruleset; ${gap}'`);
+  const dialed = dial(world.machine, '198.18.0.0');
+  await eventually('the first packet', async () => (await world.machine.shell('ss -Ht state syn-sent')) !== '');
+  await world.setUp();
+  t.is(await dialed, 'ECONNREFUSED');
 });
