@@ -96,15 +96,18 @@ export class VirtualPort {
   }
 
   async #listen(): Promise<void> {
-    const { setup } = this.#parts.addresses;
+    const { addresses } = this.#parts;
+    const { setup } = addresses;
     if (setup === undefined || setup.port === this.#listener?.place.port) return;
     const place = { host: setup.range.gateway, port: setup.port };
     const server = createServer(clientSocketOptions, (client) => this.#accept(client));
     const user = process.getuid!();
     if (setup.users.length > 0 && !setup.users.includes(user)) throw notPermitted(`user ${user} may not serve them`);
     await bind(server, place).catch((error: unknown) => {
+      addresses.isPortTaken = true;
       throw codeOf(error) === 'EACCES' ? notPermitted(`port ${place.port} needs CAP_NET_BIND_SERVICE`) : error;
     });
+    addresses.isPortTaken = false;
     server.on('error', (error) => this.#warnings.warn('accepting a connection failed', { error: error.message }));
     this.#unbind();
     this.#listener = { server, place };

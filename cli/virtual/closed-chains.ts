@@ -40,7 +40,7 @@ function closedInTable(text: string): ClosedChain[] {
 }
 
 function closedInLegacy(text: string): ClosedChain[] {
-  const filter = /^\*filter$.*?^COMMIT$/ms.exec(text)?.[0] ?? '';
+  const filter = text.split(/^\*/m).find((table) => table.startsWith('filter')) ?? '';
   const chains = new Map<string, string[]>();
   for (const [, chain = '', rule = ''] of filter.matchAll(/^-A (\S+) (.*)$/gm)) {
     if (!chains.has(chain)) chains.set(chain, []);

@@ -40,6 +40,8 @@ export function rulesOf({ interfaces, port, range, users }: Setup): string {
       `ip daddr ${range} ip daddr != ${gateway} tcp flags & (syn | ack) == syn reject with tcp reset`,
     ]),
     chain('input', 'filter hook input priority -10', [
+      // A program that listens on all addresses of the machine is not the proxy.
+      `ip daddr ${gateway} meta l4proto tcp socket wildcard 1 reject with tcp reset`,
       `ip daddr ${gateway} ct status dnat accept`,
       `ip daddr ${gateway} iifname != "lo" meta l4proto tcp reject with tcp reset`,
       `ip daddr ${gateway} iifname != "lo" drop`,

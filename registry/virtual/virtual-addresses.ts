@@ -45,6 +45,8 @@ export class VirtualAddresses {
   readonly range: VirtualRange;
   /** Undefined while the machine is not prepared. No name has an address then. */
   setup: Setup | undefined;
+  /** Another process has the proxy's port. It may be a host with another table, so this one gives out nothing. */
+  isPortTaken = false;
   /** Called after each reading that has found a set-up. */
   onSetup: () => void = () => {};
   readonly #options: VirtualOptions;
@@ -100,13 +102,13 @@ export class VirtualAddresses {
 
   /** The address of a name, if it has one. With `isUse`, it keeps the address for another 35 days. */
   addressOf(name: VirtualName, isUse: boolean): string | undefined {
-    if (this.setup === undefined) return undefined;
+    if (this.setup === undefined || this.isPortTaken) return undefined;
     return isUse ? this.#table?.addressOf(name) : this.#table?.peek(name);
   }
 
   /** Resolves with whether the name has an address now. Never rejects. */
   async allocate(name: VirtualName, options: { readonly isOfTemplate: boolean }): Promise<boolean> {
-    if (this.setup === undefined) return false;
+    if (this.setup === undefined || this.isPortTaken) return false;
     const saved = this.#table!.allocate(name, options).then(
       () => this.#saving.worked(),
       (error: unknown) => {

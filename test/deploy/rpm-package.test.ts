@@ -65,7 +65,7 @@ testUnless(missingRpm)('an RPM makes its users, keeps changed settings, restarts
   t.deepEqual([root.read('usr/bin/rollcall'), ...settings()], ['1.0.0', 'changed', '1.0.0']);
   t.is(await root.rpm('--verify', '--nodeps', 'rollcall'), '');
 
-  const stop = `--no-reload disable --now ${units.join(' ')} rollcall-backup.timer`;
+  const stop = `--no-reload disable --now ${units.join(' ')} rollcall-backup.timer rollcall-virtual.service`;
   t.deepEqual(await callsOf('-e', 'rollcall'), [stop, 'daemon-reload']);
   t.false(existsSync(root.at('usr/lib/rollcall')));
   t.deepEqual([root.read('var/lib/rollcall/server/data'), ...settings()], ['data', 'changed', '1.0.0']);

@@ -6,6 +6,7 @@ import { testUnless } from '../harness/tools.ts';
 import { dial, domain, range, resolve, rollcall, VirtualWorld } from './virtual-world.ts';
 
 const test = testUnless(missingIsolation('setpriv')).serial;
+const gateway = '198.18.255.255';
 const state = 'nft list ruleset; ip -o link; ip -4 -o address; ip -4 route; ls /dev/shm';
 const asNobody = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'];
 
@@ -90,6 +91,13 @@ test('without the rule, the host or a name, a connection fails, and no local pro
   t.is(await dial(machine, address), 'ECONNREFUSED');
   t.regex(await doctor(), /nothing listens on 198.18.255.255:986/);
   await t.throwsAsync(world.greeter('an impostor', 986, asNobody), { message: /EACCES/ });
+
+  const ofRoot = await world.greeter('a program of root', 986);
+  t.is(await dial(machine, address), 'ECONNREFUSED');
+  await world.host.start();
+  t.deepEqual(await resolve(machine, 'db.virtual'), ['ESERVFAIL']);
+  await ofRoot.end('SIGKILL');
+  t.is(await dial(machine, await world.addressOf('db.virtual')), 'db/a');
 });
 
 test('a host without any privilege needs --host-user, and no other user can answer in its place', async (t) => {
@@ -107,10 +115,10 @@ test('a host without any privilege needs --host-user, and no other user can answ
   await t.throwsAsync(host.start(), { message: /port 986 needs CAP_NET_BIND_SERVICE; run .* --host-user/ });
 
   await world.setUp('--host-user=1234');
-  const impostor = await world.greeter('an impostor', 19_860, asNobody);
+  const impostor = await world.greeter('an impostor', 19_860, asNobody, gateway);
   t.is(await dial(machine, '198.18.0.0', 80, 1_500), 'ETIMEDOUT');
   await impostor.end('SIGKILL');
-  const admitted = await world.greeter('the host', 19_860, ['setpriv', '--reuid=1234']);
+  const admitted = await world.greeter('the host', 19_860, ['setpriv', '--reuid=1234'], gateway);
   t.is(await dial(machine, '198.18.0.0'), 'the host');
   await admitted.end('SIGKILL');
   await host.start();

@@ -88,8 +88,8 @@ export class VirtualWorld {
   }
 
   /** A server that sends this text to each client. `wrapper` comes before its command. */
-  async greeter(text: string, port: number, wrapper: readonly string[] = []): Promise<Running> {
-    const program = `net.createServer((socket) => socket.on('error', () => {}).end('${text}')).listen(${port}, '0.0.0.0', () => console.log('ready'))`;
+  async greeter(text: string, port: number, wrapper: readonly string[] = [], host = '0.0.0.0'): Promise<Running> {
+    const program = `net.createServer((socket) => socket.on('error', () => {}).end('${text}')).listen(${port}, '${host}', () => console.log('ready'))`;
     const running = this.machine.start([...wrapper, process.execPath, '-e', program]);
     await running.waitFor('ready');
     return running;
