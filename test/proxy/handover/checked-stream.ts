@@ -23,7 +23,8 @@ export class Source {
   constructor(stream: Writable) {
     this.#stream = stream;
     const fill = (): void => {
-      if (!stream.writable) return;
+      // A response of node:http stays `writable` after its end.
+      if (stream.writableEnded || stream.destroyed) return;
       const chunk = bytesAt(this.bytes, 1 + random.below(100_000));
       this.bytes += chunk.length;
       if (stream.write(chunk)) setImmediate(fill);
