@@ -32,6 +32,7 @@ export async function testWay(domain: string, random: Random): Promise<TestedWay
   const setup = await readSetup();
   if (setup === undefined) return undefined;
   const name = `${testLabel}.virtual.${domain}`;
+  // The program may be missing, or need root.
   const output = (...argv: string[]): Promise<string | undefined> => runTool({ argv }).catch(() => undefined);
   const [links, routes, found, outcome, nft, iptables = ''] = await Promise.all([
     readLinks(),
