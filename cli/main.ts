@@ -90,7 +90,8 @@ function exitCodeOf(error: unknown): number | undefined {
  * longer names.
  */
 function matching(words: readonly string[]): readonly Verb[] {
-  const wanted = words.join(' ');
+  // `v` meant `version` before there was `virtual`.
+  const wanted = words.join(' ').replace(/^v$/, 'version');
   const inGroup = verbs.filter(({ name }) => name === wanted || name.startsWith(`${wanted} `));
   return inGroup.length > 0 ? inGroup : verbs.filter(({ name }) => name.startsWith(wanted));
 }

@@ -51,10 +51,9 @@ export class ServiceNames {
 /** The position of `port` in `web.service.grpc.port`, which only a datacenter may follow. */
 function portLabelAt(labels: readonly string[]): number | undefined {
   const positions = (labels.at(-1) === 'dc' ? [1, 2, 3] : [1, 2]).map((fromEnd) => labels.length - fromEnd);
-  // In `a.service.b.port.service`, it is the name of the service.
-  return positions.find(
-    (at) => labels[at] === 'port' && kinds.has(labels[at - 2] ?? '') && !kinds.has(labels[at + 1] ?? ''),
-  );
+  // In `a.service.b.port.service`, it is the name of the service. A datacenter may be called `virtual`.
+  const isKind = (label = ''): boolean => kinds.has(label) && label !== 'virtual';
+  return positions.find((at) => labels[at] === 'port' && kinds.has(labels[at - 2] ?? '') && !isKind(labels[at + 1]));
 }
 
 function destinationOf(labels: string[]): Destination | undefined {

@@ -3,6 +3,7 @@ import { virtualFindings } from '../../cli/doctor/virtual-findings.ts';
 import type { TestedWay } from '../../cli/virtual/way-test.ts';
 import type { VirtualRange } from '../../registry/virtual/range.ts';
 import { parseRange } from '../../registry/virtual/range.ts';
+import { execute, rollcallBin } from '../harness/rollcall.ts';
 
 const range = parseRange('198.18.0.0/28') as VirtualRange;
 const ours = 'table ip rollcall {\n}\n';
@@ -63,4 +64,8 @@ test('containers are in order if their interface is accepted, but not if only th
   });
   t.regex(report({ rules: withRule(`iifname "docker0" ${counter} accept`) }), /^ok/);
   t.regex(report({ rules: withRule('iifname "docker0" udp dport 53 accept') }), /^warning: containers behind docker0/);
+});
+
+test('the commands of virtual take no abbreviation from version', async (t) => {
+  t.regex((await execute(process.execPath, [rollcallBin, 'v'])).stdout, /^rollcall version/);
 });

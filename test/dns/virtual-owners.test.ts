@@ -104,3 +104,13 @@ test('a service that the ACLs hide has no twin, even if it has an address', asyn
 test('a responder without virtual addresses has no such names', (t) => {
   t.is(new TestZone({ registry }).ask('web.virtual').rcode, noName);
 });
+
+test('on the HTTP port, the service of a datacenter called virtual keeps its names', (t) => {
+  const names = new ServiceNames(['d']);
+  t.deepEqual(names.destination('web.service.virtual.d'), { service: 'web', datacenter: 'virtual' });
+  t.like(names.destination('web.service.grpc.port.virtual.d'), {
+    service: 'web',
+    datacenter: 'virtual',
+    portName: 'grpc',
+  });
+});
