@@ -1,6 +1,7 @@
 // An error response for the client: an HTTP status and one line of text, as in Consul.
 
 import { FieldProblem } from '../common/consul/json-fields.ts';
+import { FilterProblem } from '../common/consul/linear-pattern.ts';
 
 export class Refusal extends Error {
   override readonly name = 'Refusal';
@@ -14,6 +15,7 @@ export class Refusal extends Error {
 
 /** Other errors stay as they are. */
 export function asRefusal(error: unknown): unknown {
+  if (error instanceof FilterProblem) return new Refusal(400, `filter: ${error.message}`);
   return error instanceof FieldProblem ? new Refusal(400, `request body: ${error.message}`) : error;
 }
 

@@ -2,11 +2,11 @@
 // narrows the answer. A parameter that we do not know is ignored, as in Consul; one that we know
 // but cannot honor is refused, because the answer would be wrong (parameters.ts).
 
+import { type Filter, parseFilter } from '../../common/consul/filter-expression.ts';
+import { parseSwitch } from '../../common/consul/switch-text.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { Refusal } from '../refusal.ts';
-import { type Filter, parseFilter } from './filter-expression.ts';
 import { pollWait } from './long-polls.ts';
-import { parseSwitch } from './switch-text.ts';
 
 export type Consistency = 'leader' | 'stale' | 'consistent';
 

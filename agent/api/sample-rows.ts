@@ -1,11 +1,11 @@
 // A catalog with one of everything. A filter that names a field which does not exist is refused
 // with its help, because an empty answer would hide the mistake until there is something to find.
 
+import type { Filter } from '../../common/consul/filter-expression.ts';
 import { KeyValue } from '../../common/wire/api/generated/messages.ts';
 import { Catalog } from '../../registry/catalog/catalog.ts';
 import { instanceKey, nodeKey, rollcallLayout } from '../../registry/model/key-layout.ts';
 import { answerTo, type CatalogRead } from './catalog-reads.ts';
-import type { Filter } from './filter-expression.ts';
 import { readQuery } from './read-query.ts';
 
 /** The node, the service and the instance have this name. As a state, it stands for all checks. */
@@ -29,7 +29,7 @@ function sampleCatalog(): Catalog {
 
 let catalog: Catalog | undefined;
 
-/** Throws a Refusal if the filter does not fit the rows of this endpoint. */
+/** Throws a FilterProblem if the filter does not fit the rows of this endpoint. */
 export function checkFilter(read: CatalogRead, filter: Filter | undefined): void {
   if (filter === undefined) return;
   catalog ??= sampleCatalog();

@@ -4,7 +4,6 @@
 import assert from 'node:assert/strict';
 import { parse as parseQuery } from 'node:querystring';
 import { readConsulRegistration } from '../../agent/api/consul-registration.ts';
-import { parseFilter } from '../../agent/api/filter-expression.ts';
 import { parseJsonBody } from '../../agent/api/json-body.ts';
 import { readQuery } from '../../agent/api/read-query.ts';
 import { readRegisteredCheck } from '../../agent/api/registered-check.ts';
@@ -18,6 +17,8 @@ import { readExternalRegistration, readExternalRemoval } from '../../agent/exter
 import { readOperation } from '../../agent/external/txn-routes.ts';
 import { readSettings } from '../../agent/kv/session.ts';
 import { Refusal } from '../../agent/refusal.ts';
+import { parseFilter } from '../../common/consul/filter-expression.ts';
+import { FilterProblem } from '../../common/consul/linear-pattern.ts';
 import { JsonError, parseExactJson } from '../../common/wire/api/json-scanner.ts';
 import { readStoredValue } from '../../registry/model/kv-entry.ts';
 import { inspectResponse } from '../agent/docker/fake-engine.ts';
@@ -112,6 +113,7 @@ export const agentTargets: readonly FuzzTarget[] = [
     ['index=7&wait=1m30s&passing=true&tag=a&tag=b&node-meta=k:v&near=n&stale&filter=Service.Port==80'],
     (text) => readQuery(parseQuery(text)),
     Refusal,
+    FilterProblem,
   ),
   textTarget(
     'filters',
@@ -120,7 +122,7 @@ export const agentTargets: readonly FuzzTarget[] = [
       'Checks.Status matches `(?i)^p(a|s+)*[a-z]{2,3}$`',
     ],
     (text) => parseFilter(text)(row),
-    Refusal,
+    FilterProblem,
   ),
   textTarget(
     'answers to checks',

@@ -1,6 +1,5 @@
 import test from 'ava';
-import { parseFilter } from '../../../agent/api/filter-expression.ts';
-import { Refusal } from '../../../agent/refusal.ts';
+import { parseFilter } from '../../../common/consul/filter-expression.ts';
 
 const row = {
   Node: { Node: 'host-a', Meta: {} },
@@ -59,6 +58,6 @@ test('an invalid expression is refused with the reason', (t) => {
     '': /got the end/,
   };
   for (const [text, message] of Object.entries(cases)) {
-    t.throws(() => parseFilter(text)(row), { instanceOf: Refusal, message }, text.slice(0, 50));
+    t.throws(() => parseFilter(text)(row), { name: 'FilterProblem', message }, text.slice(0, 50));
   }
 });

@@ -1,8 +1,7 @@
 // Consul's filter expressions: `Service.Port == 80 and "v1" in Service.Tags`. They are evaluated on
-// the rows of an answer, so every field that clients see can be used.
+// the rows of an answer, so every field that clients see can be used, and on the claims of a login.
 
-import { Refusal } from '../refusal.ts';
-import { LinearPatterns } from './linear-pattern.ts';
+import { FilterProblem, LinearPatterns } from './linear-pattern.ts';
 import { parseSwitch } from './switch-text.ts';
 
 export type Filter = (row: unknown) => boolean;
@@ -23,7 +22,7 @@ interface Token {
 const tokenPattern =
   /\s*(?:(?<mark>[()]|==|!=)|(?<quoted>"(?:[^"\\]|\\.)*"|`[^`]*`)|\[\s*(?<key>"(?:[^"\\]|\\.)*")\s*\]|(?<word>[^\s()=!"`[\]]+))/y;
 
-/** Throws a Refusal that says what is wrong. */
+/** Throws a FilterProblem that says what is wrong. */
 export function parseFilter(text: string): Filter {
   if (text.length > charsMax) throw invalid(`has more than ${charsMax} characters`);
   return new FilterParser(tokensOf(text)).parse();
@@ -55,8 +54,8 @@ function unquoted(text: string): string {
   }
 }
 
-function invalid(problem: string): Refusal {
-  return new Refusal(400, `filter: ${problem}`);
+function invalid(problem: string): FilterProblem {
+  return new FilterProblem(problem);
 }
 
 /**
@@ -174,6 +173,9 @@ const absentFields: ReadonlyMap<string, unknown> = new Map<string, unknown>([
   ...['Connect', 'ServiceConnect'].map((name) => [name, { Native: false }] as const),
 ]);
 
+/** Their keys are chosen by users. `value` and `list` have the claims of a login. */
+const mapFields = /(?:Meta|TaggedAddresses|^Tags|^value|^list)$/;
+
 function matching(selector: readonly string[], operator: Operator, value: string, isNegated: boolean): Filter {
   const find = (field: unknown, depth: number, isMap: boolean): boolean => {
     const name = selector[depth];
@@ -183,7 +185,7 @@ function matching(selector: readonly string[], operator: Operator, value: string
     const fields = typeof field === 'object' && field !== null ? (field as Record<string, unknown>) : undefined;
     const own = fields !== undefined && Object.hasOwn(fields, name) ? fields[name] : undefined;
     const inner = own === undefined && !isMap && fields !== undefined ? absentFields.get(name) : own;
-    if (inner !== undefined) return find(inner, depth + 1, /(?:Meta|TaggedAddresses)$/.test(name));
+    if (inner !== undefined) return find(inner, depth + 1, mapFields.test(name));
     // A key that is missing equals nothing, and is empty.
     if (isMap) return (operator === 'is empty') !== isNegated;
     throw invalid(`Selector ${JSON.stringify(selector.join('.'))} is not valid`);

@@ -1,6 +1,5 @@
 import test from 'ava';
-import { LinearPatterns } from '../../../agent/api/linear-pattern.ts';
-import { Refusal } from '../../../agent/refusal.ts';
+import { LinearPatterns } from '../../../common/consul/linear-pattern.ts';
 
 const linearPattern = (source: string) => new LinearPatterns().compile(source);
 
@@ -101,7 +100,7 @@ test('what cannot be understood or costs too much is refused', (t) => {
     '((a{99}){99}){99}',
     '('.repeat(99),
   ];
-  for (const expression of wrong) t.throws(() => linearPattern(expression), { instanceOf: Refusal }, expression);
+  for (const expression of wrong) t.throws(() => linearPattern(expression), { name: 'FilterProblem' }, expression);
   const many = linearPattern('(a|b)*a(a|b){300}c');
   const text = Array.from({ length: 50_000 }, (_, index) => ((index * index) % 7 < 3 ? 'a' : 'b')).join('');
   t.throws(() => many(text), { message: /too complex/ });

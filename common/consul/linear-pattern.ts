@@ -3,7 +3,6 @@
 // each character and instruction; this file limits the steps of one filter.
 
 import { RE2JS, RE2JSException } from 're2js';
-import { Refusal } from '../refusal.ts';
 
 /** For all patterns of a filter together. `a{1000}` has a thousand instructions. */
 const charsMax = 1_024;
@@ -11,12 +10,17 @@ const instructionsMax = 2_000;
 /** For all texts together: enough for a short pattern on the ids of 50,000 instances. */
 const stepsMax = 20_000_000;
 
+/** A filter, or a pattern in it, cannot be read or does not fit its rows. */
+export class FilterProblem extends Error {
+  override readonly name = 'FilterProblem';
+}
+
 export class LinearPatterns {
   #chars = 0;
   #instructions = 0;
   #steps = 0;
 
-  /** Returns a function that says whether a text contains a match. Both throw a Refusal. */
+  /** Returns a function that says whether a text contains a match. Both throw a FilterProblem. */
   compile(source: string): (text: string) => boolean {
     this.#chars += source.length;
     if (this.#chars > charsMax) throw invalid('is too long');
@@ -48,6 +52,6 @@ function compiled(source: string): RE2JS {
   }
 }
 
-function invalid(problem: string): Refusal {
-  return new Refusal(400, `filter: the regular expression ${problem}`);
+function invalid(problem: string): FilterProblem {
+  return new FilterProblem(`the regular expression ${problem}`);
 }
