@@ -116,6 +116,7 @@ async function serve(setup: Setup): Promise<RunningRole> {
     closers.add(() =>
       opened.stop({ handsOver: expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate }),
     );
+    await setup.acls?.logins.start();
     const api = openApi({ ...setup, agent: opened.agent, listeners });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
     await followFiles(setup, opened);

@@ -84,7 +84,8 @@ export function openApi(parts: ApiParts): AgentApi {
     acls,
     audience: parts.metrics.audience,
     addManagement(router) {
-      if (acls) addAclRoutes(router, { ...parts, acls, bodies, node, polls: agent.polls, service: client });
+      const onProblems = (problems: readonly string[]): void => agent.publisher.setProblems('logins', problems);
+      if (acls) addAclRoutes(router, { ...parts, acls, bodies, node, onProblems, polls: agent.polls, service: client });
       addQueryRoutes(router, {
         ...parts,
         bodies,

@@ -9,10 +9,10 @@ import type { Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { type Need, toRead, toWrite } from '../registry/acl/rights.ts';
+import { type Need, toRead, toReadAll, toWrite } from '../registry/acl/rights.ts';
 import { keyLabel, reads, wholeCatalog, writes } from '../registry/acl/route-needs.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
-import { dataPrefix, defaultPrefix } from '../registry/model/key-kinds.ts';
+import { dataPrefix, defaultPrefix, eventsPrefix } from '../registry/model/key-kinds.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
 import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
@@ -218,9 +218,10 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
   );
 }
 
-/** Our own keys include the ACLs. */
+/** Our own keys include the ACLs and the events. */
 function keyNeeds(key: Buffer, isTree: boolean): readonly Need[] {
   const name = key.toString('latin1');
-  if (!name.startsWith(dataPrefix)) return [...wholeCatalog, toRead('acl')];
+  const ofEvents = name.startsWith(eventsPrefix) ? [toReadAll('event')] : [];
+  if (!name.startsWith(dataPrefix)) return [...wholeCatalog, toRead('acl'), ...ofEvents];
   return [{ ...toRead('key', keyLabel(name.slice(dataPrefix.length))), isTree }];
 }

@@ -63,8 +63,9 @@ const order: Readonly<Record<string, string>> = {
   'common/wire': 'protobuf api http2 grpc',
   'common/port': 'listener routes operations gateway v2-api serve',
   registry:
-    'model sites kv presence keeper journal catalog publish|resolve|follow usage acl queries virtual etcd-roles identity join',
-  agent: 'checks definitions store docker state publish kv api webhooks|queries|forward|acl|external sources exec',
+    'model sites kv presence keeper journal catalog publish|resolve|follow usage acl login queries virtual etcd-roles identity join',
+  agent:
+    'checks definitions store docker state publish kv api webhooks|queries|forward|external|events|monitoring acl sources exec',
   dns: 'recursion threads',
   proxy: 'routes http|front handover',
   sync: 'consul|kubernetes',

@@ -1,4 +1,4 @@
-// Turns the body of a request into the policy, role or token to store. Pure.
+// Turns the body of a request into the record to store. Pure.
 // All functions throw a FieldProblem.
 
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
@@ -7,25 +7,39 @@ import { FileProblem } from '../../common/files/file-problem.ts';
 import { parseDuration } from '../../common/runtime/units.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import {
+  type AclList,
+  type AclRecords,
+  type AuthMethod,
+  type BindingRule,
+  builtInPolicies,
   digestOf,
+  isIdentityName,
+  isPolicyName,
+  isRoleName,
   type Links,
-  managementPolicy,
   type Policy,
   type Role,
   type Token,
+  tokenLifeMs,
 } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { parseRules } from '../../registry/acl/rule-text.ts';
+import { bindingFields, isMethodName, methodFields } from '../../registry/login/method-records.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 
+const nameAdvice = 'expected letters, digits, "-" and "_"';
 const rulesCharsMax = 256 * 1024;
-/** Consul's limits. */
-const lifeMs = { min: 60_000, max: 86_400_000 } as const;
 const reservedIds = '00000000-0000-0000-0000-0000000000';
 /** Go's clients send it for a time that is not set. */
 const zeroTime = '0001-01-01T00:00:00Z';
 
-export const singular = { policies: 'policy', roles: 'role', tokens: 'token' } as const;
+export const singular: Readonly<Record<AclList, string>> = {
+  policies: 'policy',
+  roles: 'role',
+  tokens: 'token',
+  methods: 'auth method',
+  bindings: 'binding rule',
+};
 
 export interface Draft<T> {
   readonly table: AclTable;
@@ -35,17 +49,13 @@ export interface Draft<T> {
   newId(): string;
 }
 
-/** As in Consul, names ignore case. */
-export function named<L extends 'policies' | 'roles'>(table: AclTable, list: L, name: string) {
-  return table.all(list).find((record) => record.name.toLowerCase() === name.toLowerCase());
-}
-
 export function policyIn(body: unknown, draft: Draft<Policy>): Policy {
   return JsonFields.read(body, (fields) => {
     const head = headIn(fields, 'policies', draft);
     const [text, datacenters] = [fields.text('Rules', rulesCharsMax), fields.texts('Datacenters')];
-    if (head.id === managementPolicy.id && (text !== managementPolicy.text || datacenters.length > 0)) {
-      throw fields.problem('Rules', 'only the name and the description of the built-in policy can be changed');
+    const builtIn = builtInPolicies.get(head.id);
+    if (builtIn !== undefined && (text !== builtIn.text || datacenters.length > 0)) {
+      throw fields.problem('Rules', 'only the name and the description of a built-in policy can be changed');
     }
     try {
       return { ...head, text, datacenters, rules: parseRules(text) };
@@ -66,8 +76,11 @@ export function tokenIn(body: unknown, draft: Draft<Token>): { readonly token: T
     fields.ignore('CreateTime', 'LastUsed', 'Hash', 'CreateIndex', 'ModifyIndex');
     const [id, secret] = [fields.text('AccessorID'), fields.text('SecretID')];
     const [isLocal, expiresMs] = [fields.flag('Local'), expiryIn(fields, wallMs)];
+    if (![before?.login?.methodName, ''].includes(fields.text('AuthMethod'))) {
+      throw fields.problem('AuthMethod', 'only a login sets it');
+    }
     const roles = linkedIn(fields, table, 'roles');
-    const changeable = { description: fields.text('Description'), roles, ...linksIn(fields, table) };
+    const changeable = { description: fields.text('Description', 2048), roles, ...linksIn(fields, table) };
     if (before !== undefined) {
       const fixed = {
         AccessorID: id === '' || id === before.id,
@@ -79,7 +92,7 @@ export function tokenIn(body: unknown, draft: Draft<Token>): { readonly token: T
       if (changed !== undefined) throw fields.problem(changed[0], 'cannot be changed');
       return { token: { ...before, ...changeable } };
     }
-    if (expiresMs !== undefined && (expiresMs < wallMs + lifeMs.min || expiresMs > wallMs + lifeMs.max)) {
+    if (expiresMs !== undefined && (expiresMs < wallMs + tokenLifeMs.min || expiresMs > wallMs + tokenLifeMs.max)) {
       throw fields.problem('ExpirationTime', 'must be from 1 minute to 24 hours in the future');
     }
     const ids = { AccessorID: id || draft.newId(), SecretID: secret || draft.newId() };
@@ -94,6 +107,30 @@ export function tokenIn(body: unknown, draft: Draft<Token>): { readonly token: T
   });
 }
 
+/** As in Consul, it replaces a method of the same name. `nameInPath` may be empty. */
+export function methodIn(body: unknown, nameInPath: string, { newId, table }: Draft<unknown>): AuthMethod {
+  return JsonFields.read(body, (fields) => {
+    const name = fields.text('Name') || nameInPath;
+    if (nameInPath !== '' && name !== nameInPath) throw fields.problem('Name', 'differs from the URL');
+    if (!isMethodName(name)) throw fields.problem('Name', nameAdvice);
+    const before = table.named('methods', name);
+    return { ...originOf({ before, newId }), name, ...methodFields(fields, before === undefined) };
+  });
+}
+
+export function bindingIn(body: unknown, draft: Draft<BindingRule>): BindingRule {
+  const { before, table } = draft;
+  return JsonFields.read(body, (fields) => {
+    const [id, name] = [fields.text('ID'), fields.text('AuthMethod')];
+    if (id !== '' && id !== before?.id)
+      throw fields.problem('ID', before ? 'differs from the URL' : 'cannot be chosen');
+    const method = name === '' ? table.get('methods', before?.method ?? '') : table.named('methods', name);
+    if (method === undefined) throw fields.problem('AuthMethod', `cannot find auth method with name ${quoted(name)}`);
+    if (before !== undefined && method.id !== before.method) throw fields.problem('AuthMethod', 'cannot be changed');
+    return { ...originOf(draft), ...bindingFields(fields, method) };
+  });
+}
+
 function headIn(
   fields: JsonFields,
   list: 'policies' | 'roles',
@@ -102,18 +139,25 @@ function headIn(
   fields.ignore('Hash', 'CreateIndex', 'ModifyIndex');
   const [id, name] = [fields.text('ID'), fields.text('Name', 256)];
   if (id !== '' && id !== before?.id) throw fields.problem('ID', before ? 'differs from the URL' : 'cannot be chosen');
-  if (!/^[\w-]+$/.test(name)) throw fields.problem('Name', 'expected letters, digits, "-" and "_"');
-  if ((named(table, list, name) ?? before)?.id !== before?.id) {
+  if (!(list === 'roles' ? isRoleName : isPolicyName)(name)) throw fields.problem('Name', nameAdvice);
+  if (name.startsWith('builtin/') && name !== before?.name) throw fields.problem('Name', '"builtin/" is reserved');
+  if ((table.named(list, name) ?? before)?.id !== before?.id) {
     throw fields.problem('Name', `a ${singular[list]} with name ${quoted(name)} already exists`);
   }
-  const origin = before?.isImported && { isImported: before.isImported };
-  return { id: before?.id ?? newId(), name, description: fields.text('Description'), ...origin };
+  return { ...originOf({ before, newId }), name, description: fields.text('Description') };
+}
+
+function originOf({
+  before,
+  newId,
+}: Pick<Draft<AclRecords[AclList]>, 'before' | 'newId'>): Pick<Role, 'id' | 'isImported'> {
+  return { id: before?.id ?? newId(), ...(before?.isImported && { isImported: true }) };
 }
 
 function linksIn(fields: JsonFields, table: AclTable): Links {
   const nameIn = (identity: JsonFields, field: string): string => {
     const name = identity.text(field, 256);
-    if (/^[a-z\d_-]+$/.test(name) && !/^[_-]|[_-]$/.test(name)) return name;
+    if (isIdentityName(name)) return name;
     throw identity.problem(field, 'expected small letters and digits, with "-" and "_" between them');
   };
   return {
@@ -133,7 +177,7 @@ function linksIn(fields: JsonFields, table: AclTable): Links {
 function linkedIn(fields: JsonFields, table: AclTable, list: 'policies' | 'roles'): readonly string[] {
   const ids = fields.objects(list === 'roles' ? 'Roles' : 'Policies', (link) => {
     const [id, name] = [link.text('ID'), link.text('Name')];
-    const found = id === '' ? named(table, list, name) : table.get(list, id);
+    const found = id === '' ? table.named(list, name) : table.get(list, id);
     if (found !== undefined) return found.id;
     throw link.problem(id === '' ? 'Name' : 'ID', `No such ACL ${singular[list]} ${quoted(id || name)}`);
   });

@@ -6,23 +6,40 @@ import { newUuid } from '../../common/runtime/uuid.ts';
 import {
   type AclList,
   anonymousToken,
+  builtInPolicies,
   digestOf,
   managementPolicy,
   type Token,
 } from '../../registry/acl/acl-records.ts';
-import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
+import type { AclTable } from '../../registry/acl/acl-table.ts';
 import type { AclChange } from '../../registry/acl/acl-writes.ts';
+import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { toWrite } from '../../registry/acl/rights.ts';
 import type { Caller } from '../api/caller.ts';
 import { Refusal } from '../refusal.ts';
-import { type Draft, policyIn, roleIn, singular, tokenIn } from './acl-bodies.ts';
-import { policyShape, roleShape, type Shape, tokenShape } from './acl-shapes.ts';
+import { bindingIn, type Draft, methodIn, policyIn, roleIn, singular, tokenIn } from './acl-bodies.ts';
+import { bindingShape, methodShape, policyShape, roleShape, type Shape, tokenShape } from './acl-shapes.ts';
 import type { AclStore } from './acl-store.ts';
 
 /** Every host keeps all of them in memory. */
-const recordsMax: Readonly<Record<AclList, number>> = { policies: 10_000, roles: 10_000, tokens: 100_000 };
-/** Each new token takes so many expired ones away. */
-const expiredPerChange = 20;
+const recordsMax: Readonly<Record<AclList, number>> = {
+  policies: 10_000,
+  roles: 10_000,
+  tokens: 100_000,
+  methods: 1_000,
+  bindings: 10_000,
+};
+/** Each new token or binding rule takes so many dead ones away, and so does a step of a method's deletion. */
+const deadPerChange = 20;
+
+/** Below `/v1/acl/`. */
+export const pathNames: Readonly<Record<AclList, string>> = {
+  policies: 'policies',
+  roles: 'roles',
+  tokens: 'tokens',
+  methods: 'auth-methods',
+  bindings: 'binding-rules',
+};
 
 export interface AclRequest {
   readonly body: unknown;
@@ -41,27 +58,34 @@ export function absent(list: AclList): Refusal {
 /** Its methods reject with a Refusal or a FieldProblem. */
 export class AclChanges {
   readonly #store: AclStore;
+  readonly #acls: HostAcls;
   readonly #environment: RoleEnvironment;
 
-  constructor(store: AclStore, environment: RoleEnvironment) {
+  constructor(store: AclStore, acls: HostAcls, environment: RoleEnvironment) {
     this.#store = store;
+    this.#acls = acls;
     this.#environment = environment;
   }
 
-  /** Undefined if there is none, or if it has expired. */
+  /** Undefined if there is none, or if it is over. The logins of this host count as tokens. */
   shapeOf(table: AclTable, list: AclList, id: string): Shape | undefined {
     if (list === 'policies') return table.get(list, id) && policyShape(table.get(list, id)!);
     if (list === 'roles') return table.get(list, id) && roleShape(table.get(list, id)!, table);
-    const token = table.get(list, id);
-    return token && !isExpired(token, this.#environment.clock.wallMs()) ? tokenShape(token, table) : undefined;
+    if (list === 'methods') return table.get(list, id) && methodShape(table.get(list, id)!);
+    if (list === 'bindings') return table.get(list, id) && bindingShape(table.get(list, id)!, table);
+    const token = table.get(list, id) ?? this.#acls.logins.get(id);
+    return token && !this.#acls.isOver(token) ? tokenShape(token, table) : undefined;
   }
 
-  /** An empty id creates one. */
+  /** An empty id creates one. Here and in `remove`, the id of a method is its name. */
   put(list: AclList, id: string, { body, caller }: AclRequest): Promise<Shape> {
     return this.#put(caller, (table) => {
+      if (list === 'methods') return { list, put: methodIn(body, id, this.#draft(table, undefined)) };
       if (id !== '' && this.shapeOf(table, list, id) === undefined) throw absent(list);
+      if (list === 'bindings') return { list, put: bindingIn(body, this.#draft(table, table.get(list, id))) };
       if (list === 'policies') return { list, put: policyIn(body, this.#draft(table, table.get(list, id))) };
       if (list === 'roles') return { list, put: roleIn(body, this.#draft(table, table.get(list, id))) };
+      if (this.#acls.logins.get(id) !== undefined) throw new Refusal(400, 'the token of a login cannot be changed');
       const { secret, token } = tokenIn(body, this.#draft(table, table.get(list, id)));
       return { list, put: token, secret };
     });
@@ -74,7 +98,10 @@ export class AclChanges {
     });
     return this.#put(caller, (table) => {
       if (this.shapeOf(table, 'tokens', id) === undefined) throw absent('tokens');
-      const { isImported: _imported, queries: _queries, ...original } = table.get('tokens', id)!;
+      const stored = table.get('tokens', id);
+      if (stored === undefined || stored.login)
+        throw new Refusal(400, 'Cannot clone a token created from an auth method');
+      const { isImported: _imported, queries: _queries, ...original } = stored;
       const { newId, wallMs } = this.#draft(table, undefined);
       const secret = newId();
       const own = { id: newId(), digest: digestOf(secret), createdMs: wallMs };
@@ -100,21 +127,42 @@ export class AclChanges {
     return { ID: shape.SecretID, ...shape };
   }
 
-  async remove(list: AclList, id: string, { caller }: AclRequest): Promise<true> {
-    let exists = false;
+  async remove(list: AclList, name: string, { caller }: AclRequest): Promise<true> {
+    let removed: string | undefined;
     await this.#store.change((table) => {
       caller.permit(toWrite('acl'));
-      if (id === managementPolicy.id || id === anonymousToken.id) {
+      const id = list === 'methods' ? (table.named(list, name)?.id ?? name) : name;
+      if (list === 'policies' ? builtInPolicies.has(id) : id === anonymousToken.id) {
         throw new Refusal(400, `Delete operation not permitted on the built-in ${singular[list]}`);
       }
       if (list === 'tokens' && id === caller.holder?.token.id) {
         throw new Refusal(400, "Deletion of the request's authorization token is not permitted");
       }
-      exists = table.get(list, id) !== undefined || table.unreadable(list).includes(id);
-      return exists ? [{ list, remove: id }] : [];
+      removed = table.get(list, id) !== undefined || table.unreadable(list).includes(id) ? id : undefined;
+      if (removed !== undefined) return [{ list, remove: id }];
+      if (list === 'methods' || list === 'bindings') throw new Refusal(404, `Cannot find ${singular[list]} to delete`);
+      return [];
     });
-    if (exists) this.#log('deleted', list, id, caller);
+    if (removed !== undefined) this.#log('deleted', list, removed, caller);
+    if (list === 'methods') await this.#removeDead();
     return true;
+  }
+
+  /** The rules and tokens of a deleted method count for nothing, but hosts of 0.3.0 would accept these tokens. */
+  async #removeDead(): Promise<void> {
+    const deadIn = (table: AclTable): readonly AclChange[] => [
+      ...this.#dead(table, 'bindings'),
+      ...this.#dead(table, 'tokens'),
+    ];
+    for (let table = this.#acls.rules.table; deadIn(table).length > 0; ) {
+      table = await this.#store.change((current) => deadIn(current).slice(0, deadPerChange));
+    }
+  }
+
+  #dead(table: AclTable, list: AclList): readonly AclChange[] {
+    if (list !== 'tokens' && list !== 'bindings') return [];
+    const wallMs = this.#environment.clock.wallMs();
+    return table.all(list).flatMap((record) => (table.isDead(record, wallMs) ? { list, remove: record.id } : []));
   }
 
   async #put(caller: Caller | undefined, decide: (table: AclTable) => Put): Promise<Shape> {
@@ -134,12 +182,11 @@ export class AclChanges {
 
   #makeRoom(table: AclTable, { list, put }: Put): readonly AclChange[] {
     if (table.get(list, put.id) !== undefined) return [];
-    const wallMs = this.#environment.clock.wallMs();
-    const expired = list === 'tokens' ? table.all(list).filter((token) => isExpired(token, wallMs)) : [];
-    if (table.all(list).length - expired.length >= recordsMax[list]) {
-      throw new Refusal(400, `a cluster has at most ${recordsMax[list]} ${list}`);
+    const dead = this.#dead(table, list);
+    if (table.all(list).length - dead.length >= recordsMax[list]) {
+      throw new Refusal(400, `a cluster has at most ${recordsMax[list]} ${pathNames[list]}`);
     }
-    return expired.slice(0, expiredPerChange).map(({ id }) => ({ list, remove: id }));
+    return dead.slice(0, deadPerChange);
   }
 
   #draft<T>(table: AclTable, before: T | undefined): Draft<T> {
@@ -148,6 +195,9 @@ export class AclChanges {
   }
 
   #log(verb: string, list: AclList, id: string, caller: Caller | undefined): void {
-    this.#environment.log.info(`a client has ${verb} a ${singular[list]}`, { id, by: caller?.holder?.token.id });
+    this.#environment.log.info(`a client has ${verb} ${list === 'methods' ? 'an' : 'a'} ${singular[list]}`, {
+      id,
+      by: caller?.holder?.token.id,
+    });
   }
 }

@@ -4,48 +4,54 @@ import type { RouterContext } from '@koa/router';
 import { JsonFields } from '../../common/consul/json-fields.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Handler, Routes } from '../../common/port/routes/routes.ts';
-import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { readLastUses } from '../../registry/acl/acl-reads.ts';
 import { type AclList, aclLists, anonymousToken } from '../../registry/acl/acl-records.ts';
-import { type AclTable, isExpired } from '../../registry/acl/acl-table.ts';
-import type { HostAcls } from '../../registry/acl/host-acls.ts';
+import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
 import { tokenIn } from '../api/api-access.ts';
+import { refuseOtherPlaces } from '../api/api-guards.ts';
 import { callerOf, unknownToken } from '../api/caller.ts';
 import type { CatalogPolls } from '../api/catalog-routes.ts';
+import { clientText } from '../api/client-text.ts';
 import { readJsonBody } from '../api/json-body.ts';
 import { asked, clientSignal, setIndex } from '../api/kv-answers.ts';
 import { noAcls } from '../api/not-offered.ts';
-import { first, readQuery } from '../api/read-query.ts';
+import type { KnownDatacenters } from '../api/other-datacenters.ts';
+import { readQuery } from '../api/read-query.ts';
 import { answerDone } from '../api/text-answers.ts';
 import { Refusal } from '../refusal.ts';
-import { named, singular } from './acl-bodies.ts';
-import { AclChanges, type AclRequest, absent } from './acl-changes.ts';
-import { expansionOf, policyShape, roleShape, type Shape, tokenShape } from './acl-shapes.ts';
+import { singular } from './acl-bodies.ts';
+import { AclChanges, type AclRequest, absent, pathNames } from './acl-changes.ts';
+import { listShapes } from './acl-lists.ts';
+import { expansionOf, type Shape, tokenShape } from './acl-shapes.ts';
 import { AclStore } from './acl-store.ts';
+import { Logins, type LoginsOptions } from './logins.ts';
 
 /** Consul's agents need these for calls of their own. Ours have the credentials of the cluster for that. */
 const idleTokens =
   /^(?:acl_)?(?:agent|agent_master|agent_recovery|replication|config_file_service_registration)(?:_token)?$/;
 
-export interface AclRoutesOptions extends RoleEnvironment {
-  readonly acls: HostAcls;
+export interface AclRoutesOptions extends Omit<LoginsOptions, 'store'>, KnownDatacenters {
   readonly service: Service;
   readonly bodies: BodyReader;
   readonly polls: CatalogPolls;
   readonly node: string;
 }
 
+/** The name of a policy may have a slash. */
+const byName = { policies: '/name/*id', roles: '/name/:id', methods: '/:id' } as const;
+
 const toList = reads(() => [toRead('acl')]);
 const toChange = writes(() => [toWrite('acl')]);
 
 export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
-  const { acls, bodies, clock, node, polls, service } = options;
+  const { acls, bodies, node, polls, service } = options;
   const store = new AclStore({ ...options, rules: acls.rules });
-  const changes = new AclChanges(store, options);
+  const changes = new AclChanges(store, acls, options);
+  const logins = new Logins({ ...options, store });
   const answer =
     (handle: (context: RouterContext) => unknown): Handler =>
     async (context) => {
@@ -72,23 +78,8 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     );
 
   const listed = async (list: AclList, table: AclTable, { query }: RouterContext): Promise<readonly Shape[]> => {
-    if (list === 'policies') return table.all(list).map((policy) => ({ ...policyShape(policy), Rules: undefined }));
-    const has = (ids: readonly string[], wanted: string | undefined): boolean => !wanted || ids.includes(wanted);
-    const [policy, role] = [first(query.policy), first(query.role)];
-    if (list === 'roles')
-      return table.all(list).flatMap((it) => (has(it.policies, policy) ? [roleShape(it, table)] : []));
-    const uses = query.stale === undefined ? await asked(() => readLastUses(service)) : undefined;
-    return table
-      .all(list)
-      .filter((it) => has(it.policies, policy) && has(it.roles, role) && has([], first(query.authmethod)))
-      .filter((it) =>
-        has(
-          it.serviceIdentities.map(({ name }) => name.toLowerCase()),
-          first(query.servicename)?.toLowerCase(),
-        ),
-      )
-      .filter((it) => !isExpired(it, clock.wallMs()))
-      .map((token) => ({ ...tokenShape(token, table), LastUsed: uses?.get(token.id) }));
+    const uses = list === 'tokens' && query.stale === undefined ? await asked(() => readLastUses(service)) : undefined;
+    return listShapes(list, { acls, query, table, uses });
   };
 
   // It needs no right, and no cluster.
@@ -105,30 +96,33 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     }),
   );
   for (const list of aclLists) {
-    const path = `/v1/acl/${singular[list]}`;
+    const path = `/v1/acl/${singular[list].replace(' ', '-')}`;
     const shown = (table: AclTable, id: string, { query }: RouterContext): Shape => {
       const shape = changes.shapeOf(table, list, id);
       if (shape === undefined) throw absent(list);
-      const token = list === 'tokens' && query.expanded !== undefined ? table.get(list, id) : undefined;
+      const isExpanded = list === 'tokens' && query.expanded !== undefined;
+      const token = isExpanded ? (table.get(list, id) ?? acls.logins.get(id)) : undefined;
       return token === undefined ? shape : { ...shape, ...expansionOf(token, table), ResolvedByAgent: node };
     };
     router.get(
-      `/v1/acl/${list}`,
+      `/v1/acl/${pathNames[list]}`,
       toList,
       read((table, context) => listed(list, table, context)),
     );
-    if (list !== 'tokens') {
+    if (list === 'policies' || list === 'roles' || list === 'methods') {
       router.get(
-        `${path}/name/:name`,
+        path + byName[list],
         toList,
-        read((table, context) => shown(table, named(table, list, context.params.name!)?.id ?? '', context)),
+        read((table, context) => shown(table, table.named(list, context.params.id!)?.id ?? '', context)),
       );
     }
-    router.get(
-      `${path}/:id`,
-      toList,
-      read((table, context) => shown(table, context.params.id!, context)),
-    );
+    if (list !== 'methods') {
+      router.get(
+        `${path}/:id`,
+        toList,
+        read((table, context) => shown(table, context.params.id!, context)),
+      );
+    }
     router.put(
       `${path}{/:id}`,
       toChange,
@@ -137,7 +131,10 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     router.delete(
       `${path}/:id`,
       toChange,
-      change((id, request) => changes.remove(list, id, request)),
+      change(
+        async (id, request) =>
+          (list === 'tokens' && (await logins.revoke(id, request.caller))) || changes.remove(list, id, request),
+      ),
     );
   }
   router.put(
@@ -150,12 +147,17 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     writes('nothing'),
     change((_, { body }) => changes.bootstrap(body)),
   );
-  for (const list of ['auth-methods', 'binding-rules'])
-    router.get(
-      `/v1/acl/${list}`,
-      toList,
-      read(() => []),
-    );
+  // The JWT is the credential, so this route alone is open to other machines without a token.
+  router.post('/v1/acl/login', 'public', async (context, next) => {
+    await acls.rules.firstAttempt;
+    await refuseOtherPlaces(context, options);
+    await answer(async () => logins.logIn(await readJsonBody(bodies, context.req), clientText(context)))(context, next);
+  });
+  router.post(
+    '/v1/acl/logout',
+    writes('nothing'),
+    answer((context) => logins.logOut(tokenIn(context.req.headers))),
+  );
   router.get(
     '/v1/acl/replication',
     reads('nothing'),

@@ -1,8 +1,8 @@
-// Policies, roles and tokens as Consul's API shows them. Links to what no longer exists are left out.
+// The records of ACLs as Consul's API shows them. Links to what no longer exists are left out.
 
 import { hash } from 'node:crypto';
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
-import type { Links, Policy, Role, Token } from '../../registry/acl/acl-records.ts';
+import type { AuthMethod, BindingRule, Links, Policy, Role, Token } from '../../registry/acl/acl-records.ts';
 import type { AclTable, Stored } from '../../registry/acl/acl-table.ts';
 
 export type Shape = Readonly<Record<string, unknown>>;
@@ -25,10 +25,37 @@ export function tokenShape(token: Stored<Token>, table: AclTable): Shape {
     ...linksOf(token, table),
     Roles: namesOf(token.roles.flatMap((id) => table.get('roles', id) ?? [])),
     Local: token.isLocal,
+    AuthMethod: token.login?.methodName,
     ExpirationTime: token.expiresMs === undefined ? undefined : new Date(token.expiresMs).toISOString(),
     CreateTime: new Date(token.createdMs).toISOString(),
     ...versionOf(token),
   };
+}
+
+export function methodShape(method: Stored<AuthMethod>): Shape {
+  return {
+    Name: method.name,
+    Type: 'jwt',
+    DisplayName: method.displayName || undefined,
+    Description: method.description || undefined,
+    MaxTokenTTL: method.tokenLifeMs === 0 ? undefined : goDuration(method.tokenLifeMs),
+    TokenLocality: method.locality || undefined,
+    Config: method.config,
+    ...indexesOf(method),
+  };
+}
+
+/** Undefined if its method is gone. */
+export function bindingShape(rule: Stored<BindingRule>, table: AclTable): Shape | undefined {
+  const { bindName: BindName, bindType: BindType, description: Description, id: ID, selector: Selector } = rule;
+  const method = table.get('methods', rule.method);
+  return method && { ID, Description, AuthMethod: method.name, Selector, BindType, BindName, ...indexesOf(rule) };
+}
+
+/** For a minute or more, as Go prints it: `1h0m0s`. Terraform compares the text. */
+function goDuration(ms: number): string {
+  const [hours, minutes] = [Math.floor(ms / 3_600_000), Math.floor(ms / 60_000) % 60];
+  return `${hours === 0 ? '' : `${hours}h`}${minutes}m${(ms % 60_000) / 1000}s`;
 }
 
 /** What `?expanded` adds to a token. */
@@ -63,7 +90,10 @@ function orNothing<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length === 0 ? undefined : list;
 }
 
-function versionOf({ createRevision, id, modRevision }: Stored<{ readonly id: string }>): Shape {
-  const Hash = hash('sha256', `${id} ${modRevision}`, 'base64');
-  return { Hash, CreateIndex: createRevision, ModifyIndex: modRevision };
+function versionOf(record: Stored<{ readonly id: string }>): Shape {
+  return { Hash: hash('sha256', `${record.id} ${record.modRevision}`, 'base64'), ...indexesOf(record) };
+}
+
+function indexesOf({ createRevision, modRevision }: Stored<object>): Shape {
+  return { CreateIndex: createRevision, ModifyIndex: modRevision };
 }

@@ -32,11 +32,7 @@ export function apiGuards(access: ApiAccess, known?: KnownDatacenters): Readonly
   const admit = async (right: AccessScope, context: RouterContext, needs: RouteNeeds): Promise<void> => {
     if (needs !== 'nothing' && !access.knowsAcls) await access.learnAcls();
     judge(right, context, needs);
-    if (known === undefined) return;
-    refuseNamespaces(context.query);
-    refuseNamespaces({ ns: context.get('X-Consul-Namespace'), partition: context.get('X-Consul-Partition') });
-    refuseUnapplied(context.method, String(context.routerPath ?? ''), context.query);
-    await refuseOtherDatacenter(context.path, datacenterIn(context.query), known);
+    if (known !== undefined) await refuseOtherPlaces(context, known);
   };
   return {
     async read(context, proceed, declared = management) {
@@ -65,6 +61,14 @@ export function apiGuards(access: ApiAccess, known?: KnownDatacenters): Readonly
       assert(!isUndecided, `${context.routerPath} has not asked what its caller may change`);
     },
   };
+}
+
+/** Rejects with a Refusal if the request names a namespace, a datacenter or a parameter that its route cannot serve. */
+export async function refuseOtherPlaces(context: RouterContext, known: KnownDatacenters): Promise<void> {
+  refuseNamespaces(context.query);
+  refuseNamespaces({ ns: context.get('X-Consul-Namespace'), partition: context.get('X-Consul-Partition') });
+  refuseUnapplied(context.method, String(context.routerPath ?? ''), context.query);
+  await refuseOtherDatacenter(context.path, datacenterIn(context.query), known);
 }
 
 /** Moves `?token=` to its header, which it overrides as in Consul, so that no URL has it. */

@@ -50,7 +50,7 @@ const ofAnyRead = ['filter', 'peer', 'sameness-group', 'sg', ...ofInstances] as 
 const uses: readonly Uses[] = [
   // These lists are empty, so every part of them is.
   { route: /^GET (health\/(connect|ingress)|catalog\/(connect|gateway-services))/, applies: all },
-  { route: /^GET (event|peerings|coordinate|connect|config|acl\/(auth-methods|binding-rules))/, applies: all },
+  { route: /^GET (peerings|coordinate|connect|config)/, applies: all },
   // `policy` is our own parameter there, which catalog-routes.ts judges.
   { route: /^GET health\/service/, applies: ['filter', 'peer', 'policy', ...ofInstances] },
   { route: /^GET catalog\/service\//, applies: ['filter', 'policy', 'node-meta', 'tag'], ignores: ['passing'] },
@@ -63,12 +63,14 @@ const uses: readonly Uses[] = [
   { route: /^GET agent\/members/, applies: ['filter', 'wan'], ignores: ofAnyRead },
   { route: /^GET agent\/(services|checks)/, applies: ['filter'], ignores: ofAnyRead },
   { route: /^GET acl\/tokens/, applies: ['policy', 'role', 'authmethod', 'servicename'], ignores: ['node-meta'] },
+  { route: /^GET acl\/binding-rules/, applies: ['authmethod'], ignores: ['node-meta'] },
   { route: /^GET acl\/roles/, applies: ['policy'], ignores: ['node-meta'] },
-  { route: /^GET (acl\/policies|session\/(list|node)|query$)/, ignores: ['node-meta'] },
+  { route: /^GET (acl\/(policies|auth-methods)|event|session\/(list|node)|query$)/, ignores: ['node-meta'] },
   { route: /^GET kv/, ignores: [...ofAnyRead, 'cas', 'acquire', 'release'] },
   // Each of these returns one thing, which its path names.
-  { route: /^GET (agent|acl|session|query|status|catalog\/datacenters)/, ignores: ofAnyRead },
+  { route: /^GET (agent|acl|session|query|status|operator|catalog\/datacenters)/, ignores: ofAnyRead },
   { route: /^PUT kv/, applies: ['cas', 'acquire', 'release'] },
+  { route: /^PUT event/, applies: ['tag'] },
   { route: /^DELETE kv/, applies: ['cas'] },
   { route: /^PUT (agent|txn|session\/renew)/, ignores: ofAnyRead },
 ];

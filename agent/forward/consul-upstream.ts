@@ -2,8 +2,8 @@
 // connection of its own. Consul, or a balancer before it, may close an idle one just as we use it
 // again, and nobody could tell whether a write on it was applied.
 
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import { sendRequest } from '../../common/http/send-request.ts';
+import type { IncomingHttpHeaders } from 'node:http';
+import { type HttpResponse, sendRequest } from '../../common/http/send-request.ts';
 import type { Logger } from '../../common/log.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
@@ -56,13 +56,13 @@ export class ConsulUpstream {
   }
 
   /** Resolves when the answer begins, whatever its status. Rejects with a Refusal. */
-  async send({ body, headers, kind, method, signal, target }: UpstreamRequest): Promise<IncomingMessage> {
+  async send({ body, headers, kind, method, signal, target }: UpstreamRequest): Promise<HttpResponse> {
     if (this.#open[kind] >= forwardedMax[kind]) {
       throw new Refusal(429, `${forwardedMax[kind]} requests are already waiting for Consul at ${this.url.origin}`);
     }
     let isConnected = false;
     this.#open[kind]++;
-    const { body: answer } = await sendRequest({
+    const response = await sendRequest({
       url: this.url,
       tls: this.#tls,
       clock: this.#clock,
@@ -86,6 +86,7 @@ export class ConsulUpstream {
       // After a 500, and no other status, Consul's Go client asks again before it gives up a lock.
       throw new Refusal(500, text + outcome);
     });
+    const { body: answer } = response;
     answer.socket.once('close', () => this.#open[kind]--);
     if (answer.statusCode === loopStatus) {
       answer.destroy();
@@ -95,7 +96,7 @@ export class ConsulUpstream {
     }
     if (this.#isFailing) this.#log.info('Consul answers forwarded requests again');
     this.#isFailing = false;
-    return answer;
+    return response;
   }
 
   #failed(error: string): void {

@@ -4,6 +4,7 @@
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { Context } from 'koa';
+import type { HttpResponse } from '../../common/http/send-request.ts';
 import type { Logger } from '../../common/log.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
@@ -89,7 +90,7 @@ async function forward(context: Context, options: Forwarding): Promise<void> {
   if (method === 'PUT' && path === '/v1/session/create') options.onSession(body);
   const request = { method, body, headers: headersForConsul(req.headers, token), signal: client.signal };
   const waitMs = waitOf(context);
-  const answer = await (waitMs === undefined
+  const { body: answer } = await (waitMs === undefined
     ? options.upstream.send({ ...request, kind: 'other', target: formatTarget(target) })
     : blockingAnswer(request, { ...options, target, waitMs }));
   // The guard has answered, because the token was revoked meanwhile.
@@ -115,7 +116,7 @@ function waitOf({ method, query }: Context): number | undefined {
 async function blockingAnswer(
   request: Omit<UpstreamRequest, 'kind' | 'target'>,
   { polls, target, upstream, waitMs }: ForwardRoutesOptions & { readonly target: Target; readonly waitMs: number },
-): Promise<IncomingMessage> {
+): Promise<HttpResponse> {
   const [atConsul, here] = [new AbortController(), new AbortController()];
   request.signal.addEventListener('abort', () => atConsul.abort(), { once: true });
   const answer = await Promise.race([

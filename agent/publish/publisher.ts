@@ -19,7 +19,15 @@ import { notYetRegistered, type Standing } from './standing.ts';
  */
 const firstResultsWaitMs = 1000;
 
-export type ProblemSubject = 'clock' | 'containers' | 'disk' | 'files' | 'registrations' | 'rights' | 'tasks';
+export type ProblemSubject =
+  | 'clock'
+  | 'containers'
+  | 'disk'
+  | 'files'
+  | 'logins'
+  | 'registrations'
+  | 'rights'
+  | 'tasks';
 
 export interface PublisherOptions {
   readonly table: ServiceTable;

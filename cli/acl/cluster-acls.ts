@@ -1,7 +1,7 @@
 // How the `acl` verbs read and change the ACLs of the cluster, and print what they have done.
 
 import { readAcls } from '../../registry/acl/acl-reads.ts';
-import type { AclMode } from '../../registry/acl/acl-records.ts';
+import { type AclList, type AclMode, aclLists } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { type AclChange, writeAcls } from '../../registry/acl/acl-writes.ts';
 import { ExitError, exitCodes, orExit } from '../exit-error.ts';
@@ -42,6 +42,15 @@ export function checkUsage(session: Session, args: readonly string[]): void {
   // An argument is not quoted, because it may be a secret.
   if (args.length > 0) throw usageError('this command takes only flags');
   if (session.printer.format === 'fields') unsupported('fields')();
+}
+
+const loginTitles: Partial<Record<AclList, string>> = { methods: 'auth methods', bindings: 'binding rules' };
+
+export const listTitle = (list: AclList): string => loginTitles[list] ?? list;
+
+/** Most clusters have no logins, so their lists are shown only if they are in use. */
+export function shownLists(isUsed: (list: AclList) => boolean): readonly AclList[] {
+  return aclLists.filter((list) => loginTitles[list] === undefined || isUsed(list));
 }
 
 export function printOutcome({ out, printer }: Session, text: string, json: unknown): void {

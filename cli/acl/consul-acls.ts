@@ -1,4 +1,4 @@
-// Reads all ACLs of a Consul, or rejects: an import removes what this read lacks. The policies and roles
+// Reads all ACLs of a Consul, or rejects: an import removes what this read lacks. All but the tokens
 // are those of one moment, and each token is one that existed together with them.
 
 import {
@@ -53,6 +53,18 @@ export interface ConsulToken extends ConsulLinks {
   /** A token from before 1.4 has its own rules. A list has only `Legacy`. */
   readonly Rules?: string;
   readonly Legacy?: boolean;
+  readonly AuthMethod?: string;
+}
+
+/** registry/login/method-records.ts reads the other fields of these two. */
+export interface ConsulAuthMethod {
+  readonly Name: string;
+  readonly CreateIndex: number;
+}
+
+export interface ConsulBindingRule {
+  readonly ID: string;
+  readonly AuthMethod: string;
 }
 
 export interface ConsulAcls {
@@ -60,29 +72,35 @@ export interface ConsulAcls {
   readonly roles: readonly ConsulRole[];
   readonly tokens: readonly ConsulToken[];
   readonly queries: readonly ConsulQuery[];
-  readonly authMethods: readonly { readonly Name: string }[];
-  readonly bindingRules: readonly { readonly ID: string; readonly AuthMethod: string }[];
+  readonly authMethods: readonly ConsulAuthMethod[];
+  readonly bindingRules: readonly ConsulBindingRule[];
 }
 
 export async function readConsulAcls(consul: ConsulApi): Promise<ConsulAcls> {
   if (!(await verifyConsul(consul)).hasAcls) throw new Error('its ACLs are off');
-  const readShared = () => Promise.all([list<ConsulPolicy>(consul, 'policies'), list<ConsulRole>(consul, 'roles')]);
+  const readShared = () =>
+    Promise.all([
+      list<ConsulPolicy>(consul, 'policies'),
+      list<ConsulRole>(consul, 'roles'),
+      list<ConsulAuthMethod>(consul, 'auth-methods'),
+      list<ConsulBindingRule>(consul, 'binding-rules'),
+    ]);
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const before = await readShared();
-    const [listed, roles] = before;
+    const [listed, roles, methods, bindingRules] = before;
     const tokens = await readTokens(consul);
     const policies = await readEach(listed, ({ ID }) => one<ConsulPolicy>(consul, 'policy', ID));
+    const authMethods = await readEach(methods, ({ Name }) => one<ConsulAuthMethod>(consul, 'auth-method', Name));
     // The lists have the index of each record. This read also fails if our own token has gone meanwhile,
     // which Consul reports like a record that has gone.
     if (JSON.stringify(await readShared()) !== JSON.stringify(before) || policies.length < listed.length) continue;
     if (!policies.some(({ ID }) => ID === managementPolicy.id)) throw new Error('it lists no management policy');
     if (!tokens.some(({ AccessorID }) => AccessorID === anonymousAccessor))
       throw new Error('it lists no anonymous token');
-    const authMethods: ConsulAcls['authMethods'] = await list(consul, 'auth-methods');
     const queries = (await consul.request({ path: 'query?consistent' })).value as ConsulAcls['queries'];
-    return { policies, roles, tokens, queries, authMethods, bindingRules: await list(consul, 'binding-rules') };
+    return { policies, roles, tokens, queries, authMethods, bindingRules };
   }
-  throw new Error('its policies or roles keep changing');
+  throw new Error('its policies, roles or auth methods keep changing');
 }
 
 async function readTokens(consul: ConsulApi): Promise<readonly ConsulToken[]> {

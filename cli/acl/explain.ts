@@ -15,6 +15,7 @@ import type { Session } from '../session.ts';
 import { ownDatacenter } from '../sites/routing-read.ts';
 import { defineVerb, textFlag } from '../verb.ts';
 import { checkUsage, printOutcome, readTable } from './cluster-acls.ts';
+import { explainLogin } from './explain-login.ts';
 import { questionOf } from './question.ts';
 import { linkedIds, tokenText } from './token-links.ts';
 
@@ -22,17 +23,26 @@ const noDecision: Decision = { isAllowed: false, rule: undefined };
 
 export const aclExplain = defineVerb({
   name: 'acl explain',
-  usage: '[--accessor ID | --token-file FILE] KIND read|write [NAME] | METHOD PATH',
-  summary: 'names the rule that allows or denies something',
+  usage: '[--accessor ID | --token-file FILE] KIND read|write [NAME] | METHOD PATH | --method NAME --jwt-file FILE',
+  summary: 'names the rule that allows or denies something, or explains a login',
   details:
     'Ask for a need, such as "key write shop/x", or for a request, such as "PUT /v1/kv/shop/x". Without a token,\n' +
-    "it answers for the anonymous one, not for a host's default token. It exits with 1 if the rules deny it.",
+    "it answers for the anonymous one, not for a host's default token. It exits with 1 if the rules deny it.\n" +
+    'With --method, it tries a login as a host would, and says which check fails or what the rules bind. It makes no token.',
   options: {
     accessor: textFlag('', 'ID', 'accessor of the token'),
     'token-file': textFlag('', 'FILE', 'file whose first line is the secret of the token'),
+    method: textFlag('', 'NAME', 'auth method of a login'),
+    'jwt-file': textFlag('', 'FILE', 'file with the JWT of that login'),
   },
-  async run({ args, session, values: { accessor, tokenFile } }) {
+  async run({ args, session, values: { accessor, jwtFile, method, tokenFile } }) {
     checkUsage(session, []);
+    if (method !== '' || jwtFile !== '') {
+      if (method === '' || jwtFile === '' || accessor !== '' || tokenFile !== '' || args.length > 0) {
+        throw usageError('to explain a login, give --method and --jwt-file, and nothing else');
+      }
+      return explainLogin(session, { method, jwtFile });
+    }
     if (accessor !== '' && tokenFile !== '') throw usageError('--accessor and --token-file cannot be used together');
     const { isSpelling, need: asked, note } = questionOf(args);
     const need = isSpelling ? { ...asked, label: await registeredName(session, asked.label) } : asked;
@@ -50,6 +60,7 @@ export const aclExplain = defineVerb({
     const lines = [
       `${isAllowed ? 'allowed' : 'denied'}: ${needText(need)}${token === undefined ? '' : ` for ${tokenText(token)}`}`,
       reason,
+      ...(token === undefined ? ['only its host knows the token of a login; explain that with --method'] : []),
       ...(note === undefined ? [] : [note]),
       ...(mode === 'enforce' || isAllowed ? [] : [`${modeTexts[mode]}, so hosts still allow it`]),
     ];
@@ -71,6 +82,7 @@ async function registeredName(session: Session, name: string): Promise<string> {
 /** Why the token has no rights, whatever its rules say. */
 function flawOf(table: AclTable, token: Token, wallMs: number): string | undefined {
   if (isExpired(token, wallMs)) return 'the token has expired';
+  if (table.isOver(token, wallMs)) return 'the auth method of its login is gone';
   const unreadable = [...table.unreadable('policies'), ...table.unreadable('roles')];
   const lost = linkedIds(token, (id) => table.get('roles', id)).find((id) => unreadable.includes(id));
   return lost && `the token has no rights, because its policy or role ${lost} cannot be read`;

@@ -1,11 +1,11 @@
 // Orders the writes of an import, so that after each batch an imported token has its old rights, its new
 // ones, or none. A mix could allow more than both: think of a `deny` that moves to another policy. Pure.
 //
-// 1. Tokens go. 2. New policies and roles come. 3. Policies and roles change. 4. Tokens come or change.
-// 5. Policies and roles go.
+// 1. Tokens and auth methods go. 2. New policies and roles come. 3. Policies and roles change.
+// 4. Binding rules change, and then auth methods. 5. Tokens come or change. 6. Policies and roles go.
 //
 // A token that depends on several changes is part of step 3, if that fits into one batch. Otherwise, it has
-// no links from before step 3 until step 4.
+// no links from before step 3 until step 5.
 
 import { isDeepStrictEqual } from 'node:util';
 import { type AclList, aclLists, type Token } from '../../registry/acl/acl-records.ts';
@@ -33,11 +33,8 @@ interface Difference {
 }
 
 export function planImport(wanted: Wanted, table: AclTable): ImportPlan {
-  const [policies, roles, tokens] = aclLists.map((list) => differenceIn(list, wanted, table)) as [
-    Difference,
-    Difference,
-    Difference,
-  ];
+  const differences = Object.fromEntries(aclLists.map((list) => [list, differenceIn(list, wanted, table)]));
+  const { bindings, methods, policies, roles, tokens } = differences as Record<AclList, Difference>;
   const shared = [...policies.changed, ...roles.changed];
   const changedIds = new Set([...shared, ...tokens.changed].map(({ put }) => put.id));
   const entangled = [...wanted.tokens.values()].filter((token) => {
@@ -56,11 +53,18 @@ export function planImport(wanted: Wanted, table: AclTable): ImportPlan {
   const others = [...tokens.changed.filter(({ put }) => !entangledIds.has(put.id)), ...tokens.added];
   return {
     batches: [
-      ...batchesOf([...tokens.removed, ...policies.added, ...roles.added]),
+      ...batchesOf([...tokens.removed, ...methods.removed, ...policies.added, ...roles.added]),
       ...switched,
+      ...batchesOf([...bindings.added, ...bindings.changed, ...bindings.removed, ...methods.added, ...methods.changed]),
       ...batchesOf([...others, ...roles.removed, ...policies.removed]),
     ],
-    counts: { policies: policies.counts, roles: roles.counts, tokens: tokens.counts },
+    counts: {
+      policies: policies.counts,
+      roles: roles.counts,
+      tokens: tokens.counts,
+      methods: methods.counts,
+      bindings: bindings.counts,
+    },
   };
 }
 

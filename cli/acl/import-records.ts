@@ -5,9 +5,9 @@ import { FileProblem } from '../../common/files/file-problem.ts';
 import {
   type AclList,
   type AclRecords,
+  builtInPolicies,
   digestOf,
   type Links,
-  managementPolicy,
   type Policy,
   parseAclRecord,
   queryMark,
@@ -17,6 +17,7 @@ import {
 import type { AclTable } from '../../registry/acl/acl-table.ts';
 import { parseRules } from '../../registry/acl/rule-text.ts';
 import type { ConsulAcls, ConsulLinks, ConsulPolicy, ConsulRole, ConsulToken } from './consul-acls.ts';
+import { importedMethod } from './import-methods.ts';
 import { hasLinks, linkedIds, tokenText } from './token-links.ts';
 
 /** Of a record, and of a batch. A cluster takes 1.5 MiB in one request by default. */
@@ -35,7 +36,13 @@ export interface Selection {
 type Outcome<T> = T | string;
 
 export function selectRecords(source: ConsulAcls, table: AclTable): Selection {
-  const wanted: Wanted = { policies: new Map(), roles: new Map(), tokens: new Map() };
+  const wanted: Wanted = {
+    policies: new Map(),
+    roles: new Map(),
+    tokens: new Map(),
+    methods: new Map(),
+    bindings: new Map(),
+  };
   const problems: string[] = [];
   const pinned = pinnedIds(table);
   const take = <L extends AclList>(list: L, subject: string, outcome: Outcome<AclRecords[L]>): void => {
@@ -55,7 +62,7 @@ export function selectRecords(source: ConsulAcls, table: AclTable): Selection {
   const names = new Map([...source.policies, ...source.roles].map(({ ID, Name }) => [ID, Name]));
   const unlessCut = <T extends Role | Token>(record: Outcome<T>): Outcome<T> => {
     if (typeof record === 'string') return record;
-    const policy = record.policies.find((id) => id !== managementPolicy.id && !wanted.policies.has(id));
+    const policy = record.policies.find((id) => !builtInPolicies.has(id) && !wanted.policies.has(id));
     const role = 'roles' in record ? record.roles.find((id) => !wanted.roles.has(id)) : undefined;
     const id = policy ?? role;
     if (id === undefined) return record;
@@ -66,13 +73,28 @@ export function selectRecords(source: ConsulAcls, table: AclTable): Selection {
     take('policies', `policy "${policy.Name}"`, unlessTaken('policies', policyOf(policy)));
   }
   for (const role of source.roles) take('roles', `role "${role.Name}"`, unlessCut(unlessTaken('roles', roleOf(role))));
+  const missing = [
+    ...source.roles.flatMap(({ ID, Name }) => (wanted.roles.has(ID) ? [] : { bindType: 'role', name: Name })),
+    ...source.policies.flatMap(({ ID, Name }) =>
+      wanted.policies.has(ID) || builtInPolicies.has(ID) ? [] : { bindType: 'policy', name: Name },
+    ),
+  ];
+  const methodIds = new Map<string | undefined, string>();
+  for (const given of source.authMethods) {
+    const outcome = importedMethod(given, { missing, source, table });
+    take('methods', `auth method "${given.Name}"`, typeof outcome === 'string' ? outcome : outcome.method);
+    if (typeof outcome === 'string') continue;
+    methodIds.set(given.Name.toLowerCase(), outcome.method.id);
+    for (const rule of outcome.rules) take('bindings', `binding rule ${rule.id}`, rule);
+  }
   const marks = new Map<string | undefined, readonly string[]>();
   for (const { ID, ModifyIndex, Token: secret } of source.queries) {
     marks.set(secret, [...(marks.get(secret) ?? []), queryMark(ID, ModifyIndex)]);
   }
   for (const token of source.tokens) {
     const subject = tokenText({ id: token.AccessorID, description: token.Description ?? '' });
-    take('tokens', subject, unlessCut(unlessOwn(table, tokenOf(token, marks.get(token.SecretID)))));
+    const method = methodIds.get(token.AuthMethod?.toLowerCase());
+    take('tokens', subject, unlessCut(unlessOwn(table, tokenOf(token, marks.get(token.SecretID), method))));
   }
   const keep = <L extends 'policies' | 'roles'>(list: L, noun: string): void => {
     for (const record of table.all(list).filter(({ id }) => pinned.has(id) && !wanted[list].has(id))) {
@@ -85,10 +107,6 @@ export function selectRecords(source: ConsulAcls, table: AclTable): Selection {
   };
   keep('policies', 'policy');
   keep('roles', 'role');
-  problems.push(
-    ...source.authMethods.map(({ Name }) => `auth method "${Name}": Rollcall has no auth methods`),
-    ...source.bindingRules.map(({ AuthMethod, ID }) => `binding rule ${ID}: belongs to auth method "${AuthMethod}"`),
-  );
   return { wanted, problems };
 }
 
@@ -101,11 +119,12 @@ function isOwn({ isImported, modRevision }: { readonly isImported?: true; readon
 function pinnedIds(table: AclTable): ReadonlySet<string> {
   const holders = [...table.all('tokens'), ...table.all('roles')].filter(isOwn);
   const ids = holders.flatMap((holder) => linkedIds(holder, (id) => table.get('roles', id)));
-  return new Set(ids.filter((id) => id !== managementPolicy.id));
+  return new Set(ids.filter((id) => !builtInPolicies.has(id)));
 }
 
 function isBuiltIn({ Description, ID, Name }: ConsulPolicy): boolean {
-  return ID === managementPolicy.id && Name === managementPolicy.name && Description === managementPolicy.description;
+  const builtIn = builtInPolicies.get(ID);
+  return Name === builtIn?.name && Description === builtIn.description;
 }
 
 function storeProblem(list: AclList, record: AclRecords[AclList]): string | undefined {
@@ -117,7 +136,8 @@ function storeProblem(list: AclList, record: AclRecords[AclList]): string | unde
 
 function policyOf({ Datacenters, Description = '', ID, Name, Rules = '' }: ConsulPolicy): Outcome<Policy> {
   const described = { id: ID, name: Name, description: Description, isImported: true } as const;
-  if (ID === managementPolicy.id) return { ...managementPolicy, ...described };
+  const builtIn = builtInPolicies.get(ID);
+  if (builtIn !== undefined) return { ...builtIn, ...described };
   try {
     return { ...described, text: Rules, rules: parseRules(Rules), datacenters: Datacenters ?? [] };
   } catch (error) {
@@ -144,7 +164,8 @@ function roleOf(role: ConsulRole): Outcome<Role> {
   return { id: role.ID, name: role.Name, description: role.Description ?? '', isImported: true, ...links };
 }
 
-function tokenOf(token: ConsulToken, queries: Token['queries']): Outcome<Token> {
+/** `method`: the id of the method of its login, if that is taken over. */
+function tokenOf(token: ConsulToken, queries: Token['queries'], method: string | undefined): Outcome<Token> {
   if (token.Legacy || token.Rules || !token.AccessorID) return 'is a legacy token; upgrade it in Consul first';
   if (!token.SecretID) return 'Consul does not show its secret';
   const links = linksOf(token);
@@ -159,6 +180,7 @@ function tokenOf(token: ConsulToken, queries: Token['queries']): Outcome<Token> 
     isLocal: token.Local === true,
     createdMs: Math.max(0, Date.parse(token.CreateTime ?? '') || 0),
     ...(queries && { queries }),
+    ...(token.AuthMethod ? { login: { methodName: token.AuthMethod, ...(method && { method }) } } : {}),
     ...(token.ExpirationTime ? { expiresMs: Date.parse(token.ExpirationTime) } : {}),
   };
 }

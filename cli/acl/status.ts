@@ -11,7 +11,7 @@ import { problemText, readAclState } from '../reads/acl-read.ts';
 import { readRows } from '../reads/registry-read.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions } from '../verb.ts';
-import { checkUsage, printOutcome, readTable } from './cluster-acls.ts';
+import { checkUsage, listTitle, printOutcome, readTable, shownLists } from './cluster-acls.ts';
 
 const shownDenialsMax = 50;
 
@@ -40,7 +40,9 @@ export const aclStatus = defineVerb({
       table.mode === undefined && problems.length > 0 ? 'the cluster has no mode of the ACLs' : modeTexts[mode],
       ...problems.map((it) => `problem: ${printableLine(problemText(it))}`),
       ...new Set(problems.map(({ advice }) => `what to do: ${advice}`)),
-      aclLists.map((list) => `${list}: ${counts[list]}`).join(', '),
+      shownLists((list) => counts[list] !== 0)
+        .map((list) => `${listTitle(list)}: ${counts[list]}`)
+        .join(', '),
       ...unreadable.map((key) => `unreadable, so the tokens that depend on it have no rights: ${printableLine(key)}`),
       denialsText(table, denials),
     ];

@@ -2,6 +2,7 @@
 
 import type { Role, Token } from '../../registry/acl/acl-records.ts';
 import type { AclTable } from '../../registry/acl/acl-table.ts';
+import type { BoundLinks } from '../../registry/login/binding.ts';
 
 export function hasLinks({ nodeIdentities, policies, roles, serviceIdentities }: Token): boolean {
   return [policies, roles, serviceIdentities, nodeIdentities].some(({ length }) => length > 0);
@@ -17,13 +18,25 @@ export function linkedIds(holder: Token | Role, roleWith: (id: string) => Role |
   return [...holder.policies, ...roles, ...roles.flatMap((id) => roleWith(id)?.policies ?? [])];
 }
 
-export function linkNames(table: AclTable, token: Token) {
+export type LinkNames = Readonly<Record<keyof BoundLinks, readonly string[]>>;
+
+export function linkNames(table: AclTable, token: BoundLinks): LinkNames {
   return {
     policies: token.policies.flatMap((id) => table.get('policies', id)?.name ?? []),
     roles: token.roles.flatMap((id) => table.get('roles', id)?.name ?? []),
     serviceIdentities: token.serviceIdentities.map(({ name }) => name),
     nodeIdentities: token.nodeIdentities.map(({ name }) => name),
   };
+}
+
+/** `policy:shop,service:web`; empty for none. */
+export function linksText({ nodeIdentities, policies, roles, serviceIdentities }: LinkNames): string {
+  return [
+    ...policies.map((name) => `policy:${name}`),
+    ...roles.map((name) => `role:${name}`),
+    ...serviceIdentities.map((name) => `service:${name}`),
+    ...nodeIdentities.map((name) => `node:${name}`),
+  ].join(',');
 }
 
 /** `token 5f42… ("shop")` */

@@ -7,7 +7,7 @@ import { timeText } from '../format/wall-time.ts';
 import { printService } from '../service-output.ts';
 import { defineVerb, noOptions } from '../verb.ts';
 import { checkUsage, readTable } from './cluster-acls.ts';
-import { linkNames } from './token-links.ts';
+import { linkNames, linksText } from './token-links.ts';
 
 export const aclTokens = defineVerb({
   name: 'acl tokens',
@@ -36,12 +36,7 @@ export const aclTokens = defineVerb({
       rows: tokens.map((token) => [
         token.accessor,
         token.description || '-',
-        [
-          ...token.policies.map((name) => `policy:${name}`),
-          ...token.roles.map((name) => `role:${name}`),
-          ...token.serviceIdentities.map((name) => `service:${name}`),
-          ...token.nodeIdentities.map((name) => `node:${name}`),
-        ].join(',') || '-',
+        linksText(token) || '-',
         token.isExpired ? 'expired' : timeText(token.expiresMs ?? undefined),
         token.lastUse ?? '-',
       ]),

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import { anonymousAccessor } from '../../common/consul/consul-api.ts';
 import type { AclMode } from '../model/acl-report.ts';
 import { aclPrefix } from '../model/key-kinds.ts';
-import { labelledKinds, levels, type Rule, singleKinds } from './rights.ts';
+import { type Level, labelledKinds, levels, type Rule, singleKinds } from './rights.ts';
 
 export type { AclMode };
 
@@ -47,15 +47,39 @@ export interface Token extends Described, Links {
   readonly expiresMs?: number;
   /** The `queryMark` of each prepared query in Consul that has this token. */
   readonly queries?: readonly string[];
+  /** A login has made it. It ends with the method that has this id; an import may know only the name. */
+  readonly login?: { readonly methodName: string; readonly method?: string };
+}
+
+/** An auth method of the type `jwt`. Its id is new for each creation, so old tokens do not return with its name. */
+export interface AuthMethod extends Described {
+  readonly name: string;
+  readonly displayName: string;
+  /** As its client wrote it. ../login/jwt-settings.ts reads it. */
+  readonly config: Readonly<Record<string, unknown>>;
+  /** Empty or `local`, which mean the same. */
+  readonly locality: string;
+  /** 0 for tokens that never expire. */
+  readonly tokenLifeMs: number;
+}
+
+export interface BindingRule extends Described {
+  /** An id. Without that method, the rule counts as deleted. */
+  readonly method: string;
+  readonly selector: string;
+  readonly bindType: string;
+  readonly bindName: string;
 }
 
 export interface AclRecords {
   readonly policies: Policy;
   readonly roles: Role;
   readonly tokens: Token;
+  readonly methods: AuthMethod;
+  readonly bindings: BindingRule;
 }
 export type AclList = keyof AclRecords;
-export const aclLists: readonly AclList[] = ['policies', 'roles', 'tokens'];
+export const aclLists: readonly AclList[] = ['policies', 'roles', 'tokens', 'methods', 'bindings'];
 
 export const aclKey = (list: AclList, id: string): string => `${aclPrefix}${list}/${id}`;
 
@@ -69,22 +93,39 @@ export const digestOf = (secret: string): string => hash('sha256', secret);
 export const queryMark = (id: string, modifyIndex: number): string => `${id}@${modifyIndex}`;
 export const isQueryMark = (text: string): boolean => text.includes('@');
 
+/** Consul's limits for a token that expires. */
+export const tokenLifeMs = { min: 60_000, max: 86_400_000 } as const;
+
+/** The names of service and node identities, as in Consul. */
+export const isIdentityName = (name: string): boolean => /^[a-z\d_-]{1,256}$/.test(name) && !/^[_-]|[_-]$/.test(name);
+export const isRoleName = (name: string): boolean => /^[\w-]{1,256}$/.test(name);
+export const isPolicyName = (name: string): boolean => name.length <= 256 && /^[\w-]+(?:\/[\w-]*)?$/.test(name);
+
 export const noLinks: Links = { policies: [], serviceIdentities: [], nodeIdentities: [] };
 
-const managementRules: readonly Rule[] = [
-  ...singleKinds.map((kind) => ({ kind, label: '', isPrefix: false, level: 'write' }) as const),
-  ...labelledKinds.map((kind) => ({ kind, label: '', isPrefix: true, level: 'write' }) as const),
-];
+function builtInPolicy(level: Level, head: Pick<Policy, 'id' | 'name' | 'description'>): Policy {
+  const rules: readonly Rule[] = [
+    ...singleKinds.map((kind) => ({ kind, label: '', isPrefix: false, level })),
+    ...labelledKinds.map((kind) => ({ kind, label: '', isPrefix: true, level })),
+  ];
+  return { ...head, text: rules.map(ruleText).join('\n'), rules, datacenters: [] };
+}
 
-/** Every cluster has it. Only its name and description can be stored. */
-export const managementPolicy: Policy = {
+export const managementPolicy: Policy = builtInPolicy('write', {
   id: '00000000-0000-0000-0000-000000000001',
   name: 'global-management',
   description: 'Builtin Policy that grants unlimited access',
-  text: managementRules.map(ruleText).join('\n'),
-  rules: managementRules,
-  datacenters: [],
-};
+});
+const readOnlyPolicy: Policy = builtInPolicy('read', {
+  id: '00000000-0000-0000-0000-000000000002',
+  name: 'builtin/global-read-only',
+  description: 'Builtin Policy that grants read access to everything',
+});
+
+/** By id. Every cluster has them. Only their names and descriptions can be stored. */
+export const builtInPolicies: ReadonlyMap<string, Policy> = new Map(
+  [managementPolicy, readOnlyPolicy].map((policy) => [policy.id, policy]),
+);
 
 /** For requests without a token, until one with its id is stored. */
 export const anonymousToken: Token = {
@@ -141,7 +182,17 @@ const shapes: Readonly<Record<AclList, Test>> = {
     createdMs: Number.isFinite,
     expiresMs: (it) => it === undefined || Number.isFinite(it),
     queries: (it) => it === undefined || listOf(isText)(it),
+    login: (it) => it === undefined || having({ methodName: isText, method: (id) => isText(id ?? '') })(it),
   }),
+  methods: having({
+    ...described,
+    name: isText,
+    displayName: isText,
+    config: having({}),
+    locality: isText,
+    tokenLifeMs: Number.isFinite,
+  }),
+  bindings: having({ ...described, method: isText, selector: isText, bindType: isText, bindName: isText }),
 };
 
 /** Undefined unless the value is the record with this id. Unknown fields are kept. */

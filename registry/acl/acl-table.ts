@@ -7,8 +7,9 @@ import {
   type AclMode,
   type AclRecords,
   anonymousToken,
+  type BindingRule,
+  builtInPolicies,
   type Links,
-  managementPolicy,
   parseAclRecord,
   type Token,
 } from './acl-records.ts';
@@ -38,13 +39,19 @@ export class AclTable {
   revision = 0;
   /** The mode at the last change. Releases up to 0.3.0 note none. */
   #notedMode: AclMode | undefined;
-  readonly #lists: Lists = { policies: new Map(), roles: new Map(), tokens: new Map() };
+  readonly #lists: Lists = {
+    policies: new Map(),
+    roles: new Map(),
+    tokens: new Map(),
+    methods: new Map(),
+    bindings: new Map(),
+  };
   readonly #byDigest = new Map<string, Stored<Token>>();
   /** Tokens with the same links share their rights. */
   readonly #rights = new Map<string, Rights>();
 
   constructor(rows: Iterable<AclRow> = []) {
-    this.#set('policies', managementPolicy.id, undefined);
+    for (const id of builtInPolicies.keys()) this.#set('policies', id, undefined);
     this.#set('tokens', anonymousToken.id, undefined);
     for (const row of rows) this.apply(row.key, row);
   }
@@ -63,8 +70,8 @@ export class AclTable {
    * without one are the rest of a loss. Undefined for ACLs that were prepared, and never enabled.
    */
   get lastMode(): AclMode | undefined {
-    const { policies, roles, tokens } = this.#lists;
-    const hasRecords = policies.size > 1 || roles.size > 0 || tokens.size > 1;
+    const { methods, policies, roles, tokens } = this.#lists;
+    const hasRecords = policies.size > builtInPolicies.size || roles.size + methods.size > 0 || tokens.size > 1;
     return this.mode ?? this.#notedMode ?? (hasRecords && this.revision === 0 ? 'enforce' : undefined);
   }
 
@@ -82,6 +89,26 @@ export class AclTable {
 
   all<L extends AclList>(list: L): readonly Stored<AclRecords[L]>[] {
     return [...this.#lists[list].values()].filter((record) => record !== undefined);
+  }
+
+  /** As in Consul, names ignore case. */
+  named<L extends 'policies' | 'roles' | 'methods'>(list: L, name: string): Stored<AclRecords[L]> | undefined {
+    const wanted = name.toLowerCase();
+    return this.all(list).find((record) => record.name.toLowerCase() === wanted);
+  }
+
+  /** Whether it has expired, or its auth method is deleted or cannot be read. */
+  isOver(token: Token, wallMs: number): boolean {
+    const method = token.login?.method;
+    return isExpired(token, wallMs) || (method !== undefined && this.get('methods', method) === undefined);
+  }
+
+  /** Whether it can never be valid again, so that it may be deleted. */
+  isDead(record: Token | BindingRule, wallMs: number): boolean {
+    const method = 'method' in record ? record.method : record.login?.method;
+    return (
+      ('digest' in record && isExpired(record, wallMs)) || (method !== undefined && !this.#lists.methods.has(method))
+    );
   }
 
   /** The ids of the values that cannot be read. */
@@ -126,7 +153,7 @@ export class AclTable {
 
   #set(list: AclList, id: string, row: AclRow | undefined): void {
     const records: Map<string, Stored<AclRecords[AclList]> | undefined> = this.#lists[list];
-    const original = id === managementPolicy.id && list === 'policies' ? managementPolicy : undefined;
+    const original = list === 'policies' ? builtInPolicies.get(id) : undefined;
     const fallback = id === anonymousToken.id && list === 'tokens' ? anonymousToken : original;
     const record = row === undefined ? fallback : parseAclRecord(list, id, row.value);
     const { createRevision, modRevision } = row ?? builtIn;

@@ -3,15 +3,17 @@
 
 import { hiddenSecret } from '../../common/consul/consul-api.ts';
 import type { Timer } from '../../common/runtime/clock.ts';
+import type { Disk } from '../../common/runtime/disk.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { anonymousToken, digestOf, isQueryMark, type Token } from './acl-records.ts';
-import { isExpired, type Stored } from './acl-table.ts';
+import type { Stored } from './acl-table.ts';
 import { FollowedAcls } from './followed-acls.ts';
+import { HostLogins } from './host-logins.ts';
 import { type Need, needText, type Rights } from './rights.ts';
 import { type FilteredRead, RightsIndexes, type RightsStamp } from './rights-indexes.ts';
-import { SavedAcls, type SavedAclsOptions } from './saved-acls.ts';
+import { SavedAcls } from './saved-acls.ts';
 import { UseReports } from './use-reports.ts';
 
 /** Their digests need not be computed for each request. */
@@ -34,7 +36,7 @@ export interface HostAclsOptions extends RoleEnvironment {
   readonly service: Service;
   /** Empty if nothing is saved. */
   readonly dataDir: string;
-  readonly disk: SavedAclsOptions['disk'];
+  readonly disk: Disk;
   /** Called at the start and at each reload. It may throw. */
   readonly readDefaults: () => DefaultSecrets;
   /** The default token is also sent to a Consul, so it does not show that this cluster has ACLs. */
@@ -48,6 +50,7 @@ export interface HostAclsOptions extends RoleEnvironment {
 
 export class HostAcls {
   readonly rules: FollowedAcls;
+  readonly logins: HostLogins;
   readonly #options: HostAclsOptions;
   readonly #reports: UseReports;
   readonly #holders = new Map<string, Holder>();
@@ -72,6 +75,7 @@ export class HostAcls {
       defaultDigest: () => digestOf(this.secretFor('default') ?? ''),
     });
     this.rules.onChange(() => this.#changed());
+    this.logins = new HostLogins({ ...options, onEnd: () => this.#changed() });
   }
 
   /** Undefined if this process has none, so that the anonymous token counts. */
@@ -94,7 +98,8 @@ export class HostAcls {
   holderOf(given: string | undefined, use: DefaultUse = 'default'): Holder | undefined {
     const wallMs = this.#options.clock.wallMs();
     const holder = this.#valid(given ?? this.secretFor(use), wallMs);
-    if (holder !== undefined) this.#reports.used(holder.token.id, wallMs);
+    // The cluster does not know the tokens of logins.
+    if (holder !== undefined && !this.logins.get(holder.token.id)) this.#reports.used(holder.token.id, wallMs);
     return holder;
   }
 
@@ -102,9 +107,14 @@ export class HostAcls {
   holderWith(digest: string): Holder | undefined {
     const { clock } = this.#options;
     const token = this.rules.table.tokenWith(digest);
-    if (token === undefined || isExpired(token, clock.wallMs())) return undefined;
+    if (token === undefined || this.isOver(token)) return undefined;
     this.#reports.used(token.id, clock.wallMs());
     return this.#holding(token);
+  }
+
+  /** Whether the token has expired, has lost its auth method, or has logged out here. */
+  isOver(token: Token, wallMs: number = this.#options.clock.wallMs()): boolean {
+    return this.rules.table.isOver(token, wallMs) || (token.login !== undefined && this.logins.hasLoggedOut(token.id));
   }
 
   /** Whether the secret proves anything. That of the anonymous token is public. */
@@ -161,19 +171,23 @@ export class HostAcls {
   async close(): Promise<void> {
     this.#expiry?.timer.cancel();
     this.#reports.close();
-    await this.rules.close();
+    await Promise.all([this.rules.close(), this.logins.close()]);
   }
 
   #valid(secret: string | undefined, wallMs: number): Holder | undefined {
     const holder = this.#holders.get(secret ?? '') ?? this.#lookUp(secret ?? '');
-    return holder === undefined || isExpired(holder.token, wallMs) ? undefined : holder;
+    return holder === undefined || this.isOver(holder.token, wallMs) ? undefined : holder;
   }
 
   #lookUp(secret: string): Holder | undefined {
     const { table } = this.rules;
     // Lists of tokens show these, so they are no secrets, even if an import or a write to the store made them one.
     if (secret === hiddenSecret || (isUuid(secret) && table.get('tokens', secret) !== undefined)) return undefined;
-    const token = secret === '' ? table.get('tokens', anonymousToken.id) : table.tokenWith(digestOf(secret));
+    const digest = digestOf(secret);
+    const token =
+      secret === ''
+        ? table.get('tokens', anonymousToken.id)
+        : (table.tokenWith(digest) ?? this.logins.tokenWith(digest));
     if (token === undefined) return undefined;
     if (this.#holders.size >= cachedSecretsMax) this.#holders.clear();
     const holder = this.#holding(token);

@@ -46,10 +46,9 @@ export function grantedIn(role: readonly Permission[], node: string, host: HostR
   const present = new Set(role.map(idOf));
   const basic = new Set(permissionsOf(node, noRights).map(idOf));
   const has = (flag: keyof SharedRights): boolean => {
-    const added = permissionsOf(node, { ...noRights, [flag]: true })
-      .map(idOf)
-      .filter((id) => !basic.has(id));
-    return added.length > 0 && added.every((id) => present.has(id));
+    // A role from an earlier release may have only the first permission of a right.
+    const first = permissionsOf(node, { ...noRights, [flag]: true }).find((each) => !basic.has(idOf(each)));
+    return first !== undefined && present.has(idOf(first));
   };
   const services = servicesIn(role, node).filter(
     (name) => granted.services.includes(name) || !allowsService(ofTokens, name),

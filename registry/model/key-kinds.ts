@@ -119,9 +119,13 @@ export const locksPrefix = declare('/rollcall-kv/locks/ID/KEY', 'empty', ['kv'],
 export const delaysPrefix = declare('/rollcall-kv/delays/KEY', 'text', ['kv'], 'lease', {
   content: 'nobody may lock this key yet',
 })();
+export const eventsPrefix = declare('events/ID', 'JSON', ['kv'], 'state', {
+  content: 'one of the latest [events](kv.md#events)',
+})();
 export const aclPrefix = declare('acl/LIST/ID', 'JSON', ['acl', 'operator'], 'data', {
   restore: 'named',
-  content: 'a policy, role or token of the [ACLs](acls.md); change them only with `rollcall acl` or `consul acl`',
+  content:
+    'a policy, role, token, auth method or binding rule of the [ACLs](acls.md); change them only with `rollcall acl` or `consul acl`',
 })();
 export const aclModeKey = declare('acl/mode', 'text', ['acl', 'operator'], 'data', {
   restore: 'never',

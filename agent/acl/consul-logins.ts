@@ -1,0 +1,52 @@
+// While a host forwards keys and sessions to Consul, Consul judges the token of those requests. So a login
+// with an imported method is made there too, and the host's token takes Consul's secret.
+
+import { objectIn } from '../../common/runtime/json-in.ts';
+import { isUuid } from '../../common/runtime/uuid.ts';
+import type { ConsulUpstream } from '../forward/consul-upstream.ts';
+import { headersForConsul } from '../forward/forwarded-message.ts';
+import { Refusal } from '../refusal.ts';
+
+const answerBytesMax = 256 * 1024;
+const messageCharsMax = 300;
+
+export interface TokenIds {
+  readonly id: string;
+  readonly secret: string;
+}
+
+/** Undefined if that Consul has no ACLs. Rejects with a Refusal. */
+export async function logInToConsul(upstream: ConsulUpstream, body: unknown): Promise<TokenIds | undefined> {
+  const { status, text } = await post(upstream, 'login', { body });
+  if (status === 401) return undefined;
+  const { AccessorID: id = '', SecretID: secret = '' } = (objectIn(text) ?? {}) as Partial<Record<string, string>>;
+  if (status === 200 && isUuid(id) && isUuid(secret)) return { id, secret };
+  throw refusal(upstream, status, status === 200 ? 'the answer has no token' : text);
+}
+
+/** Also resolves if Consul does not know the token. Rejects with a Refusal. */
+export async function logOutOfConsul(upstream: ConsulUpstream, secret: string): Promise<void> {
+  const { status, text } = await post(upstream, 'logout', { secret });
+  if (![200, 401, 403].includes(status)) throw refusal(upstream, status, text);
+}
+
+async function post(
+  upstream: ConsulUpstream,
+  route: string,
+  { body, secret }: { readonly body?: unknown; readonly secret?: string },
+): Promise<{ readonly status: number; readonly text: string }> {
+  const answer = await upstream.send({
+    method: 'POST',
+    target: `/v1/acl/${route}`,
+    headers: headersForConsul({}, secret),
+    body: Buffer.from(JSON.stringify(body) ?? ''),
+    kind: 'other',
+    signal: new AbortController().signal,
+  });
+  return { status: answer.status, text: await answer.text(answerBytesMax).catch(() => '') };
+}
+
+function refusal({ url }: ConsulUpstream, status: number, text: string): Refusal {
+  const reason = `${text.slice(0, messageCharsMax).trim()} (from the Consul at ${url.origin}, which has this host's keys)`;
+  return new Refusal(status === 403 ? 403 : 500, reason);
+}

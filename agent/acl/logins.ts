@@ -1,0 +1,196 @@
+// Logs workloads in and out, within the limits of a host. registry/login decides about the JWT, and
+// registry/acl/host-logins.ts keeps the tokens. registry/login/DESIGN.md has the rules.
+
+import { JsonFields } from '../../common/consul/json-fields.ts';
+import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { TokenBucket } from '../../common/runtime/token-bucket.ts';
+import { newUuid } from '../../common/runtime/uuid.ts';
+import { type AuthMethod, digestOf, type Token } from '../../registry/acl/acl-records.ts';
+import type { Stored } from '../../registry/acl/acl-table.ts';
+import type { HostAcls } from '../../registry/acl/host-acls.ts';
+import { loginsMax } from '../../registry/acl/host-logins.ts';
+import type { BoundLinks } from '../../registry/login/binding.ts';
+import { LoginJudge } from '../../registry/login/judge-login.ts';
+import { jwtCharsMax } from '../../registry/login/jwt-verifier.ts';
+import type { LoginRefusal } from '../../registry/login/login-refusal.ts';
+import { type Caller, unknownToken } from '../api/caller.ts';
+import type { ConsulUpstream } from '../forward/consul-upstream.ts';
+import { Refusal } from '../refusal.ts';
+import { type Shape, tokenShape } from './acl-shapes.ts';
+import type { AclStore } from './acl-store.ts';
+import { logInToConsul, logOutOfConsul, type TokenIds } from './consul-logins.ts';
+
+/** For each method, so that a slow issuer leaves room for the others. */
+const runningMax = 1_024;
+const metaCharsMax = 1_024;
+const warnFrom = 8_000;
+const loggedRefusals = { burst: 100, perSecond: 2 } as const;
+/** The middle of the accessors that hosts make. With it, a host can tell another host's login from a deleted token. */
+const accessorMark = '-0000-8000-8000-';
+
+export interface LoginsOptions extends RoleEnvironment {
+  readonly acls: HostAcls;
+  readonly store: AclStore;
+  readonly datacenter: string;
+  readonly upstream?: ConsulUpstream | undefined;
+  /** Gets what `doctor` should say about this host. */
+  readonly onProblems: (problems: readonly string[]) => void;
+}
+
+/** Its methods reject with a Refusal or a FieldProblem. */
+export class Logins {
+  readonly #options: LoginsOptions;
+  readonly #judge: LoginJudge;
+  /** By the name of the method, in lower case. */
+  readonly #running = new Map<string, number>();
+  readonly #logged: TokenBucket;
+
+  constructor(options: LoginsOptions) {
+    const { acls, clock } = options;
+    this.#options = options;
+    this.#judge = new LoginJudge({ ...options, table: () => acls.rules.table });
+    this.#logged = new TokenBucket(loggedRefusals, clock.monotonicMs());
+    acls.onChange(() => this.#report());
+    this.#report();
+  }
+
+  /** `by`: the client, for the log. */
+  async logIn(body: unknown, by: string): Promise<Shape> {
+    const { acls } = this.#options;
+    const request = JsonFields.read(body, requestIn);
+    if (acls.rules.knowledge !== 'known')
+      throw new Refusal(500, 'this host has not read the ACLs from its cluster yet');
+    const name = request.methodName.toLowerCase();
+    const running = this.#running.get(name) ?? 0;
+    if (running >= runningMax) throw new Refusal(429, `${runningMax} logins with this method are already waiting`);
+    this.#running.set(name, running + 1);
+    try {
+      const judgement = await this.#judge.judge(request.methodName, request.jwt);
+      if ('refusal' in judgement) throw this.#refused(judgement.refusal, { method: request.methodName, by });
+      await this.#makeRoom();
+      const ids = await this.#idsFor(judgement.method, body);
+      const token = this.#tokenOf(ids, judgement, request.description);
+      this.#refuseIfFull();
+      await saved(acls.logins.add(token));
+      this.#options.log.info('a client has logged in', { method: judgement.method.name, accessor: token.id, by });
+      this.#report();
+      return { ...tokenShape(token, acls.rules.table), SecretID: ids.secret };
+    } finally {
+      const left = this.#running.get(name)! - 1;
+      if (left === 0) this.#running.delete(name);
+      else this.#running.set(name, left);
+    }
+  }
+
+  async logOut(secret: string | undefined): Promise<true> {
+    const { acls, log, store, upstream } = this.#options;
+    if (secret === undefined) throw new Refusal(401, 'Supplied token does not exist');
+    const token = acls.holderOf(secret)?.token;
+    if (token === undefined) throw new Refusal(403, unknownToken);
+    if (token.login === undefined) throw new Refusal(403, "Permission denied: token wasn't created via login");
+    const { id } = token;
+    if (upstream !== undefined && !id.includes(accessorMark)) await logOutOfConsul(upstream, secret);
+    const isStored = (each: string): boolean => acls.rules.table.get('tokens', each) !== undefined;
+    await saved(isStored(id) ? acls.logins.logOut(id, isStored) : acls.logins.remove([id]));
+    log.info('a client has logged out', { accessor: id });
+    if (isStored(id)) {
+      await store
+        .change(() => (isStored(id) ? [{ list: 'tokens', remove: id }] : []))
+        .catch((error: unknown) => {
+          log.warn('an imported token has logged out only on this host', { accessor: id, error: messageOf(error) });
+        });
+    }
+    return true;
+  }
+
+  /** For a caller with `acl = "write"`. Resolves with false if the cluster may have a token with this accessor. */
+  async revoke(id: string, caller: Caller): Promise<boolean> {
+    const { acls, log } = this.#options;
+    const isStored = acls.rules.table.get('tokens', id) !== undefined;
+    if (acls.logins.get(id) === undefined) {
+      if (isStored || !id.includes(accessorMark)) return false;
+      throw new Refusal(
+        404,
+        'Cannot find token to delete: only the host of a login has its token, and this one has not',
+      );
+    }
+    await saved(acls.logins.remove([id]));
+    log.info('a client has deleted the token of a login', { accessor: id, by: caller.holder?.token.id });
+    return !isStored;
+  }
+
+  async #idsFor(method: AuthMethod, body: unknown): Promise<TokenIds> {
+    const { random, upstream } = this.#options;
+    const theirs = upstream !== undefined && method.isImported ? await logInToConsul(upstream, body) : undefined;
+    return theirs ?? { id: newUuid(random).replace(/-.{4}-.{4}-.{4}-/, accessorMark), secret: newUuid(random) };
+  }
+
+  #tokenOf(
+    { id, secret }: TokenIds,
+    { links, method }: { readonly links: BoundLinks; readonly method: AuthMethod },
+    description: string,
+  ): Stored<Token> {
+    const [createdMs, { revision }] = [this.#options.clock.wallMs(), this.#options.acls.rules.table];
+    return {
+      id,
+      description,
+      digest: digestOf(secret),
+      ...links,
+      isLocal: true,
+      createdMs,
+      ...(method.tokenLifeMs > 0 && { expiresMs: createdMs + method.tokenLifeMs }),
+      login: { method: method.id, methodName: method.name },
+      createRevision: revision,
+      modRevision: revision,
+    };
+  }
+
+  async #makeRoom(): Promise<void> {
+    const { acls, clock } = this.#options;
+    const wallMs = clock.wallMs();
+    const dead = acls.logins.all().flatMap((token) => (acls.rules.table.isDead(token, wallMs) ? token.id : []));
+    await saved(acls.logins.remove(dead));
+    this.#refuseIfFull();
+  }
+
+  #refuseIfFull(): void {
+    if (this.#options.acls.logins.size < loginsMax) return;
+    throw new Refusal(429, `this host already has ${loginsMax} tokens from logins; delete those that are not used`);
+  }
+
+  #refused({ check, message }: LoginRefusal, fields: { readonly method: string; readonly by: string }): Refusal {
+    const reason = check === 'keys' ? `cannot get the keys of the issuer: ${message}` : message;
+    const { clock, log } = this.#options;
+    if (this.#logged.take(clock.monotonicMs())) log.warn('a login was refused', { ...fields, check, reason });
+    // A stranger does not learn what the issuer's server says.
+    if (check === 'keys')
+      return new Refusal(500, "this host cannot get the keys of the issuer; the host's log says why");
+    return new Refusal(403, `${check === 'method' ? unknownToken : 'Permission denied'}: ${reason}`);
+  }
+
+  #report(): void {
+    const { acls, onProblems } = this.#options;
+    const isCrowded =
+      acls.logins.size >= warnFrom && acls.logins.all().filter((it) => !acls.isOver(it)).length >= warnFrom;
+    const text = `has over ${warnFrom} tokens from logins, and refuses logins at ${loginsMax}: log out, or set MaxTokenTTL`;
+    onProblems(isCrowded ? [text] : []);
+  }
+}
+
+function requestIn(fields: JsonFields): Record<'methodName' | 'jwt' | 'description', string> {
+  const pairs = Object.entries(fields.pairs('Meta')).sort(([a], [b]) => (a < b ? -1 : 1));
+  const meta = pairs.length === 0 ? '' : `: ${JSON.stringify(Object.fromEntries(pairs))}`;
+  if (meta.length > metaCharsMax) throw fields.problem('Meta', `has more than ${metaCharsMax} characters`);
+  const [methodName, jwt] = [fields.text('AuthMethod', 128), fields.text('BearerToken', jwtCharsMax)];
+  return { methodName, jwt, description: `token created via login${meta}` };
+}
+
+async function saved(change: Promise<void>): Promise<void> {
+  await change.catch((error: unknown) => {
+    throw new Refusal(
+      500,
+      `nothing was changed, because this host cannot save it: ${codeOf(error) || messageOf(error)}`,
+    );
+  });
+}

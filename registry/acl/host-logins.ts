@@ -1,0 +1,140 @@
+// The tokens that logins on this host have made, and the imported ones that have logged out here. Each change
+// is on disk before it has any effect. ../login/DESIGN.md has the rules.
+
+import { join } from 'node:path';
+import type { Disk } from '../../common/runtime/disk.ts';
+import { DurableMap } from '../../common/runtime/durable-map.ts';
+import { codeOf, messageOf } from '../../common/runtime/error-text.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { parseAclRecord, type Token } from './acl-records.ts';
+import type { Stored } from './acl-table.ts';
+
+/** Of tokens, and separately of logouts. */
+export const loginsMax = 10_000;
+/** In the file, it stands in the place of a token. */
+const loggedOut = 'logged out';
+
+export interface HostLoginsOptions extends RoleEnvironment {
+  /** Empty if nothing is saved. */
+  readonly dataDir: string;
+  readonly disk: Disk;
+  /** Called when tokens have ended. */
+  readonly onEnd: () => void;
+}
+
+/** Its changes reject with the error of the disk, and then have no effect. */
+export class HostLogins {
+  readonly #options: HostLoginsOptions;
+  readonly #path: string;
+  readonly #byId = new Map<string, Stored<Token>>();
+  readonly #byDigest = new Map<string, Stored<Token>>();
+  /** Accessors, the oldest first. */
+  readonly #loggedOut = new Set<string>();
+  #file: Promise<DurableMap> | undefined;
+  #adding = 0;
+
+  constructor(options: HostLoginsOptions) {
+    this.#options = options;
+    this.#path = join(options.dataDir, 'logins.log');
+  }
+
+  /** Includes tokens that are over, and those that are being written. */
+  get size(): number {
+    return this.#byId.size + this.#adding;
+  }
+
+  /** Reads the file if there is one. Never rejects: the next change tries again. */
+  async start(): Promise<void> {
+    const { dataDir, disk, log } = this.#options;
+    if (dataDir === '') return;
+    try {
+      await disk.inode(this.#path);
+      await this.#opened();
+    } catch (error) {
+      if (['ENOENT', 'ENOTDIR'].includes(codeOf(error) ?? '')) return;
+      log.error('cannot read the tokens of logins, so they are refused', { path: this.#path, error: messageOf(error) });
+    }
+  }
+
+  get(id: string): Stored<Token> | undefined {
+    return this.#byId.get(id);
+  }
+
+  tokenWith(digest: string): Stored<Token> | undefined {
+    return this.#byDigest.get(digest);
+  }
+
+  all(): readonly Stored<Token>[] {
+    return [...this.#byId.values()];
+  }
+
+  hasLoggedOut(id: string): boolean {
+    return this.#loggedOut.has(id);
+  }
+
+  /** The caller keeps `size` within `loginsMax`. */
+  async add(token: Stored<Token>): Promise<void> {
+    this.#adding++;
+    await this.#set(token.id, JSON.stringify(token)).finally(() => this.#adding--);
+  }
+
+  async remove(ids: readonly string[]): Promise<void> {
+    await Promise.all(ids.map((id) => this.#set(id, undefined)));
+    if (ids.length > 0) this.#options.onEnd();
+  }
+
+  /** For a token that the cluster has too. At the limit, `isNeeded` says which earlier logouts must stay. */
+  async logOut(id: string, isNeeded: (id: string) => boolean): Promise<void> {
+    const old = this.#loggedOut.size < loginsMax ? [] : [...this.#loggedOut].filter((each) => !isNeeded(each));
+    await Promise.all(old.map((each) => this.#set(each, undefined)));
+    if (this.#loggedOut.size >= loginsMax) throw new Error(`${loginsMax} imported tokens have already logged out here`);
+    await this.#set(id, loggedOut);
+    this.#options.onEnd();
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.then(
+      (file) => file.close(),
+      // The change that needed it has got the error.
+      () => {},
+    );
+  }
+
+  async #set(id: string, value: string | undefined): Promise<void> {
+    if (this.#options.dataDir !== '') await (await this.#opened()).set(id, value);
+    this.#apply(id, value);
+  }
+
+  #apply(id: string, value: string | undefined): void {
+    this.#byDigest.delete(this.#byId.get(id)?.digest ?? '');
+    this.#byId.delete(id);
+    this.#loggedOut.delete(id);
+    if (value === loggedOut) this.#loggedOut.add(id);
+    const token = parseAclRecord('tokens', id, value ?? '') as Stored<Token> | undefined;
+    if (token === undefined) return;
+    this.#byId.set(id, token);
+    this.#byDigest.set(token.digest, token);
+  }
+
+  #opened(): Promise<DurableMap> {
+    this.#file ??= this.#open().catch((error: unknown) => {
+      this.#file = undefined;
+      throw error;
+    });
+    return this.#file;
+  }
+
+  async #open(): Promise<DurableMap> {
+    const { dataDir, disk, log, random } = this.#options;
+    await disk.makeDirectory(dataDir);
+    const file = await DurableMap.open({ path: this.#path, disk, random });
+    for (const [id, value] of file.entries) this.#apply(id, value);
+    if (file.damagedLines.length > 0) {
+      log.error('some logins or logouts are lost, because their file is damaged', {
+        path: this.#path,
+        lines: file.damagedLines.length,
+      });
+    }
+    return file;
+  }
+}

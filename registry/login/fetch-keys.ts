@@ -1,0 +1,75 @@
+// Fetches the public keys of an issuer: its JWKS (RFC 7517), perhaps by way of OpenID Connect Discovery.
+// issuer-keys.ts decides when.
+
+import { createPublicKey, type JsonWebKey, type KeyObject } from 'node:crypto';
+import { sendRequest } from '../../common/http/send-request.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { objectIn } from '../../common/runtime/json-in.ts';
+import { type ClientTls, pemTls, publicTls } from '../../common/tls/client-tls.ts';
+import { attempt, type IssuerPlace, keyProblem } from './jwt-settings.ts';
+import { shownClaim } from './login-refusal.ts';
+
+/** For all requests of one fetch together. */
+const timeoutMs = 5_000;
+const answerBytesMax = 1024 * 1024;
+/** A JWT without a key id is tried with each of them. */
+const keysMax = 100;
+const redirectsMax = 3;
+
+export interface IssuerKey {
+  /** Empty if it has none. */
+  readonly id: string;
+  readonly key: KeyObject;
+}
+
+interface Fetching {
+  readonly clock: Clock;
+  readonly tls: ClientTls;
+  readonly deadlineMs: number;
+}
+
+/** Rejects with an error that says what is wrong. Leaves out keys that cannot verify a signature. */
+export async function fetchKeys({ ca, kind, url }: IssuerPlace, clock: Clock): Promise<readonly IssuerKey[]> {
+  const fetching = { clock, tls: ca === '' ? publicTls : pemTls({ ca }), deadlineMs: clock.monotonicMs() + timeoutMs };
+  const { keys } = await fetchObject(kind === 'jwks' ? new URL(url) : await discover(url, fetching), fetching);
+  if (!Array.isArray(keys)) throw new Error('the answer has no list of keys');
+  if (keys.length > keysMax) throw new Error(`the answer has more than ${keysMax} keys`);
+  return keys.flatMap((jwk: JsonWebKey | null) => {
+    const key =
+      jwk === null || jwk.use === 'enc' ? undefined : attempt(() => createPublicKey({ key: jwk, format: 'jwk' }));
+    return key === undefined || keyProblem(key) !== undefined ? [] : { id: String(jwk?.kid ?? ''), key };
+  });
+}
+
+async function discover(issuerUrl: string, fetching: Fetching): Promise<URL> {
+  const url = new URL(`${issuerUrl.replace(/\/$/, '')}/.well-known/openid-configuration`);
+  const { issuer, jwks_uri: keysUrl } = await fetchObject(url, fetching);
+  if (issuer !== issuerUrl)
+    throw new Error(`it calls itself ${shownClaim(issuer)}, which must be the OIDCDiscoveryURL`);
+  return nextUrl(keysUrl, url);
+}
+
+async function fetchObject(first: URL, { clock, deadlineMs, tls }: Fetching): Promise<Record<string, unknown>> {
+  let url = first;
+  for (let redirects = 0; redirects <= redirectsMax; redirects++) {
+    const timeoutMs = Math.max(1, deadlineMs - clock.monotonicMs());
+    const response = await sendRequest({ url, tls, clock, timeoutMs, headers: { accept: 'application/json, */*' } });
+    const { body, headers, status } = response;
+    if (status === 200) {
+      const value = objectIn(await response.text(answerBytesMax));
+      if (value === undefined) throw new Error(`${url.pathname} is not a JSON object`);
+      return value as Record<string, unknown>;
+    }
+    body.destroy();
+    if (status >= 400 || headers.location === undefined) throw new Error(`${url.pathname} has status ${status}`);
+    url = nextUrl(headers.location, url);
+  }
+  throw new Error(`it redirects more than ${redirectsMax} times`);
+}
+
+/** Whoever can change plain HTTP could otherwise supply keys. */
+function nextUrl(text: unknown, from: URL): URL {
+  const url = typeof text === 'string' ? attempt(() => new URL(text, from)) : undefined;
+  if (url?.protocol === 'https:' || url?.protocol === from.protocol) return url;
+  throw new Error(`it refers to ${shownClaim(text)}, which is not an HTTPS URL`);
+}

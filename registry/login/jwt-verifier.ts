@@ -1,0 +1,60 @@
+// Decides whether a JWT is valid for one auth method. jose verifies the signature, with a key and an
+// algorithm that the method allows. Keys in the JWT's own header are never used.
+
+import type { KeyObject } from 'node:crypto';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { objectIn } from '../../common/runtime/json-in.ts';
+import { type Claims, checkClaims } from './check-claims.ts';
+import { fetchKeys } from './fetch-keys.ts';
+import { firstResult, IssuerKeys } from './issuer-keys.ts';
+import { attempt, type JwtSettings } from './jwt-settings.ts';
+import { LoginRefusal, shownClaim } from './login-refusal.ts';
+
+export const jwtCharsMax = 32 * 1024;
+
+export class JwtVerifier {
+  readonly settings: JwtSettings;
+  readonly #clock: Clock;
+  readonly #keys: IssuerKeys | readonly KeyObject[];
+
+  constructor(settings: JwtSettings, clock: Clock) {
+    const { source } = settings;
+    this.settings = settings;
+    this.#clock = clock;
+    this.#keys = source.kind === 'static' ? source.keys : new IssuerKeys(() => fetchKeys(source, clock), clock);
+  }
+
+  /** Rejects with a LoginRefusal. */
+  async verify(text: string): Promise<Claims> {
+    const claims = objectIn(Buffer.from(await this.#signedPayload(text.trim())));
+    if (claims === undefined || Array.isArray(claims)) throw new LoginRefusal('format', 'the JWT has no claims');
+    checkClaims(claims as Claims, this.settings, this.#clock.wallMs());
+    return claims as Claims;
+  }
+
+  async #signedPayload(jwt: string): Promise<Uint8Array> {
+    // Most hosts never see a login.
+    const { compactVerify, decodeProtectedHeader } = await import('jose');
+    if (jwt.length > jwtCharsMax) throw new LoginRefusal('format', `the JWT has more than ${jwtCharsMax} characters`);
+    const header = jwt.split('.').length === 3 ? attempt(() => decodeProtectedHeader(jwt)) : undefined;
+    if (header === undefined) throw new LoginRefusal('format', 'the bearer token is not a signed JWT');
+    const { alg = '', kid = '' } = header;
+    const algorithms = [...this.settings.algorithms];
+    if (!algorithms.includes(alg)) {
+      const text = `the JWT has the algorithm ${shownClaim(alg)}, and the method allows ${algorithms.join(', ')}`;
+      throw new LoginRefusal('algorithm', text);
+    }
+    const verifyWith = (key: KeyObject): Promise<Uint8Array | undefined> =>
+      compactVerify(jwt, key, { algorithms }).then(
+        ({ payload }) => payload,
+        // Another key may fit.
+        () => undefined,
+      );
+    const payload = await (this.#keys instanceof IssuerKeys
+      ? this.#keys.withKey(String(kid), ({ key }) => verifyWith(key))
+      : firstResult(this.#keys, verifyWith));
+    if (payload !== undefined) return payload;
+    const hint = kid === '' ? '' : `, whose key id is ${shownClaim(kid)}`;
+    throw new LoginRefusal('signature', `no key of the method fits the signature of the JWT${hint}`);
+  }
+}
