@@ -10,16 +10,11 @@ import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { productVersion } from '../common/version.ts';
-import {
-  type Member,
-  MemberListRequest,
-  StatusRequest,
-  type StatusResponse,
-} from '../common/wire/api/generated/messages.ts';
 import { Dashboard, type PageCaller } from '../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
 import type { CommandAccess } from '../dashboard/messages.ts';
 import type { ApiAccess } from './api/api-access.ts';
+import { coreSource } from './monitoring/core-source.ts';
 import type { RegistryReader } from './registry-reader.ts';
 
 const timeoutMs = 3_000;
@@ -56,14 +51,7 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
       showsAllKeys: false,
     },
     registry,
-    cluster: {
-      async members() {
-        // The view of any member is sufficient, and the only one without a majority.
-        const request = MemberListRequest.create({ linearizable: false });
-        return (await cluster.memberList(request, outgoingCall({ timeoutMs }))).members;
-      },
-      statusOf: (member) => statusOf(cluster, member),
-    },
+    cluster: coreSource(cluster),
     service: cluster,
   });
   const callerOf = (message: IncomingMessage): PageCaller => ({
@@ -84,18 +72,4 @@ export function commandAccess(values: Required<CommandAccess>): CommandAccess {
   const { cacert, cert, key, passwordFile, user } = values;
   const flags = { cacert, cert, key, user: user.split(':', 1)[0]!, passwordFile };
   return Object.fromEntries(Object.entries(flags).filter(([, value]) => value !== ''));
-}
-
-/** Asks the member over the first of its client URLs that answers. */
-async function statusOf(cluster: ClusterClient, { clientUrls }: Member): Promise<StatusResponse> {
-  let problem: unknown = new Error('it has no client URL');
-  for (const url of clientUrls) {
-    try {
-      const endpoint = cluster.forEndpoint(url);
-      return await endpoint.status(StatusRequest.create(), outgoingCall({ timeoutMs }));
-    } catch (error) {
-      problem = error;
-    }
-  }
-  throw problem;
 }

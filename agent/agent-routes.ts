@@ -22,7 +22,7 @@ import { apiGuards, takeToken } from './api/api-guards.ts';
 import { addCatalogRoutes, type RegistrySource } from './api/catalog-routes.ts';
 import { addCheckRoutes } from './api/check-routes.ts';
 import { compressAnswer } from './api/compressed-answers.ts';
-import { agentSelf } from './api/consul-shapes.ts';
+import { agentSelf, agentVersion } from './api/consul-shapes.ts';
 import { addEmptyLists } from './api/empty-lists.ts';
 import { addExternalRoutes, type ExternalRoutesOptions } from './api/external-routes.ts';
 import { type HotAnswer, HotAnswers } from './api/hot-answers.ts';
@@ -62,7 +62,7 @@ export interface AgentRoutesOptions extends ControlOptions {
   readonly access: ApiAccess;
   readonly acls?: HostAcls | undefined;
   readonly audience?: Audience;
-  /** Adds the routes that manage what the cluster stores for all hosts. */
+  /** Adds the routes that need more of the process than its services and the registry. */
   readonly addManagement?: (router: Routes) => void;
   readonly clock: Clock;
   readonly log: Logger;
@@ -173,6 +173,9 @@ function addProcessRoutes(router: Routes, { audience, control, isStarting }: Age
       context.body = agentSelf(control.self(), control.services());
     },
   );
+  router.get('/v1/agent/version', reads('nothing'), (context) => {
+    context.body = agentVersion;
+  });
   router.put(
     '/v1/agent/reload',
     writes(() => [toWrite('agent', control.self().node)]),

@@ -4,7 +4,7 @@
 import { consulTls } from '../common/consul/consul-options.ts';
 import type { ListenAddress } from '../common/port/serve/client-port.ts';
 import { openTokenSource, type TokenSource } from '../common/port/serve/token-source.ts';
-import type { RoleEnvironment } from '../common/runtime/role.ts';
+import { type RoleEnvironment, UsageError } from '../common/runtime/role.ts';
 import { readServerTls, wantsTls } from '../common/tls/server-tls.ts';
 import { foreignLayoutsOf } from '../registry/catalog/foreign-options.ts';
 import type { NodeDetails } from '../registry/model/node.ts';
@@ -23,7 +23,8 @@ export interface AgentSettings {
   readonly details: NodeDetails;
   readonly hooks: WebhookSettings;
   readonly engineSocket: string | undefined;
-  readonly httpPlaces: readonly ListenAddress[];
+  /** With the flag that names each. */
+  readonly httpPlaces: readonly (ListenAddress & { readonly flag: string })[];
   /** Undefined without `--consul-forward`. */
   readonly upstream: ConsulUpstream | undefined;
   /** The caller closes it. */
@@ -32,7 +33,8 @@ export interface AgentSettings {
 
 /** What can be judged without the host. Throws a UsageError. */
 export function checkSettings(values: AgentValues): void {
-  wantsTls(values);
+  if (!wantsTls(values) && values.httpsAddr.length > 0)
+    throw new UsageError('--https-addr needs --cert-file and --key-file');
   foreignLayoutsOf(values);
   resolveIdentity({ node: values.node, address: values.advertise }, '--advertise');
   readNodeDetails(values);
@@ -50,7 +52,10 @@ export function readSettings(values: AgentValues, environment: RoleEnvironment):
     details: readNodeDetails(values),
     hooks: webhookSettings(values),
     engineSocket: dockerSocket(values),
-    httpPlaces: values.httpAddr.map((place) => ({ ...place, ...tls })),
+    httpPlaces: [
+      ...values.httpAddr.map((place) => ({ ...place, ...(values.httpsAddr.length === 0 && tls), flag: '--http-addr' })),
+      ...values.httpsAddr.map((place) => ({ ...place, ...tls, flag: '--https-addr' })),
+    ],
     upstream: url && new ConsulUpstream({ ...environment, url, tls: consulTls(values) }),
     tokens: openTokenSource(
       {

@@ -97,7 +97,7 @@ export class Agent implements AgentControl {
   }
 
   self(): SelfDescription {
-    return { ...this.#options.self, address: this.#options.hostAddress.current ?? '' };
+    return { ...this.#options.self, id: this.publisher.details?.id, address: this.#options.hostAddress.current ?? '' };
   }
 
   services(): readonly LocalService[] {

@@ -10,7 +10,9 @@ import { OpenSockets } from '../common/client/open-sockets.ts';
 import type { Pace } from '../common/client/pace.ts';
 import { serverFacts } from '../common/client/server-facts.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
+import { ownCertificateEndMs } from '../common/metrics/certificate-metrics.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
+import { memoryInUse } from '../common/metrics/process-metrics.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { Closers } from '../common/runtime/closers.ts';
 import { collectGarbage } from '../common/runtime/collect-garbage.ts';
@@ -32,7 +34,9 @@ import { watchClock } from './clock-watch.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { openDefinitionDirectory } from './definitions/definition-directory.ts';
 import { startContainers } from './docker/docker-options.ts';
+import { lookForFormerId, savedNodeId } from './former-id.ts';
 import { type HttpListener, listenHttp } from './listen.ts';
+import { ConsulFigures } from './monitoring/consul-figures.ts';
 import { type OpenedAgent, openAgent } from './open-agent.ts';
 import { openApi } from './open-api.ts';
 import type { AgentValues } from './options.ts';
@@ -54,6 +58,7 @@ interface Setup extends RoleEnvironment, AgentSettings {
   readonly data: DataDirectory;
   readonly client: ClusterClient;
   readonly sockets: OpenSockets;
+  readonly figures: ConsulFigures;
   readonly registry: RegistryReader;
   readonly metrics: MetricsRegistry;
   readonly isStarting: () => boolean;
@@ -76,11 +81,18 @@ export async function prepare(values: AgentValues, environment: RoleEnvironment,
   last.own(settings.tokens);
   const data = await openDataDirectory(values.dataDir, settings.identity, { ...environment, disk: realDisk });
   last.own(data.files);
+  const id = settings.details.id ?? (await savedNodeId(data.files, settings.identity.node));
+  const details = { ...settings.details, ...(id !== undefined && { id }) };
   const sockets = new OpenSockets();
-  const known = { ...environment, ...settings, values, data, sockets };
+  const figures = new ConsulFigures(environment.clock, () => ({
+    ...memoryInUse(),
+    certificateEndsMs: ownCertificateEndMs(),
+  }));
+  const known = { ...environment, ...settings, details, values, data, figures, sockets };
+  const onCallEnd = (hasFailed: boolean): void => figures.countCall(hasFailed);
   return {
     name: `agent on ${settings.identity.node}`,
-    clientOptions: { sockets, ...(data.memory === undefined ? {} : { memory: data.memory }) },
+    clientOptions: { sockets, onCallEnd, ...(data.memory === undefined ? {} : { memory: data.memory }) },
     enforcesAcls: true,
     forwardsToConsul: settings.upstream !== undefined,
     start: ({ acls, client, metrics, registry, isStarting, joined }) =>
@@ -107,23 +119,24 @@ async function serve(setup: Setup): Promise<RunningRole> {
   const expectsRestart = (): boolean => stopSignal === 'SIGTERM';
   try {
     const listeners: HttpListener[] = [];
-    for (const place of httpPlaces) {
-      listeners.push(closers.own(await listenHttp(place, '--http-addr', setup, httpPlaces.length)));
+    for (const { flag, ...place } of httpPlaces) {
+      listeners.push(closers.own(await listenHttp(place, flag, setup, httpPlaces.length)));
     }
     const opened = openServices(setup, listeners.find(({ address }) => address.path === undefined) ?? listeners[0]!);
     opened.agent.publisher.onRecords = (records) => setup.registry.setOwn(records);
     if (setup.acls) closers.add(setup.acls.rules.onReport((report) => opened.agent.publisher.setAcls(report)));
-    closers.add(() =>
-      opened.stop({ handsOver: expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate }),
-    );
+    let stopping: Promise<void> | undefined;
+    const stopServices = (handsOver: boolean): Promise<void> => (stopping ??= opened.stop({ handsOver }));
+    closers.add(() => stopServices(expectsRestart() && values.dataDir !== '' && !values.leaveOnTerminate));
     await setup.acls?.logins.start();
-    const api = openApi({ ...setup, agent: opened.agent, listeners });
+    const api = openApi({ ...setup, agent: opened.agent, listeners, deregister: () => stopServices(false) });
     closers.add(() => api.close({ hasSuccessor: expectsRestart() && listeners.every(({ isKept }) => isKept) }));
     await followFiles(setup, opened);
     await collectGarbage();
     api.serve();
     await publish(setup, opened);
     startReports(setup, opened);
+    if (setup.upstream !== undefined && setup.details.id === undefined) keepFormerId(setup, opened);
     return {
       addresses: listeners.map(({ address }) => `http ${urlOf(address)}`),
       routes: { '--http-addr': api.routes },
@@ -228,6 +241,13 @@ async function publish(setup: Setup, opened: OpenedAgent): Promise<void> {
   const containers = startContainers(engineSocket, values, parts);
   registry.include(opened.begin(containers).written);
   closers.own(await containers);
+}
+
+function keepFormerId(setup: Setup, { agent }: OpenedAgent): void {
+  const { client, closers, data, identity } = setup;
+  const onId = (id: string): void => agent.publisher.setNodeId(id);
+  const task = lookForFormerId({ ...setup, service: client, node: identity.node, files: data.files, onId });
+  closers.add(() => void task.stop());
 }
 
 /** What only informs others: webhooks, and the warning of a wrong clock. */

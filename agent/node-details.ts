@@ -2,9 +2,10 @@
 // whether it forwards to Consul.
 
 import { UsageError } from '../common/runtime/role.ts';
+import { isUuid } from '../common/runtime/uuid.ts';
 import { quoted } from '../registry/model/dns-label.ts';
 import { parseAddress } from '../registry/model/instance-value.ts';
-import { locality } from '../registry/model/locality.ts';
+import { locality, zoneProblem } from '../registry/model/locality.ts';
 import type { NodeDetails } from '../registry/model/node.ts';
 import { homeOf } from '../registry/sites/site-options.ts';
 import { metaProblem } from './definitions/consul-service.ts';
@@ -19,11 +20,16 @@ export function readNodeDetails(values: AgentValues): NodeDetails {
   const wan = values.advertiseWan === '' ? { address: '' } : parseAddress(values.advertiseWan);
   if ('problem' in wan) throw new UsageError(`--advertise-wan: ${wan.problem}`);
   const forward = forwardUrl(values);
+  const regionProblem = values.region === '' ? undefined : zoneProblem(values.region, 'region');
+  if (regionProblem !== undefined) throw new UsageError(`--region: ${regionProblem}`);
+  if (values.nodeId !== '' && !isUuid(values.nodeId))
+    throw new UsageError("--node-id: expected a UUID, as in Consul's file node-id");
   return {
+    ...(values.nodeId !== '' && { id: values.nodeId.toLowerCase() }),
     datacenter,
     meta: nodeMeta(values.nodeMeta),
     ...(forward && { consulForward: forward.origin }),
-    ...locality({ zone: values.zone, wanAddress: wan.address }),
+    ...locality({ region: values.region, zone: values.zone, wanAddress: wan.address }),
   };
 }
 

@@ -5,6 +5,7 @@ import type { ClusterClient } from '../common/client/cluster-client.ts';
 import type { MetricsRegistry } from '../common/metrics/metrics.ts';
 import { BodyReader } from '../common/port/gateway/request-body.ts';
 import { BrowserPolicy } from '../common/port/routes/browser-policy.ts';
+import type { Routes } from '../common/port/routes/routes.ts';
 import { isOpenToNetwork } from '../common/port/serve/exposure.ts';
 import { inTurns } from '../common/port/serve/pipelined-requests.ts';
 import { atMost } from '../common/runtime/at-most.ts';
@@ -25,10 +26,18 @@ import { IgnoredFields } from './api/ignored-fields.ts';
 import { requestBytesMax } from './api/json-body.ts';
 import { ReadUses } from './api/read-uses.ts';
 import { addUsageRoutes } from './api/usage-routes.ts';
+import type { Recipient } from './events/event-record.ts';
+import { addEventRoutes } from './events/event-routes.ts';
 import { ExternalNodes } from './external/external-nodes.ts';
+import { addLeaveRoutes } from './external/leave-routes.ts';
 import { Transactions } from './external/transactions.ts';
 import { ConsulKv } from './kv/consul-kv.ts';
 import type { HttpListener } from './listen.ts';
+import type { ConsulFigures } from './monitoring/consul-figures.ts';
+import { coreSource } from './monitoring/core-source.ts';
+import { addMetricsRoute } from './monitoring/metrics-route.ts';
+import { addMonitorRoute } from './monitoring/monitor-route.ts';
+import { addOperatorRoutes } from './monitoring/operator-routes.ts';
 import type { AgentValues } from './options.ts';
 import { addQueryRoutes } from './queries/query-routes.ts';
 import type { RegistryReader } from './registry-reader.ts';
@@ -46,7 +55,10 @@ export interface ApiParts extends RoleEnvironment, AgentSettings {
   readonly client: ClusterClient;
   readonly registry: RegistryReader;
   readonly metrics: MetricsRegistry;
+  readonly figures: ConsulFigures;
   readonly listeners: readonly HttpListener[];
+  /** Removes the registrations of this host, which cannot be taken back. Never rejects. */
+  readonly deregister: () => Promise<void>;
   /** See `SharedParts`. */
   readonly isStarting: () => boolean;
 }
@@ -79,6 +91,7 @@ export function openApi(parts: ApiParts): AgentApi {
   const dashboard = agentDashboard({ ...parts, node, cluster: client, access, commandAccess: commandAccess(values) });
   const uses = registry.usage && new ReadUses(registry.usage, access);
   const ignored = new IgnoredFields(log);
+  const streams: { close(): void }[] = [];
   const routes = agentRequestListener({
     access,
     acls,
@@ -96,6 +109,7 @@ export function openApi(parts: ApiParts): AgentApi {
         uses,
       });
       addUsageRoutes(router, { registry, usage: new UsageCache({ clock, service: client }) });
+      streams.push(...addFleetRoutes(router, parts, bodies));
     },
     bodies,
     clock,
@@ -131,12 +145,29 @@ export function openApi(parts: ApiParts): AgentApi {
     },
     async close(options) {
       agent.polls.close(options);
+      for (const stream of streams) stream.close();
       await Promise.all(listeners.map((listener) => listener.close()));
       // The next agent has a whole TTL to start before the sessions of this one end.
       await atMost(clock, renewTimeoutMs, kv.keeper.renew());
       for (const part of [kv, dashboard, bodies, unread, reviews]) part.close();
     },
   };
+}
+
+/** For what runs beside a host: monitoring, events, and the scripts that remove a machine. The caller closes the results. */
+function addFleetRoutes(router: Routes, parts: ApiParts, bodies: BodyReader): readonly { close(): void }[] {
+  const { agent, client, figures, identity, logFeed, metrics, upstream } = parts;
+  const { node } = identity;
+  const recipient = (): Recipient => ({ node, services: agent.services().map(({ definition }) => definition) });
+  addMetricsRoute(router, { figures, control: agent, audience: metrics.audience });
+  addOperatorRoutes(router, coreSource(client));
+  addLeaveRoutes(router, { ...parts, node, service: client });
+  return [
+    ...(logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node)]),
+    ...(upstream === undefined
+      ? [addEventRoutes(router, { ...parts, bodies, recipient, polls: agent.polls, service: client })]
+      : []),
+  ];
 }
 
 function openAccess({ acls, listeners, log, metrics, registry, tokens }: ApiParts): ApiAccess {

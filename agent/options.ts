@@ -35,6 +35,12 @@ export const options = defineOptions({
     section,
     help: 'listen addresses of the local HTTP API, separated by commas; also unix:///path',
   },
+  'https-addr': {
+    kind: 'address-list',
+    default: '',
+    section,
+    help: 'listen addresses for HTTPS, with --cert-file; --http-addr then serves plain HTTP',
+  },
   'http-token-file': {
     kind: 'string',
     default: '',
@@ -62,6 +68,14 @@ export const options = defineOptions({
     section,
     help: 'deregister on SIGTERM as well as SIGINT; by default, an agent with --data-dir leaves its services registered for --lease-ttl, so that it can restart',
   },
+  'leave-exit-code': {
+    kind: 'integer',
+    default: 0,
+    min: 0,
+    max: 125,
+    section,
+    help: 'exit code after "consul leave", by which a service manager knows not to start the process again',
+  },
   'lease-ttl': {
     kind: 'duration',
     default: '15s',
@@ -79,6 +93,20 @@ export const options = defineOptions({
     placeholder: 'NAME',
     section,
     help: 'name of this node; may have dots (default: the host name up to its first dot)',
+  },
+  'node-id': {
+    kind: 'string',
+    default: '',
+    placeholder: 'UUID',
+    section,
+    help: "id of this node in Consul's API (default: the one that it had in a Consul with a bridge, or a hash of its name)",
+  },
+  region: {
+    kind: 'string',
+    default: '',
+    placeholder: 'NAME',
+    section,
+    help: "region of this host and its instances, for the Locality in Consul's API",
   },
   'node-meta': {
     kind: 'list',

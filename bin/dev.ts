@@ -4,8 +4,8 @@
 import { commonOptions } from '../common/config/common-options.ts';
 import { loadOptions } from '../common/config/load-options.ts';
 import { defineOptions, type OptionTable, type OptionValues } from '../common/config/option.ts';
-import type { Logger } from '../common/log.ts';
-import type { RunningRole } from '../common/runtime/role.ts';
+import { LogFeed } from '../common/log-feed.ts';
+import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import { TaskList } from '../common/runtime/task-list.ts';
 import { versionText } from '../common/version-text.ts';
 import { defaultDomain } from '../registry/model/default-domain.ts';
@@ -64,11 +64,14 @@ export async function runDev(argv: readonly string[], context: RunContext): Prom
   if (loaded.wantsHelp) return shell.print(devHelp(devOptions));
   if (loaded.wantsVersion) return shell.print(versionText());
   const { values } = loaded;
-  const log = loggerFor(values, clock);
+  const [logFeed, leaving] = [new LogFeed(), new AbortController()];
+  const log = loggerFor(values, clock, logFeed);
   for (const warning of loaded.warnings) log.warn(warning);
+  const leave = (): void => leaving.abort();
   return supervise({
-    start: () => withDevPorts(values, (ports) => startAll(values, ports, { ...context, log })),
+    start: () => withDevPorts(values, (ports) => startAll(values, ports, { ...context, log, logFeed, leave })),
     announce: allocateYoung,
+    leaving: leaving.signal,
     shell,
     log,
     clock,
@@ -131,7 +134,7 @@ function roleArguments(
 async function startAll(
   values: OptionValues<typeof devOptions>,
   ports: DevPorts,
-  { log, ...context }: RunContext & { readonly log: Logger },
+  { leave, log, logFeed, ...context }: RunContext & Required<Pick<RoleEnvironment, 'leave' | 'log' | 'logFeed'>>,
 ): Promise<RunningRole> {
   const argv = roleArguments(values, ports);
   const running: RunningRole[] = [];
@@ -140,6 +143,8 @@ async function startAll(
     clock: context.clock,
     random: context.random,
     log,
+    logFeed,
+    leave,
     tasks: new TaskList(),
     command,
     dns: () => running.find(({ dns }) => dns !== undefined)?.dns,

@@ -6,6 +6,7 @@ import type { Environment } from '../common/config/environment.ts';
 import { environmentNames, loadOptions } from '../common/config/load-options.ts';
 import type { OptionTable, OptionValues } from '../common/config/option.ts';
 import type { Logger } from '../common/log.ts';
+import { LogFeed } from '../common/log-feed.ts';
 import { keepSockets, keepSocketsOnRequest } from '../common/port/listener/kept-sockets.ts';
 import { ProxyInstead } from '../common/port/serve/proxy-mode.ts';
 import type { Clock } from '../common/runtime/clock.ts';
@@ -27,6 +28,11 @@ export interface RunContext {
   readonly random: Random;
 }
 
+interface LeaveValues {
+  readonly leaveOnTerminate: boolean;
+  readonly leaveExitCode: number;
+}
+
 export async function runRole(name: ServingName, argv: readonly string[], context: RunContext): Promise<number> {
   const { shell } = context;
   const hasAgent = name === 'agent' || name === 'host';
@@ -41,18 +47,27 @@ export async function runRole(name: ServingName, argv: readonly string[], contex
   if (loaded.wantsVersion) return shell.print(versionText());
   const text = module.print?.(loaded.values as never);
   if (text !== undefined) return shell.print(text);
-  const log = loggerFor(loaded.values as unknown as LoggingValues, context.clock);
+  const [logFeed, leaving] = [new LogFeed(), new AbortController()];
+  const log = loggerFor(loaded.values as unknown as LoggingValues, context.clock, logFeed);
   for (const warning of loaded.warnings) log.warn(warning);
-  const environment: RoleEnvironment = { clock: context.clock, random: context.random, log, tasks: new TaskList() };
+  const environment: RoleEnvironment = {
+    clock: context.clock,
+    random: context.random,
+    log,
+    logFeed,
+    tasks: new TaskList(),
+    leave: () => leaving.abort(),
+  };
   const sockets = await (name === 'server' ? keepSocketsOnRequest : keepSockets)(shell.env, log);
   shell.onStopSignal((signal) => sockets?.leave(signal));
+  leaving.signal.addEventListener('abort', () => sockets?.leave('SIGINT'));
   if (earlySignal !== undefined) sockets?.leave(earlySignal);
-  const leavesOnTerminate = (loaded.values as { readonly leaveOnTerminate?: boolean }).leaveOnTerminate === true;
+  const { leaveExitCode = 0, leaveOnTerminate } = loaded.values as Partial<LeaveValues>;
   const start = (): Promise<RunningRole> =>
     module
       .start(loaded.values as never, environment)
       .catch((error: unknown) => startProxyInstead(error, withoutOwn(shell.env, table, prefixes), environment));
-  return supervise({
+  const exitCode = await supervise({
     start: () =>
       start().catch((error: unknown) => {
         sockets?.dropAll();
@@ -63,12 +78,14 @@ export async function runRole(name: ServingName, argv: readonly string[], contex
       allocateYoung();
       shell.print(`ready: ${role.addresses.join(', ')}\n`);
     },
-    deregistersOn: hasAgent ? ['SIGINT', ...(leavesOnTerminate ? (['SIGTERM'] as const) : [])] : [],
+    deregistersOn: hasAgent ? ['SIGINT', ...(leaveOnTerminate ? (['SIGTERM'] as const) : [])] : [],
     earlySignal,
+    leaving: leaving.signal,
     shell,
     log,
     clock: context.clock,
   }).finally(() => sockets?.exit());
+  return leaving.signal.aborted && exitCode === 0 ? leaveExitCode : exitCode;
 }
 
 /**
@@ -92,11 +109,12 @@ function withoutOwn(env: Environment, table: OptionTable, prefixes: readonly str
 /** The logging options, which are in every role's table. */
 export type LoggingValues = Pick<OptionValues<typeof commonOptions>, 'logLevel' | 'logFormat' | 'logOutputs' | 'debug'>;
 
-export function loggerFor(values: LoggingValues, clock: Clock): Logger {
+export function loggerFor(values: LoggingValues, clock: Clock, feed?: LogFeed): Logger {
   return createLogger({
     level: values.debug ? 'debug' : values.logLevel,
     format: values.logFormat,
     outputs: values.logOutputs,
+    feed,
     clock,
   });
 }

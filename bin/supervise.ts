@@ -38,6 +38,8 @@ export interface Supervised {
   readonly deregistersOn?: readonly StopSignal[];
   /** A signal that came before `supervise` was called. */
   readonly earlySignal?: StopSignal | undefined;
+  /** Aborted when a client asks the process to leave, which counts as a first SIGINT. */
+  readonly leaving?: AbortSignal;
   readonly shell: ProcessShell;
   readonly log: Logger;
   readonly clock: Clock;
@@ -63,6 +65,8 @@ export async function supervise(supervised: Supervised): Promise<number> {
       }
     };
     shell.onStopSignal(listener);
+    // A service manager may send its own signal right afterwards, which must not cut the stop short.
+    supervised.leaving?.addEventListener('abort', () => resolve({ signal: 'SIGINT' }));
     if (earlySignal !== undefined) listener(earlySignal);
   });
   const notices = startNotices({ clock, log, notifier });

@@ -6,6 +6,7 @@ import { openSync, writeSync } from 'node:fs';
 import { Writable } from 'node:stream';
 import winston from 'winston';
 import type { LogFields, Logger, LogLevel } from './log.ts';
+import { fieldsText, type LogFeed, type LogLine, lineJson } from './log-feed.ts';
 import { printableLine } from './printable-text.ts';
 import type { Clock } from './runtime/clock.ts';
 import { messageOf } from './runtime/error-text.ts';
@@ -19,6 +20,7 @@ export interface LogOptions {
   /** `default`, `stderr`, `stdout`, or paths of files to append to. */
   readonly outputs: readonly string[];
   readonly clock: Clock;
+  readonly feed?: LogFeed | undefined;
 }
 
 /** Throws a UsageError if an output cannot be written. */
@@ -30,14 +32,14 @@ export function createLogger(options: LogOptions): Logger {
     format: winston.format.printf((info) =>
       format({
         time: new Date(options.clock.wallMs()).toISOString(),
-        level: info.level,
+        level: info.level as LogLevel,
         message: String(info.message),
         fields: info.fields as LogFields,
       }),
     ),
     transports: transports(options.outputs),
   });
-  return wrap(logger, {});
+  return wrap(logger, options, {});
 }
 
 /** etcd's names for stderr. systemd takes it to the journal. */
@@ -79,45 +81,29 @@ function appendTo(path: string): Writable {
   });
 }
 
-interface Line {
-  readonly time: string;
-  readonly level: string;
-  readonly message: string;
-  readonly fields: LogFields;
+function jsonLine({ time, level, message, fields }: LogLine): string {
+  return lineJson({ level, ts: time, msg: message, ...fields });
 }
 
-function jsonLine({ time, level, message, fields }: Line): string {
-  const json = JSON.stringify({ level, ts: time, msg: message, ...fields }, (_, value: unknown) =>
-    typeof value === 'bigint' ? value.toString() : value,
-  );
-  return printableLine(json);
+function textLine({ time, level, message, fields }: LogLine): string {
+  return `${time} ${level.toUpperCase().padEnd(5)} ${printableLine(message)}${fieldsText(fields)}`;
 }
 
-function textLine({ time, level, message, fields }: Line): string {
-  const pairs = Object.entries(fields)
-    .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => ` ${name}=${quoteIfNeeded(String(value))}`);
-  return `${time} ${level.toUpperCase().padEnd(5)} ${printableLine(message)}${pairs.join('')}`;
-}
-
-function quoteIfNeeded(text: string): string {
-  return text !== '' && !/[\s"=]/.test(text) && printableLine(text) === text
-    ? text
-    : printableLine(JSON.stringify(text));
-}
-
-function wrap(logger: winston.Logger, bound: LogFields): Logger {
+function wrap(logger: winston.Logger, options: LogOptions, bound: LogFields): Logger {
   const at = (level: LogLevel) => (message: string, fields?: LogFields) => {
-    if (!logger.isLevelEnabled(level)) return;
+    const [isWritten, isFollowed] = [logger.isLevelEnabled(level), options.feed?.wants(level) === true];
+    if (!isWritten && !isFollowed) return;
     const pairs = Object.entries({ ...bound, ...fields });
     const masked = pairs.map(([name, value]) => [name, typeof value === 'string' ? maskUrls(value) : value]);
-    logger.log(level, { message: maskUrls(message), fields: Object.fromEntries(masked) });
+    const content = { message: maskUrls(message), fields: Object.fromEntries(masked) };
+    if (isFollowed) options.feed?.add({ time: new Date(options.clock.wallMs()).toISOString(), level, ...content });
+    if (isWritten) logger.log(level, content);
   };
   return {
     error: at('error'),
     warn: at('warn'),
     info: at('info'),
     debug: at('debug'),
-    child: (fields) => wrap(logger, { ...bound, ...fields }),
+    child: (fields) => wrap(logger, options, { ...bound, ...fields }),
   };
 }

@@ -61,17 +61,18 @@ export class ClusterWatch {
     } catch (error) {
       problem = messageOf(error);
     }
-    const asked = await Promise.all(this.#members.map((member) => this.#askOne(member)));
+    const asked = await Promise.all(this.#members.map((member) => askMember(this.#source, member)));
     const facts = withSilence(clusterFacts({ at: this.#clock.wallMs(), asked }), this.#facts);
     return problem === undefined ? facts : { ...facts, problem };
   }
+}
 
-  async #askOne(member: Member): Promise<AskedMember> {
-    try {
-      return { member, status: await this.#source.statusOf(member) };
-    } catch (error) {
-      return { member, status: error instanceof Error ? error : new Error(String(error)) };
-    }
+/** Never rejects. */
+export async function askMember(source: ClusterSource, member: Member): Promise<AskedMember> {
+  try {
+    return { member, status: await source.statusOf(member) };
+  } catch (error) {
+    return { member, status: error instanceof Error ? error : new Error(String(error)) };
   }
 }
 

@@ -58,6 +58,7 @@ const serviceTypes: Record<keyof typeof serviceKeys, Schema> = {
   weight: integer(0, 65535),
   priority: integer(0, 65535),
   zone: { type: ['string', 'integer'] },
+  region: { type: ['string', 'integer'] },
   drop_expired: flag,
   checks: list({ $ref: '#/definitions/check' }, definitionLimits.checksPerService),
 };

@@ -1,7 +1,9 @@
 // Removes the records of a failed host before their time is over, for the command and for Consul's
 // API. The last values of its node and instances belong to one lease; key-kinds.ts says what else
-// outlives a host.
+// outlives a host. A host that is not failed yet can be marked instead.
 
+import { eachKey, type ReadPage } from '../common/client/pages.ts';
+import { prefixRange } from '../common/client/prefix-range.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { isApiError, unless } from '../common/wire/api/errors.ts';
 import {
@@ -12,10 +14,17 @@ import {
   TxnRequest,
 } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import { isAbsent, remove } from '../common/wire/api/txn.ts';
+import { hasLease, hasValue, isAbsent, onlyIf, putWith, remove } from '../common/wire/api/txn.ts';
 import { goneForMs } from './journal/explanation.ts';
+import { batchesSince, parseBatch } from './journal/journal-batch.ts';
+import type { JournalEntry } from './model/journal-entry.ts';
 import { failedNodesPrefix, forgottenNodesPrefix, keyKinds, ownKeys } from './model/key-kinds.ts';
 import { nodeKey } from './model/key-layout.ts';
+import { formatLeaseRecord, leaseRecordsOf, parseLeaseRecord } from './model/lease-record.ts';
+
+/** Of one node; within etcd's limit for the operations of a transaction. */
+const leasesMax = 60;
+const pageKeys = 200;
 
 /** Resolves with the prefixes of the records that stay, because this user may not delete them. */
 export async function forgetNode(service: Service, node: string, call: () => Call): Promise<readonly string[]> {
@@ -44,4 +53,40 @@ export async function forgetNode(service: Service, node: string, call: () => Cal
     }
   }
   return kept;
+}
+
+/**
+ * Says of a host that is still listed that it is gone for good. When its leases expire, its instances are not
+ * held, and it does not count as failed. A host that runs undoes this at its next audit. Resolves with false if
+ * it has no lease any more.
+ */
+export async function markAsLeft(service: Service, node: string, call: () => Call): Promise<boolean> {
+  const { kvs } = await service.range(
+    RangeRequest.create({ ...prefixRange(leaseRecordsOf(node)), limit: leasesMax }),
+    call(),
+  );
+  const success = kvs.flatMap(({ key, lease, value }) => {
+    const record = parseLeaseRecord(value);
+    if (record === undefined) return [];
+    const marked = Buffer.from(formatLeaseRecord({ ...record, dropExpired: true, hasLeft: true }));
+    return onlyIf([hasLease(key, lease), hasValue(key, value)], putWith({ key, value: marked, ignoreLease: true }));
+  });
+  const { responses } = await service.txn(TxnRequest.create({ success }), call());
+  return responses.some(({ responseTxn }) => responseTxn?.succeeded);
+}
+
+/** Whether the journal knows this host, and nobody has removed it since. */
+export async function wasMember(
+  service: Service,
+  node: string,
+  { call, wallMs }: { readonly call: () => Call; readonly wallMs: number },
+): Promise<boolean> {
+  const { kvs } = await service.range(RangeRequest.create({ key: Buffer.from(forgottenNodesPrefix() + node) }), call());
+  const isLater = (entry: JournalEntry): boolean => entry.node === node && entry.revision > (kvs[0]?.modRevision ?? 0);
+  let isKnown = false;
+  const pages: ReadPage = (request) => service.range(request, call());
+  await eachKey(pages, { ...batchesSince(wallMs - goneForMs), limit: pageKeys }, ({ value }) => {
+    isKnown ||= value.includes(node) && parseBatch(value).entries.some(isLater);
+  });
+  return isKnown;
 }

@@ -211,7 +211,7 @@ function upstreamOptions(options: Partial<ClientOptions>, own: ClusterClient): P
   // It connects at its first use, when the members of the settings may all have been replaced.
   const find = async (): Promise<readonly string[]> => own.endpointStatus().map(({ endpoint }) => endpoint);
   const found = own.endpoints.length === 0 ? {} : { discovery: { name: 'the members that this host knows', find } };
-  const quiet = { ...options, ...found, announcedPeriodMs: upstreamMembersMs };
+  const quiet = { ...options, ...found, announcedPeriodMs: upstreamMembersMs, onCallEnd: undefined };
   return memory === undefined ? quiet : { ...quiet, memory: { last: memory.last, save: () => {} } };
 }
 

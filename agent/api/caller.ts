@@ -108,6 +108,13 @@ export class Caller {
     return acls !== undefined && this.#identify(acls).rights?.decide(need).isAllowed === true;
   }
 
+  /** Whether `view` would throw. For code that runs outside of the request. */
+  get isRefused(): boolean {
+    const { acls, localRights } = this.#options;
+    if (acls?.rules.mode !== 'enforce') return false;
+    return acls.rules.knowledge === 'missing' || (this.holder?.rights ?? localRights) === undefined;
+  }
+
   /** Whether nothing would be left out of an answer about these services, or about all. */
   seesAll(services: readonly string[] | undefined): boolean {
     const { acls } = this.#options;

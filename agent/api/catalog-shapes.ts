@@ -54,7 +54,7 @@ export function nodeEntry(node: CatalogNode, datacenter: string): Fields {
     [isIP(wan) === 6 ? 'wan_ipv6' : 'wan_ipv4']: wan,
   };
   return {
-    ID: external === undefined ? nodeId(name) : external.id,
+    ID: external === undefined ? (node.id ?? nodeId(name)) : external.id,
     Node: name,
     Address: address,
     Datacenter: datacenter,

@@ -20,6 +20,8 @@ import { nodeId } from './node-id.ts';
  */
 const apiVersion = '1.14.5';
 
+export const agentVersion = { SHA: '', BuildDate: '', HumanVersion: apiVersion, FIPS: '' } as const;
+
 type Fields = Record<string, unknown>;
 
 export function agentService({ definition }: LocalService, datacenter: string): Fields {
@@ -40,9 +42,9 @@ export function agentService({ definition }: LocalService, datacenter: string): 
   };
 }
 
-/** Consul omits the field without a zone. We have no regions. */
-export function consulLocality({ zone }: Locality): Fields | undefined {
-  return zone === undefined ? undefined : { Region: '', Zone: zone };
+/** Consul omits the field if it says nothing. */
+export function consulLocality({ region = '', zone = '' }: Locality): Fields | undefined {
+  return region === '' && zone === '' ? undefined : { Region: region, Zone: zone };
 }
 
 /** Consul omits the field without named ports, and its ports have no protocol. */
@@ -165,6 +167,7 @@ export function healthHttpStatus(status: AggregatedStatus): number {
 
 export interface SelfDescription {
   readonly node: string;
+  readonly id?: Node['id'];
   readonly datacenter: string;
   readonly meta?: Node['meta'];
   readonly address: string;
@@ -177,7 +180,7 @@ export interface SelfDescription {
 }
 
 export function agentSelf(
-  { node, datacenter, meta = {}, address, httpHost, httpPort, version }: SelfDescription,
+  { node, id = nodeId(node), datacenter, meta = {}, address, httpHost, httpPort, version }: SelfDescription,
   services: readonly LocalService[],
 ): Record<string, unknown> {
   const checks = services.reduce((sum, service) => sum + service.checks.length, 0);
@@ -186,14 +189,14 @@ export function agentSelf(
       Datacenter: datacenter,
       PrimaryDatacenter: datacenter,
       NodeName: node,
-      NodeID: nodeId(node),
+      NodeID: id,
       Revision: '',
       Server: false,
       Version: apiVersion,
     },
     Coord: null,
     DebugConfig: { AdvertiseAddrLAN: address, ClientAddrs: [httpHost], HTTPPort: httpPort, ...absentParts },
-    Member: agentMember({ name: node, address }, datacenter),
+    Member: agentMember({ name: node, id, address }, datacenter),
     Meta: meta,
     // `consul info` prints these, and expects text. Here is the version of Rollcall.
     Stats: { agent: { checks: String(checks), services: String(services.length) }, build: { version } },
@@ -218,9 +221,9 @@ const gossipVersions = {
  * The port would be that of gossip.
  */
 export function agentMember(
-  { name, address, isFailed }: Pick<Node, 'name' | 'address'> & { readonly isFailed?: true },
+  { name, id = nodeId(name), address, isFailed }: Pick<Node, 'name' | 'id' | 'address'> & { readonly isFailed?: true },
   datacenter: string,
 ): Record<string, unknown> {
-  const Tags = { build: `${apiVersion}:`, dc: datacenter, id: nodeId(name), role: 'node', segment: '' };
+  const Tags = { build: `${apiVersion}:`, dc: datacenter, id, role: 'node', segment: '' };
   return { Name: name, Addr: address, Port: 0, Tags, Status: isFailed ? 4 : 1, ...gossipVersions };
 }

@@ -1,4 +1,4 @@
-// Lists of things that this cluster never has: events, network coordinates, and
+// Lists of things that this cluster never has: network coordinates, and
 // what belongs to Consul's service mesh. Many clients ask for them without needing them, and would
 // take status 404 for a fault of the agent. Those of the catalog are in catalog-reads.ts.
 
@@ -10,7 +10,6 @@ import { readQuery } from './read-query.ts';
 
 /** Below `/v1/`. */
 export const emptyLists: readonly string[] = [
-  'event/list',
   'peerings',
   'coordinate/datacenters',
   'coordinate/nodes',

@@ -1,14 +1,11 @@
 // Consul's endpoints for nodes and services that have no agent: /v1/catalog/register and
-// /v1/catalog/deregister, and /v1/agent/force-leave for a node whose agent has failed.
+// /v1/catalog/deregister.
 
 import type { Context } from 'koa';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { toWrite } from '../../registry/acl/rights.ts';
 import { writes } from '../../registry/acl/route-needs.ts';
-import { quoted } from '../../registry/model/dns-label.ts';
 import { ConsulFields } from '../definitions/consul-fields.ts';
-import { Refusal } from '../refusal.ts';
 import { callerOf, type Permit } from './caller.ts';
 import { clientText } from './client-text.ts';
 import { readJsonBody } from './json-body.ts';
@@ -24,7 +21,6 @@ export interface ExternalRoutesOptions extends KnownDatacenters {
   readonly external: {
     register(body: unknown, by: string, permit: Permit): Promise<void>;
     deregister(body: unknown, by: string, permit: Permit): Promise<void>;
-    forget(node: string, vet: (name: string) => void): Promise<boolean>;
   };
 }
 
@@ -43,12 +39,6 @@ export function addExternalRoutes(router: Routes, { bodies, external, ...known }
   router.put('/v1/catalog/deregister', writes('per change'), async (context) => {
     await external.deregister(await readHere(context), clientText(context), callerOf(context).permit);
     answerTrue(context);
-  });
-  router.put('/v1/agent/force-leave/:node', writes('per change'), async (context) => {
-    const node = context.params.node ?? '';
-    const vet = (): void => callerOf(context).permit(toWrite('operator'));
-    if (!(await external.forget(node, vet))) throw new Refusal(404, `no node with the name ${quoted(node)} has failed`);
-    context.body = '';
   });
 }
 

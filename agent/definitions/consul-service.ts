@@ -23,6 +23,7 @@ const names: Readonly<Record<string, readonly [string, string?]>> = {
   tagged_addresses: ['TaggedAddresses'],
   enable_tag_override: ['EnableTagOverride'],
   drop_expired: ['DropExpired'],
+  region: ['Locality', 'Region'],
   zone: ['Locality', 'Zone'],
   checks: ['Checks'],
 };
@@ -36,6 +37,11 @@ const metaCharsMax = 512;
 export interface TranslatedService extends Translation {
   /** If two checks have the same id, the last one counts. */
   readonly checks: readonly TranslatedCheck[];
+}
+
+export function localityIn(owner: ConsulFields): Record<'region' | 'zone', unknown> {
+  const fields = new ConsulFields(owner.get('Locality'));
+  return { region: fields.get('Region'), zone: fields.get('Zone') };
 }
 
 /** `path` is the position of `value`. Problems are reported to `reader`. */
@@ -64,7 +70,7 @@ export function translateService(value: unknown, path: FieldPath, reader: FieldR
       tagged_addresses: taggedAddresses(service.get('TaggedAddresses')),
       enable_tag_override: service.typed('EnableTagOverride'),
       drop_expired: service.typed('DropExpired'),
-      zone: new ConsulFields(service.get('Locality')).get('Zone'),
+      ...localityIn(service),
       checks: checks.map(({ fields }) => fields),
     }),
     checks,

@@ -32,19 +32,20 @@ const counterparts: Readonly<Record<string, string>> = {
   http_config: '--cors',
   key_file: '--key and --key-file',
   leave_on_terminate: '--leave-on-terminate',
-  locality: '--zone',
+  locality: '--region and --zone',
   log_file: '--log-outputs',
   log_json: '--log-format',
   log_level: '--log-level',
+  node_id: '--node-id',
   node_meta: '--node-meta',
   node_name: '--node',
-  ports: `--http-addr, and ${ofDns('--listen')}`,
+  ports: `--http-addr, --https-addr, and ${ofDns('--listen')}`,
   recursors: ofDns('--recursor'),
   retry_join: '--endpoints',
   retry_join_wan: '"rollcall datacenter add"',
   server: '"rollcall server"',
   start_join: '--endpoints',
-  telemetry: '/metrics',
+  telemetry: '/metrics or /v1/agent/metrics, which are always on',
   tls: '--cacert, --cert and --key, and --cert-file and --key-file',
   ui: '/ui, which is always on',
   ui_config: '/ui, which is always on',
@@ -58,7 +59,7 @@ const others: ReadonlySet<string> = new Set(
   `audit auto_config auto_reload_config autopilot cache check_output_max_size check_reap_interval
   check_update_interval cloud config_entries connect default_intention_policy default_query_time
   discard_check_output discovery_max_stale experiments gossip_lan gossip_wan leave_drain_time license_path limits
-  max_query_time node_id non_voting_server partition peering performance pid_file protocol
+  max_query_time non_voting_server partition peering performance pid_file protocol
   read_replica reap rejoin_after_leave reporting rpc segment segments serf_lan serf_wan session_ttl_min
   skip_leave_on_interrupt syslog_facility tagged_addresses translate_wan_addrs unix_sockets use_streaming_backend
   xds`.split(/\s+/),

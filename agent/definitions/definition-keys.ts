@@ -77,6 +77,11 @@ export const serviceKeys = {
     default: 'that of the agent',
     help: '[zone](datacenters.md) of the instance',
   },
+  region: {
+    example: 'eu-west-1',
+    default: 'that of the agent',
+    help: "region of the instance, for the `Locality` in Consul's API",
+  },
   drop_expired: {
     example: 'true',
     default: '`false`',

@@ -37,8 +37,12 @@ export function warnOfOthers(placed: PlacedFields, used: readonly string[]): voi
 export function warnOfLocality(placed: PlacedFields): void {
   const { fields, path, reader } = placed;
   const value = fields.get('Locality');
-  if (!isMapping(value)) warnOf(placed, ['Locality'], 'expected an object with Zone');
-  else warnOfOthers({ fields: new ConsulFields(value), path: [...path, fields.written('Locality')], reader }, ['Zone']);
+  if (!isMapping(value)) warnOf(placed, ['Locality'], 'expected an object with Region and Zone');
+  else
+    warnOfOthers({ fields: new ConsulFields(value), path: [...path, fields.written('Locality')], reader }, [
+      'Region',
+      'Zone',
+    ]);
 }
 
 export function warnOfService(placed: PlacedFields): void {

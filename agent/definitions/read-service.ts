@@ -81,7 +81,7 @@ function readFaultless(
     }),
     ...(lenient ? { hasAgentWideCheckIds: true as const } : {}),
     ...(readFlag(fields.drop_expired, at('drop_expired'), reader) ? { dropExpired: true as const } : {}),
-    ...readZone(fields.zone, at('zone'), reader),
+    ...readLocality(fields, at, reader),
     ...readTaggedAddresses(fields.tagged_addresses, at('tagged_addresses'), reader),
     ...(readFlag(fields.enable_tag_override, at('enable_tag_override'), reader)
       ? { enableTagOverride: true as const }
@@ -113,14 +113,22 @@ function readName(value: unknown, path: FieldPath, reader: FieldReader, octetsMa
   return problem === undefined ? name : reader.fail(path, problem.replace(new RegExp(`^${field} `), ''));
 }
 
-export function readZone(value: unknown, path: FieldPath, reader: FieldReader): Pick<Locality, 'zone'> {
-  if (value === undefined || value === '') return {};
-  // Some clouds number their zones.
-  const text = Number.isInteger(value) ? String(value) : value;
-  const zone = reader.text(text, path, { lengthMax: nameCharsMax, expected: 'the name of a zone' });
-  const problem = zone === undefined ? undefined : zoneProblem(zone);
-  if (problem !== undefined) reader.fail(path, problem);
-  return locality({ zone });
+export function readLocality(
+  fields: Readonly<Partial<Record<'region' | 'zone', unknown>>>,
+  at: (field: 'region' | 'zone') => FieldPath,
+  reader: FieldReader,
+): Pick<Locality, 'region' | 'zone'> {
+  const [region, zone] = (['region', 'zone'] as const).map((kind) => {
+    const value = fields[kind];
+    if (value === undefined || value === '') return undefined;
+    // Some clouds number their zones.
+    const text = Number.isInteger(value) ? String(value) : value;
+    const name = reader.text(text, at(kind), { lengthMax: nameCharsMax, expected: `the name of a ${kind}` });
+    const problem = name === undefined ? undefined : zoneProblem(name, kind);
+    if (problem !== undefined) reader.fail(at(kind), problem);
+    return name;
+  });
+  return locality({ region, zone });
 }
 
 function readLenientName(value: unknown, path: FieldPath, reader: FieldReader): string | undefined {

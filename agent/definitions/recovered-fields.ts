@@ -75,6 +75,7 @@ export function recoveredFields(instance: Instance, { leaseTtlMs, nowMs, udpPort
     priority,
     ...(instance.taggedAddresses === undefined ? {} : { tagged_addresses: instance.taggedAddresses }),
     ...(instance.zone === undefined ? {} : { zone: instance.zone }),
+    ...(instance.region === undefined ? {} : { region: instance.region }),
     ...(enableTagOverride ? { enable_tag_override: true } : {}),
     ...(instance.dropExpired ? { drop_expired: true } : {}),
     checks: [...reported, ...(port !== 0 ? [portCheck] : reported.length === 0 ? [deadline] : [])],

@@ -34,6 +34,7 @@ export interface ServiceDefinition extends NamedPorts {
   readonly priority: number;
   /** Default: that of the agent. */
   readonly zone?: string;
+  readonly region?: string;
   /** It is never held when the agent goes silent. */
   readonly dropExpired?: true;
   readonly checks: readonly CheckDefinition[];

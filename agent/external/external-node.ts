@@ -6,7 +6,7 @@
 import { formatInstance, type Instance, type InstanceCheck } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
-import { inheritedLocality } from '../../registry/model/locality.ts';
+import { inheritedLocality, locality } from '../../registry/model/locality.ts';
 import { formatNode, type Node } from '../../registry/model/node.ts';
 import { wanOf } from '../../registry/model/remote-reading.ts';
 import { worstStatus } from '../checks/check-status.ts';
@@ -159,7 +159,7 @@ function settled(node: Node, instances: ReadonlyMap<string, Instance>, wallMs: n
     const since = instance.status === status && instance.since !== undefined ? instance.since : wallMs;
     const slot = instanceSlot({ ...instance, node: node.name, address });
     const { wanAddress: _, ...own } = instance;
-    const place = inheritedLocality(instance, { zone: node.zone, wanAddress: wanOf(node.external?.taggedAddresses) });
+    const place = inheritedLocality(instance, { ...locality(node), wanAddress: wanOf(node.external?.taggedAddresses) });
     return { ...own, ...place, node: node.name, address, slot, checks, status, since };
   });
   return { node, instances: new Map(after.map((instance) => [instance.id, instance])) };

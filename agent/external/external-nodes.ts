@@ -78,7 +78,7 @@ export class ExternalNodes {
     const removal = readBody(body, readExternalRemoval, ignored);
     this.#options.ignored.log({ node: removal.name }, ignored);
     if (removal.serviceId === undefined && removal.checkId === undefined) {
-      await this.forget(removal.name, (name) => permit(toWrite('node', name)));
+      await this.#forget(removal.name, (name) => permit(toWrite('node', name)));
     }
     await this.#change(removal.name, noteBy(by, this.#options.node, true), async (before) => {
       const orElse = toWrite('node', before.node?.name ?? removal.name);
@@ -89,19 +89,18 @@ export class ExternalNodes {
     });
   }
 
-  /** Removes a host from the lists if it has failed. Resolves with whether it had. `vet` gets its own name. */
-  async forget(name: string, vet: (name: string) => void): Promise<boolean> {
+  /** Removes a host from the lists if it has failed. `vet` gets its own name. */
+  async #forget(name: string, vet: (name: string) => void): Promise<void> {
     const { registry, service } = this.#options;
     const catalog = await registry.current();
     const node = catalog.failed.node(name);
     vet(node?.name ?? catalog.node(name)?.name ?? name);
-    if (node === undefined) return false;
+    if (node === undefined) return;
     const { revision } = catalog;
     await forgetNode(service, node.name, () => outgoingCall({ timeoutMs: callTimeoutMs })).catch((error) =>
       refuseWith(error, `only keepers may forget a failed node; as root, run: rollcall node forget ${node.name}`),
     );
     await registry.reached(revision + 1, shownWithinMs);
-    return true;
   }
 
   async #change(

@@ -8,10 +8,10 @@ import { namedPorts } from '../../registry/model/named-ports.ts';
 import type { Node, ExternalNode as NodeDetails } from '../../registry/model/node.ts';
 import { serviceNames } from '../../registry/model/service-name.ts';
 import { ConsulFields, isUnused, saysNothing } from '../definitions/consul-fields.ts';
-import { translateService } from '../definitions/consul-service.ts';
+import { localityIn, translateService } from '../definitions/consul-service.ts';
 import { type FieldPath, type FieldReader, isMapping, shown } from '../definitions/field-reader.ts';
 import { warnOf, warnOfLocality } from '../definitions/idle-fields.ts';
-import { readMeta, readService, readZone } from '../definitions/read-service.ts';
+import { readLocality, readMeta, readService } from '../definitions/read-service.ts';
 import { definitionLimits } from '../definitions/service-definition.ts';
 import type { ExternalRegistration, ExternalRemoval } from './external-node.ts';
 
@@ -92,8 +92,8 @@ function readNode(fields: ConsulFields, nodeName = '', reader: FieldReader): Nod
     ...(tagged === undefined ? {} : { taggedAddresses: readMeta(tagged, [fields.written('TaggedAddresses')], reader) }),
   };
   const meta = readMeta(fields.get('NodeMeta'), [fields.written('NodeMeta')], reader);
-  const zone = readZone(new ConsulFields(fields.get('Locality')).get('Zone'), [fields.written('Locality')], reader);
-  return { name: nodeName, address: parsed.address, meta, external, ...zone };
+  const place = readLocality(localityIn(fields), () => [fields.written('Locality')], reader);
+  return { name: nodeName, address: parsed.address, meta, external, ...place };
 }
 
 /** Until the node itself is registered, its address is that of its first service. */

@@ -45,6 +45,7 @@ export class Publisher {
   onRecords: (records: RecordChanges) => void = () => {};
   readonly #options: PublisherOptions;
   readonly #problems = new Map<ProblemSubject, readonly string[]>();
+  #details: NodeDetails | undefined;
   #acls: AclReport | undefined;
   #registrar: Registrar | undefined;
   #phase: 'awaits results' | 'complete' | 'published' = 'awaits results';
@@ -55,6 +56,11 @@ export class Publisher {
 
   constructor(options: PublisherOptions) {
     this.#options = options;
+    this.#details = options.details;
+  }
+
+  get details(): NodeDetails | undefined {
+    return this.#details;
   }
 
   /** Undefined until `begin`. */
@@ -72,6 +78,11 @@ export class Publisher {
   setProblems(subject: ProblemSubject, problems: readonly string[]): void {
     if (JSON.stringify(this.#problems.get(subject) ?? []) === JSON.stringify(problems)) return;
     this.#problems.set(subject, problems);
+    this.changed();
+  }
+
+  setNodeId(id: string): void {
+    this.#details = { meta: {}, ...this.#details, id };
     this.changed();
   }
 
@@ -130,7 +141,7 @@ export class Publisher {
   }
 
   #publish(): void {
-    const { clock, details, hostAddress, node, table } = this.#options;
+    const { clock, hostAddress, node, table } = this.#options;
     const isAddressOpen = hostAddress.current === undefined && hostAddress.problem === undefined;
     if (isAddressOpen) return;
     if (this.#registrar === undefined) {
@@ -147,7 +158,12 @@ export class Publisher {
       this.#firstResults.cancel();
     }
     const changes = table.takeChanges();
-    const report = { checks: table.nodeReports, problems: this.#allProblems(), details, acls: this.#acls };
+    const report = {
+      checks: table.nodeReports,
+      problems: this.#allProblems(),
+      details: this.#details,
+      acls: this.#acls,
+    };
     const own = hostAddress.current === undefined ? [] : [nodeRecord(node, hostAddress.current, report)];
     const ofNode = own.map(({ key, record }) => [key, record] as const);
     if (this.#phase === 'published') {

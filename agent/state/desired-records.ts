@@ -12,7 +12,7 @@ import {
 } from '../../registry/model/instance.ts';
 import { instanceSlot } from '../../registry/model/instance-slot.ts';
 import { instanceKey, nodeKey } from '../../registry/model/key-layout.ts';
-import { inheritedLocality, type Locality } from '../../registry/model/locality.ts';
+import { inheritedLocality, type Locality, locality } from '../../registry/model/locality.ts';
 import { namedPorts } from '../../registry/model/named-ports.ts';
 import type { NodeDetails } from '../../registry/model/node.ts';
 import { formatNode } from '../../registry/model/node.ts';
@@ -82,7 +82,7 @@ export function instanceRecord({ definition, address, checks, node, ofNode = {},
     ...consulDetails(definition),
     ...namedPorts(definition),
     ...(definition.address === '' ? { onHostAddress: true } : {}),
-    ...inheritedLocality({ zone: definition.zone, onHostAddress: definition.address === '' }, ofNode),
+    ...inheritedLocality({ ...locality(definition), onHostAddress: definition.address === '' }, ofNode),
     ...(definition.dropExpired
       ? { dropExpired: true }
       : { holdChecks: holdChecksOf(definition.checks, { address, port }) }),

@@ -86,6 +86,8 @@ export interface ClientOptions {
   readonly announcedPeriodMs?: number;
   /** Send writes to the leader if one of the endpoints leads to it; default no. */
   readonly writesToLeader?: boolean;
+  /** Called when a unary call has ended, after all its attempts. */
+  readonly onCallEnd?: ((hasFailed: boolean) => void) | undefined;
   /** Tracks every socket that the default `dial` opens. */
   readonly sockets?: OpenSockets;
   /** While it returns a reason, the default `dial` fails with that, and opens no socket. */
@@ -277,6 +279,17 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }
     return atMost(options.clock, waitMs, proof).then(() => attempts.run(request, metadataOf(call)));
   };
 
+  const { onCallEnd } = options;
+  const counted = (result: Promise<unknown>, call: Call): Promise<unknown> => {
+    if (onCallEnd !== undefined) {
+      result.then(
+        () => onCallEnd(false),
+        () => onCallEnd(!call.cancelled),
+      );
+    }
+    return result;
+  };
+
   const stream = (method: Method, call: Call, out: Outbound<unknown>): UpstreamStream => {
     const upstream = new UpstreamStream({
       method,
@@ -297,7 +310,7 @@ function poolService({ pool, guard, options, connectTimeoutMs, leader, watches }
     name,
     method.requestStream || method.responseStream
       ? (call: Call, out: Outbound<unknown>) => stream(method as Method, call, out)
-      : (request: unknown, call: Call) => unary(method as Method, request, call),
+      : (request: unknown, call: Call) => counted(unary(method as Method, request, call), call),
   ]);
   // The table has every method of `Service` with its types (`satisfies` in service.ts), but a loop
   // cannot express that.

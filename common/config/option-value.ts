@@ -51,7 +51,7 @@ export function parseOptionValue(option: Option, text: string, inFile = false): 
     case 'address':
       return parseAddress(text);
     case 'address-list':
-      return parseAddresses(text);
+      return text === '' && option.default === '' ? { value: [] } : parseAddresses(text);
   }
 }
 

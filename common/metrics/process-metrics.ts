@@ -54,6 +54,11 @@ export function registerProcessMetrics(registry: MetricsRegistry, clock: Clock):
   return registerLoopDelay(registry);
 }
 
+export function memoryInUse(): { readonly heapBytes: number; readonly residentBytes: number } {
+  const { heapUsed, rss } = process.memoryUsage();
+  return { heapBytes: heapUsed, residentBytes: rss };
+}
+
 function registerLoopDelay(registry: MetricsRegistry): () => void {
   const delay = monitorEventLoopDelay({ resolution: loopDelayResolutionMs });
   delay.enable();

@@ -2,6 +2,7 @@
 // exports `options` (its option table) and `start`. bin/ parses the options, starts the role,
 // prints the ready line, forwards signals and maps errors to exit codes.
 
+import type { LogFeed } from '../log-feed.ts';
 import type { Declaration } from './route-declaration.ts';
 import type { TaskEnvironment } from './task.ts';
 
@@ -21,6 +22,10 @@ export interface RoleEnvironment extends TaskEnvironment {
   readonly dns?: () => DnsNeighbor | undefined;
   /** How a user calls this program, for the commands on the dashboard; `rollcall` if absent. */
   readonly command?: string;
+  /** The lines of `log`, and of the other roles of this process. */
+  readonly logFeed?: LogFeed;
+  /** Stops this process as SIGINT does. */
+  readonly leave?: () => void;
 }
 
 /** What a role still waits for after its listeners accept connections. */

@@ -154,7 +154,7 @@ export class FailedHosts implements Duty {
 }
 
 function failuresIn(changes: readonly RegistryChange[], prefix: string): readonly Failure[] {
-  const expired = changes.filter(({ lease }) => lease?.holder === agentHolder);
+  const expired = changes.filter(({ lease }) => lease?.holder === agentHolder && !lease.hasLeft);
   const failures = new Map<number, Failure>();
   for (const { before, revision, subject } of expired) {
     if (subject.kind !== 'node') continue;

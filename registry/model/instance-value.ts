@@ -176,11 +176,14 @@ function instanceFrom(fields: Record<string, unknown>, defaults: InstanceDefault
 }
 
 /** Released versions ignore these fields, so a wrong one must not keep an instance out now. */
-function localityFields({ zone, wanAddress }: Record<string, unknown>): Locality | undefined {
-  if (zone === undefined && wanAddress === undefined) return undefined;
+function localityFields({ region, zone, wanAddress }: Record<string, unknown>): Locality | undefined {
+  if (zone === undefined && wanAddress === undefined && region === undefined) return undefined;
   const wan = typeof wanAddress === 'string' ? parseAddress(wanAddress) : undefined;
+  const nameIn = (it: unknown): string | undefined =>
+    ['string', 'number'].includes(typeof it) && zoneProblem(`${it}`) === undefined ? `${it}` : undefined;
   return locality({
-    zone: ['string', 'number'].includes(typeof zone) && zoneProblem(`${zone}`) === undefined ? `${zone}` : undefined,
+    region: nameIn(region),
+    zone: nameIn(zone),
     wanAddress: wan !== undefined && 'address' in wan ? wan.address : undefined,
   });
 }

@@ -29,6 +29,8 @@ export interface LeaseRecord extends HolderPlace {
   readonly since: number;
   /** Its instances are dropped as soon as it expires. */
   readonly dropExpired?: boolean | undefined;
+  /** A client has said that its host is gone for good, so the expiry is no failure. */
+  readonly hasLeft?: boolean | undefined;
   /**
    * The agent has registered all its instances under this lease, so the holds from its older leases
    * can end. No agent before version 0.3 says so.
@@ -47,13 +49,14 @@ export function leaseRecordsOf(node: string, prefix: string = defaultPrefix): st
 }
 
 export function formatLeaseRecord(record: LeaseRecord): string {
-  const { node, holder, ttlSeconds, since, dropExpired, isComplete, ...place } = record;
+  const { node, holder, ttlSeconds, since, dropExpired, hasLeft, isComplete, ...place } = record;
   return JSON.stringify({
     node,
     holder,
     ttlSeconds,
     since,
     ...(dropExpired ? { dropExpired } : {}),
+    ...(hasLeft ? { hasLeft } : {}),
     ...placeIn(place),
     ...(isComplete ? { isComplete } : {}),
   });
@@ -68,7 +71,7 @@ function placeIn({ address, hostName, process, release }: Partial<Record<keyof H
 /** Undefined if the value is not a record. */
 export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
   try {
-    const { node, holder, ttlSeconds, since, dropExpired, isComplete, ...place } = JSON.parse(
+    const { node, holder, ttlSeconds, since, dropExpired, hasLeft, isComplete, ...place } = JSON.parse(
       value.toString(),
     ) as Partial<Record<string, unknown>>;
     if (typeof node !== 'string' || typeof ttlSeconds !== 'number' || !(ttlSeconds > 0)) return undefined;
@@ -78,6 +81,7 @@ export function parseLeaseRecord(value: Buffer): LeaseRecord | undefined {
       holder: typeof holder === 'string' ? holder : '',
       since: typeof since === 'number' ? since : 0,
       ...(dropExpired === true ? { dropExpired } : {}),
+      ...(hasLeft === true ? { hasLeft } : {}),
       ...placeIn(place),
       ...(isComplete === true ? { isComplete } : {}),
     };

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import { unmappedAddress } from '../../common/host/address-octets.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
+import { isUuid } from '../../common/runtime/uuid.ts';
 import { type AclReport, aclReportField } from './acl-report.ts';
 import { defaultDatacenter } from './datacenter-record.ts';
 import { quoted } from './dns-label.ts';
@@ -14,6 +15,8 @@ import { type Locality, locality } from './locality.ts';
 
 export interface Node extends Locality {
   readonly name: string;
+  /** The UUID that its agent has for Consul's clients, unless that is the hash of its name. */
+  readonly id?: string;
   /** IPv4 or IPv6 address without brackets, or a host name. */
   readonly address: string;
   readonly meta: Readonly<Record<string, string>>;
@@ -64,8 +67,8 @@ export function formatNode(node: Node): string {
   const { name, address, meta, checks = [], problems = [], external, datacenter } = node;
   const lists = { ...(checks.length === 0 ? {} : { checks }), ...problemsField(problems) };
   const place = { ...locality(node), ...datacenterField(datacenter) };
-  const { acls, consulForward } = node;
-  return JSON.stringify({ name, address, meta, ...lists, external, ...place, consulForward, acls });
+  const { acls, consulForward, id } = node;
+  return JSON.stringify({ name, address, meta, ...lists, external, ...place, consulForward, acls, id });
 }
 
 function datacenterField(value: unknown): Pick<Node, 'datacenter'> {
@@ -105,9 +108,9 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
     return { problem: `value is not valid JSON: ${messageOf(error)}` };
   }
   // The other fields follow the rules for instances; the port only satisfies the parser.
-  const { acls, address, meta, checks, external, problems, zone, wanAddress, datacenter, consulForward } =
+  const { acls, address, meta, checks, external, id, problems, region, zone, wanAddress, datacenter, consulForward } =
     fields as Readonly<Record<string, unknown>>;
-  const like = JSON.stringify({ address, meta, checks, zone, wanAddress, port: 1 });
+  const like = JSON.stringify({ address, meta, checks, region, zone, wanAddress, port: 1 });
   const parsed = parseInstanceValue(like, { service: 'node', id: name });
   if ('problem' in parsed) return parsed;
   const { instance } = parsed;
@@ -123,6 +126,7 @@ export function parseNodeValue(value: string | Buffer, name: string): ParsedNode
       ...datacenterField(datacenter),
       ...(typeof consulForward === 'string' ? { consulForward } : {}),
       ...aclReportField(acls),
+      ...(typeof id === 'string' && isUuid(id) ? { id } : {}),
     },
   };
 }
@@ -142,4 +146,4 @@ function externalField(value: unknown): Pick<Node, 'external'> {
   };
 }
 
-export type NodeDetails = Pick<Node, 'consulForward' | 'datacenter' | 'meta' | 'wanAddress' | 'zone'>;
+export type NodeDetails = Pick<Node, 'consulForward' | 'datacenter' | 'id' | 'meta' | 'region' | 'wanAddress' | 'zone'>;

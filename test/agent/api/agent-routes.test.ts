@@ -107,12 +107,12 @@ test('requests for what only Consul has say what to use instead', async (t) => {
   const { ask } = await serving(t);
   const cases: readonly (readonly [method: string, path: string, status: number, text: RegExp])[] = [
     ['GET', 'snapshot', 404, /^no such path: \/v1\/snapshot: use "rollcall snapshot save"/],
-    ['GET', 'operator/raft/configuration', 404, /rollcall member list/],
-    ['PUT', 'event/fire/deploy', 404, /no events/],
-    ['PUT', 'agent/join/host-b', 404, /agents do not join each other/],
-    ['GET', 'agent/monitor?loglevel=debug', 404, /standard error/],
+    ['DELETE', 'operator/raft/peer?id=1', 400, /rollcall member remove/],
+    ['PUT', 'snapshot', 400, /rollcall snapshot restore/],
+    ['PUT', 'agent/join/host-b', 400, /agents do not join each other/],
+    ['PUT', 'config', 400, /no service mesh/],
     // There is an empty list for GET.
-    ['POST', 'connect/intentions', 404, /no service mesh/],
+    ['POST', 'connect/intentions', 400, /no service mesh/],
     ['GET', 'acl/token/self', 401, /^ACL support disabled$/],
     ['PUT', 'agent/token/default', 401, /^ACL support disabled$/],
     ['PUT', 'agent/tokens', 404, /^no such path: \/v1\/agent\/tokens$/],

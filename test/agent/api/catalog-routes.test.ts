@@ -140,7 +140,7 @@ test('lists of what does not exist here are empty, and clients can wait for them
   ]) {
     t.like(await get(path), { status: 200, text: '[]', index: 1 }, path);
   }
-  for (const path of ['config/service-defaults', 'connect/intentions', 'coordinate/nodes', 'event/list']) {
+  for (const path of ['config/service-defaults', 'connect/intentions', 'coordinate/nodes']) {
     t.like(await get(path), { status: 200, text: '[]', index: 1 }, path);
   }
   const blocked = await block('health/connect/web?index=1&wait=30s');

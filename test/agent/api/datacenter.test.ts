@@ -35,7 +35,7 @@ test('the datacenter has the name that clients know, and others are refused', as
   ] as const) {
     t.regex((await ask(method, `/v1/${path}?dc=&datacenter=dc1`)).text, /^No path to datacenter/, path);
   }
-  for (const path of ['agent/service/web', 'agent/services', 'event/list', 'catalog/datacenters']) {
+  for (const path of ['agent/service/web', 'agent/services', 'catalog/datacenters']) {
     t.is((await ask('GET', `/v1/${path}?dc=dc1`)).status, 200, `${path} is about this agent`);
   }
 });

@@ -86,7 +86,7 @@ test('batches are limited in number and in size', (t) => {
 test('templated policies, auth methods and records that cannot be read are named', (t) => {
   const { batches, problems } = runImport(new AclTable(), {
     tokens: [token(1, { TemplatedPolicies: [{}] }), token(2, { ExpirationTime: 'soon' })],
-    authMethods: [{ Name: 'k8s' }],
+    authMethods: [{ Name: 'k8s', Type: 'kubernetes', CreateIndex: 1 }],
     bindingRules: [{ ID: 'b', AuthMethod: 'k8s' }],
   });
 
@@ -94,8 +94,7 @@ test('templated policies, auth methods and records that cannot be read are named
   t.deepEqual(problems, [
     `token ${idOf(3, 1)}: has templated policies; replace them with policies or identities`,
     `token ${idOf(3, 2)}: has a field that cannot be read`,
-    'auth method "k8s": Rollcall has no auth methods',
-    'binding rule b: belongs to auth method "k8s"',
+    'auth method "k8s": Type: Rollcall has only the type "jwt", which pods of Kubernetes can use too',
   ]);
 });
 
@@ -122,7 +121,7 @@ test('a read is refused if the policies keep changing, or if a token cannot be r
     if (path.startsWith('acl/policies')) return [{ ID: managementPolicy.id, ModifyIndex: nextIndex() }];
     if (path.startsWith('acl/tokens')) return [{ AccessorID: anonymousToken.id }];
     if (path.endsWith(anonymousToken.id) && index === 0) throw new ConsulError(500, 'No cluster leader');
-    return path.startsWith('acl/roles') ? [] : {};
+    return /^acl\/(roles|auth-methods|binding-rules)/.test(path) ? [] : {};
   };
 
   await t.throwsAsync(readConsulAcls(consulWith(answers(() => 1))), { message: /No cluster leader/ });

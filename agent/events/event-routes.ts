@@ -1,0 +1,84 @@
+// Consul's /v1/event/…: what a client may fire, and when a client that waits gets the list.
+
+import type { RouterContext } from '@koa/router';
+import type { BodyReader } from '../../common/port/gateway/request-body.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
+import { atMost } from '../../common/runtime/at-most.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { toRead, toWrite } from '../../registry/acl/rights.ts';
+import { reads, writes } from '../../registry/acl/route-needs.ts';
+import { callerOf } from '../api/caller.ts';
+import type { CatalogPolls } from '../api/catalog-routes.ts';
+import { ChangeQueue } from '../api/change-queue.ts';
+import { readBody } from '../api/json-body.ts';
+import { answerJson, asked, clientSignal, setIndex } from '../api/kv-answers.ts';
+import { first, readQuery } from '../api/read-query.ts';
+import { Refusal } from '../refusal.ts';
+import { eventShape, type FiredEvent, filterOf, type UserEvent } from './event-record.ts';
+import { fireEvent } from './fire-event.ts';
+import { FollowedEvents, type FollowedEventsOptions } from './followed-events.ts';
+
+const payloadBytesMax = 8 * 1024;
+const nameCharsMax = 255;
+/** A client that fires an event expects to find it in the list. */
+const shownWithinMs = 1_000;
+const pollKey = ':events';
+
+export interface EventRoutesOptions extends Omit<FollowedEventsOptions, 'onChange'> {
+  readonly bodies: BodyReader;
+  readonly polls: CatalogPolls;
+}
+
+/** The caller closes the result. */
+export function addEventRoutes(router: Routes, options: EventRoutesOptions): { close(): void } {
+  const { bodies, clock, polls, random, recipient, service } = options;
+  const events = new FollowedEvents({ ...options, onChange: () => polls.changed(pollKey) });
+  const queue = new ChangeQueue('events');
+  const refuse = (error: unknown): never => {
+    if (!isApiError(error, 'permissionDenied')) throw error;
+    const advice = `to allow it: rollcall auth setup --agent ${recipient().node} --kv`;
+    throw new Refusal(403, `Permission denied: the agent's user may not fire events; ${advice}`);
+  };
+  router.put(
+    '/v1/event/fire{/*name}',
+    writes(({ params }) => [toWrite('event', params.name ?? '')]),
+    async (context) => {
+      const event = eventIn(context, await readBody(bodies, context.req));
+      const fired = await queue.run(() => fireEvent(service, event, random.bits64()).catch(refuse));
+      await atMost(clock, shownWithinMs, events.reached(fired.revision));
+      answerJson(context, { ...eventShape(fired), LTime: 0 });
+    },
+  );
+  router.get('/v1/event/list', reads('per row'), async (context) => {
+    const [{ index, waitMs }, name, caller] = [readQuery(context.query), first(context.query.name), callerOf(context)];
+    const named = (): readonly FiredEvent[] => events.all.filter((event) => !name || event.name === name);
+    const isKnown = (): boolean => {
+      // The guard refuses a token that has ended.
+      const sees = caller.isRefused ? () => false : caller.view().sees;
+      return indexOf(named().filter((event) => sees(toRead('event', event.name)))) === index;
+    };
+    await asked(() => events.follow());
+    await polls.wait({ key: pollKey, waitMs, isKnown, signal: clientSignal(context) });
+    const visible = caller.visible(context, named(), (event) => toRead('event', event.name));
+    setIndex(context, indexOf(visible));
+    answerJson(context, visible.map(eventShape));
+  });
+  return events;
+}
+
+function indexOf(events: readonly FiredEvent[]): number {
+  return events.at(-1)?.revision ?? 1;
+}
+
+/** Throws a Refusal or a FilterProblem. */
+function eventIn({ params: { name = '' }, query }: RouterContext, payload: Buffer): UserEvent {
+  const [node = '', service = '', tag = ''] = [query.node, query.service, query.tag].map((it) => first(it));
+  if (name === '') throw new Refusal(400, 'Missing name');
+  if (name.length > nameCharsMax) throw new Refusal(400, `the name of an event has at most ${nameCharsMax} characters`);
+  if (name === '_rexec') throw new Refusal(400, 'Rollcall has no "consul exec"; use SSH, or an event with a watch');
+  if (tag !== '' && service === '') throw new Refusal(400, 'Cannot provide tag filter without service filter');
+  if (payload.length > payloadBytesMax) throw new Refusal(413, `an event has at most ${payloadBytesMax} bytes`);
+  const event = { name, payload: payload.toString('base64'), node, service, tag };
+  filterOf(event);
+  return event;
+}
