@@ -51,7 +51,7 @@ export const joinTokenCreate = defineVerb({
       section: 'Flags',
       help: 'services that its hosts may register; * stands for any text',
     },
-    kv: flag("let its hosts use Consul's key-value store, with its locks and sessions"),
+    kv: flag("let its hosts use Consul's key-value store, with its locks and sessions, and fire events"),
     acl: flag('let its hosts change the ACLs'),
     queries: flag('let its hosts, or its sync, change prepared queries'),
     ttl: { kind: 'duration', default: '24h', section: 'Flags', help: 'how long the token is valid; 0 means for good' },

@@ -59,7 +59,7 @@ export const authSetup = defineVerb({
       help: 'let --agent register --services on these hosts, which have no agent, and not on its own',
     },
     keeper: { ...names, help: 'let these hosts become the keeper of the registry, by the names of their nodes' },
-    kv: flag("let the agents use Consul's key-value store, with its locks and sessions"),
+    kv: flag("let the agents use Consul's key-value store, with its locks and sessions, and fire events"),
     acl: flag('let the agents of --agent change the ACLs'),
     queries: flag('let the agents or syncs of --agent change prepared queries'),
     dir: textFlag('credentials', 'DIR', 'directory for the passwords of new users, one file for each'),

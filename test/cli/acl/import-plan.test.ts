@@ -92,10 +92,44 @@ test('templated policies, auth methods and records that cannot be read are named
 
   t.deepEqual(batches, []);
   t.deepEqual(problems, [
+    'auth method "k8s": Type: Rollcall has only the type "jwt", which pods of Kubernetes can use too',
     `token ${idOf(3, 1)}: has templated policies; replace them with policies or identities`,
     `token ${idOf(3, 2)}: has a field that cannot be read`,
-    'auth method "k8s": Type: Rollcall has only the type "jwt", which pods of Kubernetes can use too',
   ]);
+});
+
+test('an auth method is taken over with all its rules and their roles, or not at all', (t) => {
+  const Config = { JWKSURL: 'https://issuer.example', ClaimMappings: { team: 'team' } };
+  const names = ['whole', 'later', 'cut'];
+  const terms = [
+    ['service', 'web'],
+    ['templated-policy', 'builtin/dns'],
+    ['role', `team-\${value.team}`],
+  ];
+  const table = new AclTable();
+
+  const { problems } = runImport(table, {
+    roles: [{ ID: idOf(2, 1), Name: 'team-a', TemplatedPolicies: [{}] }],
+    tokens: names.map((AuthMethod, at) => token(at, { AuthMethod })),
+    authMethods: names.map((Name) => ({ Name, Type: 'jwt', Config, CreateIndex: 1 })),
+    bindingRules: terms.map(([BindType, BindName], at) => ({
+      ID: idOf(4, at),
+      AuthMethod: names[at],
+      BindType,
+      BindName,
+    })),
+  });
+
+  t.regex(
+    problems.join('\n'),
+    /^role .*\nauth method "later": binding rule .*BindType.*\nauth method "cut": its role "team-a"[^\n]*$/,
+  );
+  const { id } = table.named('methods', 'whole')!;
+  t.deepEqual([table.all('methods').length, table.all('bindings').map(({ method }) => method)], [1, [id]]);
+  t.deepEqual(
+    table.all('tokens').flatMap(({ login }) => login ?? []),
+    [{ methodName: 'whole', method: id }, { methodName: 'later' }, { methodName: 'cut' }],
+  );
 });
 
 test("the cluster's own tokens keep their links, and the policies that these lead to", (t) => {
