@@ -159,13 +159,14 @@ function addFleetRoutes(router: Routes, parts: ApiParts, bodies: BodyReader): re
   const { agent, client, figures, identity, logFeed, metrics, upstream } = parts;
   const { node } = identity;
   const recipient = (): Recipient => ({ node, services: agent.services().map(({ definition }) => definition) });
+  const startRevision = (): number | undefined => parts.acls?.rules.firstRevision;
   addMetricsRoute(router, { figures, control: agent, audience: metrics.audience });
   addOperatorRoutes(router, coreSource(client));
   addLeaveRoutes(router, { ...parts, node, service: client });
   return [
     ...(logFeed === undefined ? [] : [addMonitorRoute(router, logFeed, node)]),
     ...(upstream === undefined
-      ? [addEventRoutes(router, { ...parts, bodies, recipient, polls: agent.polls, service: client })]
+      ? [addEventRoutes(router, { ...parts, bodies, recipient, startRevision, polls: agent.polls, service: client })]
       : []),
   ];
 }

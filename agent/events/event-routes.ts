@@ -1,17 +1,18 @@
 // Consul's /v1/event/…: what a client may fire, and when a client that waits gets the list.
 
 import type { RouterContext } from '@koa/router';
+import { isDenied } from '../../common/client/is-denied.ts';
 import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
-import { atMost } from '../../common/runtime/at-most.ts';
 import { isApiError } from '../../common/wire/api/errors.ts';
 import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
+import { eventsPrefix } from '../../registry/model/key-kinds.ts';
 import { callerOf } from '../api/caller.ts';
 import type { CatalogPolls } from '../api/catalog-routes.ts';
 import { ChangeQueue } from '../api/change-queue.ts';
 import { readBody } from '../api/json-body.ts';
-import { answerJson, asked, clientSignal, setIndex } from '../api/kv-answers.ts';
+import { answerJson, clientSignal, setIndex } from '../api/kv-answers.ts';
 import { first, readQuery } from '../api/read-query.ts';
 import { Refusal } from '../refusal.ts';
 import { eventShape, type FiredEvent, filterOf, type UserEvent } from './event-record.ts';
@@ -20,8 +21,6 @@ import { FollowedEvents, type FollowedEventsOptions } from './followed-events.ts
 
 const payloadBytesMax = 8 * 1024;
 const nameCharsMax = 255;
-/** A client that fires an event expects to find it in the list. */
-const shownWithinMs = 1_000;
 const pollKey = ':events';
 
 export interface EventRoutesOptions extends Omit<FollowedEventsOptions, 'onChange'> {
@@ -31,7 +30,7 @@ export interface EventRoutesOptions extends Omit<FollowedEventsOptions, 'onChang
 
 /** The caller closes the result. */
 export function addEventRoutes(router: Routes, options: EventRoutesOptions): { close(): void } {
-  const { bodies, clock, polls, random, recipient, service } = options;
+  const { bodies, polls, random, recipient, service } = options;
   const events = new FollowedEvents({ ...options, onChange: () => polls.changed(pollKey) });
   const queue = new ChangeQueue('events');
   const refuse = (error: unknown): never => {
@@ -45,7 +44,8 @@ export function addEventRoutes(router: Routes, options: EventRoutesOptions): { c
     async (context) => {
       const event = eventIn(context, await readBody(bodies, context.req));
       const fired = await queue.run(() => fireEvent(service, event, random.bits64()).catch(refuse));
-      await atMost(clock, shownWithinMs, events.reached(fired.revision));
+      // A client that fires an event expects to find it in the list.
+      await events.reached(fired.revision);
       answerJson(context, { ...eventShape(fired), LTime: 0 });
     },
   );
@@ -57,10 +57,13 @@ export function addEventRoutes(router: Routes, options: EventRoutesOptions): { c
       const sees = caller.isRefused ? () => false : caller.view().sees;
       return indexOf(named().filter((event) => sees(toRead('event', event.name)))) === index;
     };
-    await asked(() => events.follow());
+    await events.follow();
+    if (isDenied(events.problem))
+      throw new Refusal(403, `Permission denied: the agent's user may not read ${eventsPrefix}`);
     await polls.wait({ key: pollKey, waitMs, isKnown, signal: clientSignal(context) });
     const visible = caller.visible(context, named(), (event) => toRead('event', event.name));
     setIndex(context, indexOf(visible));
+    context.set('X-Consul-KnownLeader', String(events.problem === undefined));
     answerJson(context, visible.map(eventShape));
   });
   return events;

@@ -4,6 +4,7 @@ import { JsonFields } from '../../common/consul/json-fields.ts';
 import type { Random } from '../../common/runtime/random.ts';
 import { newUuid } from '../../common/runtime/uuid.ts';
 import { digestOf } from '../../registry/acl/acl-records.ts';
+import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { type Need, toWrite } from '../../registry/acl/rights.ts';
 import type { QueryTable, StoredQuery } from '../../registry/catalog/query-table.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
@@ -27,6 +28,7 @@ export interface QueryChangesOptions {
   readonly sessions: SessionStore;
   readonly random: Random;
   readonly node: string;
+  readonly acls: HostAcls | undefined;
   /** Whether the caller may see and keep what only `acl = "write"` allows. */
   readonly isManager: (caller: Caller) => boolean;
 }
@@ -44,12 +46,15 @@ export class QueryChanges {
 
   /** Without an id, it creates one. Resolves with the id. */
   async put(given: string | undefined, body: unknown, caller: Caller): Promise<string> {
-    const { isManager, random, store } = this.#options;
+    const { acls, isManager, random, store } = this.#options;
     const query = JsonFields.read(body, (fields) => {
       if (fields.text('ID') !== '' && given === undefined) throw fields.problem('ID', 'a new query cannot have one');
       return readPreparedQuery(fields);
     });
     caller.permit(...needsOf(query));
+    if (acls?.logins.tokenWith(digestOf(query.Token)) !== undefined) {
+      throw new Refusal(400, 'request body: Token: it is from a login, so other hosts would not know it');
+    }
     filledIn(query, query.Name);
     const lease = await this.#leaseOf(query, caller);
     const id = given?.toLowerCase() ?? newUuid(random);

@@ -5,7 +5,6 @@ import type { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { seededRandom } from '../../common/runtime/random.ts';
 import { SharedTurns } from '../../common/runtime/shared-turns.ts';
-import type { HostAcls } from '../../registry/acl/host-acls.ts';
 import { toRead, toWrite } from '../../registry/acl/rights.ts';
 import { reads, writes } from '../../registry/acl/route-needs.ts';
 import type { QueryTable, StoredQuery } from '../../registry/catalog/query-table.ts';
@@ -27,7 +26,6 @@ export interface QueryRoutesOptions
   extends QueryStoreOptions,
     QueryWaitsOptions,
     Omit<QueryChangesOptions, 'store' | 'isManager'> {
-  readonly acls: HostAcls | undefined;
   readonly bodies: BodyReader;
   readonly uses?: ReadUses | undefined;
 }

@@ -46,6 +46,8 @@ export class FollowedAcls {
   knowledge: 'unknown' | 'missing' | 'known';
   /** Resolves when the cluster has been asked for the first time, whatever came of it. */
   firstAttempt: Promise<unknown> = Promise.resolve();
+  /** That of the cluster when it first answered, which is the first read of a process. */
+  firstRevision: number | undefined;
   readonly #options: FollowedAclsOptions;
   readonly #listeners = new Set<() => void>();
   /** What the cluster has. It is `table`, unless it has lost its mode. */
@@ -159,6 +161,7 @@ export class FollowedAcls {
       log: silentLogger,
       prefix: aclPrefix,
       onSnapshot: (kvs, revision) => {
+        this.firstRevision ??= revision;
         const digest = this.#options.defaultDigest();
         const last = this.#defaultToken ?? { digest, sinceRevision: 0 };
         // A restore may have set the revision back.

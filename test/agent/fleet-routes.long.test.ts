@@ -51,10 +51,9 @@ withTools('consul')('events reach every host that they mean, and only hosts with
   );
   t.is((await ask(a, 'PUT event/fire/x', 'x'.repeat(8193))).status, 413);
   t.regex((await ask(b, 'PUT event/fire/x')).text, /^Permission denied.*auth setup --agent b --kv/);
-  const before = (await ask(b, 'GET event/list')).text;
   await b.process.end('SIGTERM');
   await b.start();
-  t.is((await ask(b, 'GET event/list')).text, before, 'a restart keeps them');
+  t.is((await ask(b, 'GET event/list')).text, '[]', 'a watch that reconnects repeats none');
 });
 
 test('ACLs decide about events and monitoring, and the built-in policy reads all of it', async (t) => {

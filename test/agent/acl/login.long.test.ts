@@ -62,6 +62,9 @@ test('a token has its rights at once, on its host alone, and until its logout', 
     'another host does not claim to delete it',
   );
 
+  const query = { Service: { Service: 'web' }, Token: web };
+  t.regex((await ask(host, root, 'POST query', query)).text, /Token: it is from a login/);
+
   const expired = await jwtFor('web', { exp: nowSeconds() - 100 });
   t.like(await tryLogin(expired), { status: 403 });
   await host.logs(/a login was refused .*check=time/);

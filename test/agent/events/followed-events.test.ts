@@ -2,13 +2,10 @@ import test from 'ava';
 import { eventKey, parseEvent } from '../../../agent/events/event-record.ts';
 import { eventsMax, fireEvent } from '../../../agent/events/fire-event.ts';
 import { FollowedEvents } from '../../../agent/events/followed-events.ts';
-import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { silentLogger } from '../../../common/log.ts';
 import { seededRandom } from '../../../common/runtime/random.ts';
-import { PutRequest } from '../../../common/wire/api/generated/messages.ts';
 import { readTree } from '../../../registry/kv/kv-reads.ts';
 import { eventsPrefix } from '../../../registry/model/key-kinds.ts';
-import { nodeKey } from '../../../registry/model/key-layout.ts';
 import { ModelEtcd } from '../../harness/model-etcd.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
@@ -19,10 +16,21 @@ function following() {
   const { service } = etcd;
   const services = [{ id: 'web-1', tags: ['blue'] }];
   const recipient = () => ({ node: 'host-a', services });
-  const events = new FollowedEvents({ clock, random, service, recipient, log: silentLogger, onChange: () => {} });
+  let started: number | undefined;
+  const events = new FollowedEvents({
+    clock,
+    random,
+    service,
+    recipient,
+    startRevision: () => started,
+    log: silentLogger,
+    onChange: () => {},
+  });
   return {
     ...{ clock, etcd, events, services },
-    register: () => service.put(PutRequest.create({ key: Buffer.from(nodeKey('host-a')) }), outgoingCall()),
+    async start() {
+      started = (await readTree(service, eventsPrefix)).revision;
+    },
     fire: (name: string, filters: object = {}) => fireEvent(service, { ...plain, name, ...filters }, random.bits64()),
     async names() {
       await Promise.all([events.follow(), clock.runFor(100)]);
@@ -37,17 +45,16 @@ test('the halves of an id give the revision', (t) => {
   t.is(parseEvent(eventKey(1n), '{"name":1}', 3), undefined);
 });
 
-test('a host has the events since it came whose filters have meant it', async (t) => {
-  const { fire, names, register, services } = following();
+test('a host has the events since its start whose filters have meant it', async (t) => {
+  const { fire, names, start, services } = following();
   await fire('before');
-  await register();
+  await start();
   await fire('all');
   await fire('node', { node: '-a$' });
   await fire('other node', { node: '^b' });
   await fire('tag', { service: '^web', tag: 'bl' });
   await fire('other tag', { service: '^web', tag: 'green' });
   await fire('other service', { service: 'db' });
-  await register();
   t.deepEqual(await names(), ['all', 'node', 'tag']);
 
   services.splice(0, 1, { id: 'db', tags: [] });
@@ -56,8 +63,8 @@ test('a host has the events since it came whose filters have meant it', async (t
 });
 
 test('the cluster keeps the latest events, also of writers that overlap', async (t) => {
-  const { etcd, fire, names, register } = following();
-  await register();
+  const { etcd, fire, names, start } = following();
+  await start();
   await names();
   await Promise.all(Array.from({ length: 300 }, (_, index) => fire(String(index))));
 
@@ -69,10 +76,10 @@ test('the cluster keeps the latest events, also of writers that overlap', async 
 });
 
 test('a host asks the cluster nothing until a client asks, and stops when none does', async (t) => {
-  const { clock, etcd, fire, names, register } = following();
-  await register();
+  const { clock, etcd, fire, names, start } = following();
+  await start();
   await clock.runFor(60_000);
-  t.deepEqual(etcd.calls, ['put']);
+  t.deepEqual(etcd.calls, ['range']);
   await names();
   t.is(etcd.watchStreams.size, 1);
 
@@ -80,4 +87,16 @@ test('a host asks the cluster nothing until a client asks, and stops when none d
   t.is(etcd.watchStreams.size, 0);
   await fire('meanwhile');
   t.deepEqual(await names(), ['meanwhile']);
+});
+
+test('while the cluster is away, a host answers with what it has, and catches up afterwards', async (t) => {
+  const { clock, etcd, events, fire, names, start } = following();
+  await start();
+  await fire('missed');
+  etcd.down = new Error('away');
+  t.deepEqual([await names(), events.problem?.message], [[], 'away']);
+
+  etcd.down = undefined;
+  await clock.runFor(10_000);
+  t.deepEqual([await names(), events.problem], [['missed'], undefined]);
 });

@@ -25,7 +25,9 @@ withOpenssl("over https, a host verifies Consul's certificate and shows its own"
     const upstream = new ConsulUpstream({ url, tls, clock: new SimulatedClock(), log: silentLogger });
     const { signal } = new AbortController();
     const body = Buffer.from('b');
-    return text(await upstream.send({ method: 'PUT', target: '/v1/kv/a', headers: {}, body, kind: 'other', signal }));
+    return text(
+      (await upstream.send({ method: 'PUT', target: '/v1/kv/a', headers: {}, body, kind: 'other', signal })).body,
+    );
   };
   t.is(await put({ ...files, ca: authority.cert }), 'true');
   await t.throwsAsync(put(files), { message: /does not answer: [^;]*certificate/ });
