@@ -114,7 +114,12 @@ export function methodIn(body: unknown, nameInPath: string, { newId, table }: Dr
     if (nameInPath !== '' && name !== nameInPath) throw fields.problem('Name', 'differs from the URL');
     if (!isMethodName(name)) throw fields.problem('Name', nameAdvice);
     const before = table.named('methods', name);
-    return { ...originOf({ before, newId }), name, ...methodFields(fields, before === undefined) };
+    return {
+      ...originOf({ before, newId }),
+      name,
+      importedIndex: before?.importedIndex,
+      ...methodFields(fields, before === undefined),
+    };
   });
 }
 

@@ -44,6 +44,7 @@ export const pathNames: Readonly<Record<AclList, string>> = {
 export interface AclRequest {
   readonly body: unknown;
   readonly caller: Caller;
+  readonly secret: string | undefined;
 }
 
 /** `secret`: that of a new token, which its client sees this once. */

@@ -41,7 +41,7 @@ export interface AclRoutesOptions extends Omit<LoginsOptions, 'store'>, KnownDat
   readonly node: string;
 }
 
-/** The name of a policy may have a slash. */
+/** The name of a policy may have a slash, which Go's client encodes twice. */
 const byName = { policies: '/name/*id', roles: '/name/:id', methods: '/:id' } as const;
 
 const toList = reads(() => [toRead('acl')]);
@@ -74,7 +74,11 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     });
   const change = (handle: (id: string, request: AclRequest) => unknown): Handler =>
     answer(async (context) =>
-      handle(context.params.id ?? '', { body: await readJsonBody(bodies, context.req), caller: callerOf(context) }),
+      handle(context.params.id ?? '', {
+        body: await readJsonBody(bodies, context.req),
+        caller: callerOf(context),
+        secret: tokenIn(context.req.headers),
+      }),
     );
 
   const listed = async (list: AclList, table: AclTable, { query }: RouterContext): Promise<readonly Shape[]> => {
@@ -113,7 +117,9 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
       router.get(
         path + byName[list],
         toList,
-        read((table, context) => shown(table, table.named(list, context.params.id!)?.id ?? '', context)),
+        read((table, context) =>
+          shown(table, table.named(list, context.params.id!.replace(/%2f/i, '/'))?.id ?? '', context),
+        ),
       );
     }
     if (list !== 'methods') {
@@ -131,10 +137,10 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
     router.delete(
       `${path}/:id`,
       toChange,
-      change(
-        async (id, request) =>
-          (list === 'tokens' && (await logins.revoke(id, request.caller))) || changes.remove(list, id, request),
-      ),
+      change((id, request) => {
+        const remove = (): Promise<true> => changes.remove(list, id, request);
+        return list === 'tokens' ? logins.revoke(id, request.secret, remove) : remove();
+      }),
     );
   }
   router.put(

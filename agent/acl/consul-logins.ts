@@ -1,5 +1,5 @@
 // While a host forwards keys and sessions to Consul, Consul judges the token of those requests. So a login
-// with an imported method is made there too, and the host's token takes Consul's secret.
+// with an imported method is made there too, and the host's token takes Consul's secret. It ends there too.
 
 import { objectIn } from '../../common/runtime/json-in.ts';
 import { isUuid } from '../../common/runtime/uuid.ts';
@@ -13,30 +13,44 @@ const messageCharsMax = 300;
 export interface TokenIds {
   readonly id: string;
   readonly secret: string;
+  /** See `Login`. */
+  readonly consulIndex?: number;
 }
 
 /** Undefined if that Consul has no ACLs. Rejects with a Refusal. */
 export async function logInToConsul(upstream: ConsulUpstream, body: unknown): Promise<TokenIds | undefined> {
-  const { status, text } = await post(upstream, 'login', { body });
+  const { status, text } = await send(upstream, 'POST', 'login', { body });
   if (status === 401) return undefined;
-  const { AccessorID: id = '', SecretID: secret = '' } = (objectIn(text) ?? {}) as Partial<Record<string, string>>;
-  if (status === 200 && isUuid(id) && isUuid(secret)) return { id, secret };
+  const {
+    AccessorID: id = '',
+    CreateIndex,
+    SecretID: secret = '',
+  } = (objectIn(text) ?? {}) as Partial<Record<string, string>>;
+  const consulIndex = Number(CreateIndex);
+  if (status === 200 && isUuid(id) && isUuid(secret) && consulIndex > 0) return { id, secret, consulIndex };
   throw refusal(upstream, status, status === 200 ? 'the answer has no token' : text);
 }
 
 /** Also resolves if Consul does not know the token. Rejects with a Refusal. */
 export async function logOutOfConsul(upstream: ConsulUpstream, secret: string): Promise<void> {
-  const { status, text } = await post(upstream, 'logout', { secret });
+  const { status, text } = await send(upstream, 'POST', 'logout', { secret });
   if (![200, 401, 403].includes(status)) throw refusal(upstream, status, text);
 }
 
-async function post(
+/** With the secret of the client that deletes it. Rejects with a Refusal. */
+export async function deleteInConsul(upstream: ConsulUpstream, id: string, secret: string | undefined): Promise<void> {
+  const { status, text } = await send(upstream, 'DELETE', `token/${id}`, { secret });
+  if (![200, 401, 404].includes(status)) throw refusal(upstream, status, text);
+}
+
+async function send(
   upstream: ConsulUpstream,
+  method: 'POST' | 'DELETE',
   route: string,
-  { body, secret }: { readonly body?: unknown; readonly secret?: string },
+  { body, secret }: { readonly body?: unknown; readonly secret?: string | undefined },
 ): Promise<{ readonly status: number; readonly text: string }> {
   const answer = await upstream.send({
-    method: 'POST',
+    method,
     target: `/v1/acl/${route}`,
     headers: headersForConsul({}, secret),
     body: Buffer.from(JSON.stringify(body) ?? ''),

@@ -14,12 +14,12 @@ import type { BoundLinks } from '../../registry/login/binding.ts';
 import { LoginJudge } from '../../registry/login/judge-login.ts';
 import { jwtCharsMax } from '../../registry/login/jwt-verifier.ts';
 import type { LoginRefusal } from '../../registry/login/login-refusal.ts';
-import { type Caller, unknownToken } from '../api/caller.ts';
+import { unknownToken } from '../api/caller.ts';
 import type { ConsulUpstream } from '../forward/consul-upstream.ts';
 import { Refusal } from '../refusal.ts';
 import { type Shape, tokenShape } from './acl-shapes.ts';
 import type { AclStore } from './acl-store.ts';
-import { logInToConsul, logOutOfConsul, type TokenIds } from './consul-logins.ts';
+import { deleteInConsul, logInToConsul, logOutOfConsul, type TokenIds } from './consul-logins.ts';
 
 /** For each method, so that a slow issuer leaves room for the others. */
 const runningMax = 1_024;
@@ -45,6 +45,8 @@ export class Logins {
   /** By the name of the method, in lower case. */
   readonly #running = new Map<string, number>();
   readonly #logged: TokenBucket;
+  /** Why a change could not be saved, until the next login has been. */
+  #diskProblem: string | undefined;
 
   constructor(options: LoginsOptions) {
     const { acls, clock } = options;
@@ -72,7 +74,8 @@ export class Logins {
       const ids = await this.#idsFor(judgement.method, body);
       const token = this.#tokenOf(ids, judgement, request.description);
       this.#refuseIfFull();
-      await saved(acls.logins.add(token));
+      await this.#saved(acls.logins.add(token));
+      this.#diskProblem = undefined;
       this.#options.log.info('a client has logged in', { method: judgement.method.name, accessor: token.id, by });
       this.#report();
       return { ...tokenShape(token, acls.rules.table), SecretID: ids.secret };
@@ -90,9 +93,9 @@ export class Logins {
     if (token === undefined) throw new Refusal(403, unknownToken);
     if (token.login === undefined) throw new Refusal(403, "Permission denied: token wasn't created via login");
     const { id } = token;
-    if (upstream !== undefined && !id.includes(accessorMark)) await logOutOfConsul(upstream, secret);
+    if (upstream !== undefined && this.#isInConsul(token)) await logOutOfConsul(upstream, secret);
     const isStored = (each: string): boolean => acls.rules.table.get('tokens', each) !== undefined;
-    await saved(isStored(id) ? acls.logins.logOut(id, isStored) : acls.logins.remove([id]));
+    await this.#saved(isStored(id) ? acls.logins.logOut(id, isStored) : acls.logins.remove([id]));
     log.info('a client has logged out', { accessor: id });
     if (isStored(id)) {
       await store
@@ -104,20 +107,42 @@ export class Logins {
     return true;
   }
 
-  /** For a caller with `acl = "write"`. Resolves with false if the cluster may have a token with this accessor. */
-  async revoke(id: string, caller: Caller): Promise<boolean> {
-    const { acls, log } = this.#options;
-    const isStored = acls.rules.table.get('tokens', id) !== undefined;
-    if (acls.logins.get(id) === undefined) {
-      if (isStored || !id.includes(accessorMark)) return false;
+  /**
+   * Deletes any token for a client with `acl = "write"`, wherever it is: here, in the cluster by `removeStored`, and in
+   * Consul. `secret` is that of the client.
+   */
+  async revoke(id: string, secret: string | undefined, removeStored: () => Promise<unknown>): Promise<true> {
+    const { acls, log, upstream } = this.#options;
+    const [own, stored] = [acls.logins.get(id), acls.rules.table.get('tokens', id)];
+    if (own === undefined && stored === undefined && id.includes(accessorMark)) {
       throw new Refusal(
         404,
         'Cannot find token to delete: only the host of a login has its token, and this one has not',
       );
     }
-    await saved(acls.logins.remove([id]));
-    log.info('a client has deleted the token of a login', { accessor: id, by: caller.holder?.token.id });
-    return !isStored;
+    if (own !== undefined) {
+      await this.#saved(acls.logins.remove([id]));
+      log.info('a client has deleted the token of a login', { accessor: id, by: acls.holderOf(secret)?.token.id });
+    }
+    if (own === undefined || stored !== undefined) await removeStored();
+    if (upstream !== undefined && this.#isInConsul(own ?? stored)) {
+      await deleteInConsul(upstream, id, secret ?? acls.secretFor('default')).catch((error: unknown) => {
+        throw new Refusal(500, `the token is deleted here, but you must delete it in Consul too: ${messageOf(error)}`);
+      });
+    }
+    return true;
+  }
+
+  #isInConsul(token: Token | undefined): boolean {
+    return token?.login !== undefined && !token.id.includes(accessorMark);
+  }
+
+  async #saved(change: Promise<void>): Promise<void> {
+    await change.catch((error: unknown) => {
+      this.#diskProblem = codeOf(error) || messageOf(error);
+      this.#report();
+      throw new Refusal(500, `nothing was changed, because this host cannot save it: ${this.#diskProblem}`);
+    });
   }
 
   async #idsFor(method: AuthMethod, body: unknown): Promise<TokenIds> {
@@ -127,7 +152,7 @@ export class Logins {
   }
 
   #tokenOf(
-    { id, secret }: TokenIds,
+    { consulIndex, id, secret }: TokenIds,
     { links, method }: { readonly links: BoundLinks; readonly method: AuthMethod },
     description: string,
   ): Stored<Token> {
@@ -140,7 +165,7 @@ export class Logins {
       isLocal: true,
       createdMs,
       ...(method.tokenLifeMs > 0 && { expiresMs: createdMs + method.tokenLifeMs }),
-      login: { method: method.id, methodName: method.name },
+      login: { method: method.id, methodName: method.name, ...(consulIndex !== undefined && { consulIndex }) },
       createRevision: revision,
       modRevision: revision,
     };
@@ -150,7 +175,7 @@ export class Logins {
     const { acls, clock } = this.#options;
     const wallMs = clock.wallMs();
     const dead = acls.logins.all().flatMap((token) => (acls.rules.table.isDead(token, wallMs) ? token.id : []));
-    await saved(acls.logins.remove(dead));
+    await this.#saved(acls.logins.remove(dead));
     this.#refuseIfFull();
   }
 
@@ -173,8 +198,12 @@ export class Logins {
     const { acls, onProblems } = this.#options;
     const isCrowded =
       acls.logins.size >= warnFrom && acls.logins.all().filter((it) => !acls.isOver(it)).length >= warnFrom;
-    const text = `has over ${warnFrom} tokens from logins, and refuses logins at ${loginsMax}: log out, or set MaxTokenTTL`;
-    onProblems(isCrowded ? [text] : []);
+    onProblems([
+      ...(isCrowded ? [`logins: has over ${warnFrom} tokens, and refuses logins at ${loginsMax}`] : []),
+      ...(this.#diskProblem === undefined
+        ? []
+        : [`--data-dir: cannot save logins (${this.#diskProblem}), so it refuses them`]),
+    ]);
   }
 }
 
@@ -184,13 +213,4 @@ function requestIn(fields: JsonFields): Record<'methodName' | 'jwt' | 'descripti
   if (meta.length > metaCharsMax) throw fields.problem('Meta', `has more than ${metaCharsMax} characters`);
   const [methodName, jwt] = [fields.text('AuthMethod', 128), fields.text('BearerToken', jwtCharsMax)];
   return { methodName, jwt, description: `token created via login${meta}` };
-}
-
-async function saved(change: Promise<void>): Promise<void> {
-  await change.catch((error: unknown) => {
-    throw new Refusal(
-      500,
-      `nothing was changed, because this host cannot save it: ${codeOf(error) || messageOf(error)}`,
-    );
-  });
 }

@@ -11,6 +11,7 @@ import { toWrite } from '../../registry/acl/rights.ts';
 import { writes } from '../../registry/acl/route-needs.ts';
 import { forgetNode, markAsLeft, wasMember } from '../../registry/forget-node.ts';
 import { quoted } from '../../registry/model/dns-label.ts';
+import { callerOf } from '../api/caller.ts';
 import { clientText } from '../api/client-text.ts';
 import { asked } from '../api/kv-answers.ts';
 import { answerDone } from '../api/text-answers.ts';
@@ -43,14 +44,11 @@ export function addLeaveRoutes(router: Routes, options: LeaveRoutesOptions): voi
       leave();
     },
   );
-  router.put(
-    '/v1/agent/force-leave/:node',
-    writes(() => [toWrite('operator')]),
-    async (context) => {
-      await asked(() => forceLeave(context.params.node ?? '', options));
-      answerDone(context);
-    },
-  );
+  router.put('/v1/agent/force-leave/:node', writes('per change'), async (context) => {
+    callerOf(context).permit(toWrite('operator'));
+    await asked(() => forceLeave(context.params.node ?? '', options));
+    answerDone(context);
+  });
 }
 
 async function forceLeave(name: string, options: LeaveRoutesOptions): Promise<void> {

@@ -71,6 +71,8 @@ export interface ConsulAcls {
   readonly policies: readonly ConsulPolicy[];
   readonly roles: readonly ConsulRole[];
   readonly tokens: readonly ConsulToken[];
+  /** That of their list. */
+  readonly tokensIndex: number;
   readonly queries: readonly ConsulQuery[];
   readonly authMethods: readonly ConsulAuthMethod[];
   readonly bindingRules: readonly ConsulBindingRule[];
@@ -88,7 +90,8 @@ export async function readConsulAcls(consul: ConsulApi): Promise<ConsulAcls> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const before = await readShared();
     const [listed, roles, methods, bindingRules] = before;
-    const tokens = await readTokens(consul);
+    const { index: tokensIndex, items } = await indexedList<ConsulToken>(consul, 'tokens');
+    const tokens = await withSecrets(consul, items);
     const policies = await readEach(listed, ({ ID }) => one<ConsulPolicy>(consul, 'policy', ID));
     const authMethods = await readEach(methods, ({ Name }) => one<ConsulAuthMethod>(consul, 'auth-method', Name));
     // The lists have the index of each record. This read also fails if our own token has gone meanwhile,
@@ -98,13 +101,13 @@ export async function readConsulAcls(consul: ConsulApi): Promise<ConsulAcls> {
     if (!tokens.some(({ AccessorID }) => AccessorID === anonymousAccessor))
       throw new Error('it lists no anonymous token');
     const queries = (await consul.request({ path: 'query?consistent' })).value as ConsulAcls['queries'];
-    return { policies, roles, tokens, queries, authMethods, bindingRules };
+    return { policies, roles, tokens, tokensIndex, queries, authMethods, bindingRules };
   }
   throw new Error('its policies, roles or auth methods keep changing');
 }
 
-async function readTokens(consul: ConsulApi): Promise<readonly ConsulToken[]> {
-  return readEach(await list<ConsulToken>(consul, 'tokens'), async (listed) => {
+function withSecrets(consul: ConsulApi, tokens: readonly ConsulToken[]): Promise<readonly ConsulToken[]> {
+  return readEach(tokens, async (listed) => {
     const isComplete = listed.SecretID !== undefined || listed.AccessorID === '';
     const token = isComplete ? listed : await one<ConsulToken>(consul, 'token', listed.AccessorID);
     if (token?.SecretID === hiddenSecret) throw new Error(needsWrite);
@@ -113,13 +116,19 @@ async function readTokens(consul: ConsulApi): Promise<readonly ConsulToken[]> {
 }
 
 async function list<T>(consul: ConsulApi, name: string): Promise<readonly T[]> {
-  const { isFiltered, value } = await consul.request({ path: `acl/${name}?consistent` }).catch((error: unknown) => {
-    if (error instanceof ConsulError && error.status === 403) throw new Error(`${needsWrite}: ${error.message}`);
-    throw error;
-  });
+  return (await indexedList<T>(consul, name)).items;
+}
+
+async function indexedList<T>(consul: ConsulApi, name: string): Promise<{ index: number; items: readonly T[] }> {
+  const { index, isFiltered, value } = await consul
+    .request({ path: `acl/${name}?consistent` })
+    .catch((error: unknown) => {
+      if (error instanceof ConsulError && error.status === 403) throw new Error(`${needsWrite}: ${error.message}`);
+      throw error;
+    });
   if (isFiltered) throw new Error(needsWrite);
   if (!Array.isArray(value)) throw new Error(`the answer is not a list of ${name}`);
-  return value as readonly T[];
+  return { index, items: value as readonly T[] };
 }
 
 /** Undefined if it was deleted, or has expired, since it was listed. */

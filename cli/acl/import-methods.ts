@@ -30,17 +30,21 @@ export function importedMethod(
   const namesake = table.named('methods', name);
   if (namesake !== undefined && !namesake.isImported) return 'the cluster has another with this name';
   try {
-    const method = {
-      id: idOf(given),
+    const id = idOf(given);
+    // The plan raises it after the tokens.
+    const importedIndex = table.get('methods', id)?.importedIndex;
+    const method: AuthMethod = {
+      id,
       name,
       isImported: true,
+      importedIndex,
       ...JsonFields.read(rest, (it) => methodFields(it, true)),
-    } as const;
+    };
     const rules = source.bindingRules
       .filter(({ AuthMethod }) => AuthMethod.toLowerCase() === name.toLowerCase())
-      .map(({ AuthMethod: _, ID: id, ...fields }): BindingRule => {
+      .map(({ AuthMethod: _, ID, ...fields }): BindingRule => {
         const read = (it: JsonFields): Omit<BindingRule, 'id'> => bindingFields(it, method);
-        return { id, isImported: true, ...JsonFields.read(fields, read, `binding rule ${id}: `) };
+        return { id: ID, isImported: true, ...JsonFields.read(fields, read, `binding rule ${ID}: `) };
       });
     const lost = missing.find((it) => rules.some((rule) => rule.bindType === it.bindType && mayBind(rule, it.name)));
     if (lost === undefined) return { method, rules };

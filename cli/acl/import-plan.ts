@@ -3,6 +3,7 @@
 //
 // 1. Tokens and auth methods go. 2. New policies and roles come. 3. Policies and roles change.
 // 4. Binding rules change, and then auth methods. 5. Tokens come or change. 6. Policies and roles go.
+// 7. Each auth method gets the index of the tokens, so that hosts end the logins that Consul has ended.
 //
 // A token that depends on several changes is part of step 3, if that fits into one batch. Otherwise, it has
 // no links from before step 3 until step 5.
@@ -32,7 +33,7 @@ interface Difference {
   readonly counts: Counts;
 }
 
-export function planImport(wanted: Wanted, table: AclTable): ImportPlan {
+export function planImport(wanted: Wanted, table: AclTable, importedIndex = 0): ImportPlan {
   const differences = Object.fromEntries(aclLists.map((list) => [list, differenceIn(list, wanted, table)]));
   const { bindings, methods, policies, roles, tokens } = differences as Record<AclList, Difference>;
   const shared = [...policies.changed, ...roles.changed];
@@ -51,12 +52,14 @@ export function planImport(wanted: Wanted, table: AclTable): ImportPlan {
       ? together
       : [entangled.map(withoutLinks).map(putOf), shared, entangled.map(putOf)].flatMap(batchesOf);
   const others = [...tokens.changed.filter(({ put }) => !entangledIds.has(put.id)), ...tokens.added];
+  const outdated = [...wanted.methods.values()].filter((method) => (method.importedIndex ?? 0) !== importedIndex);
   return {
     batches: [
       ...batchesOf([...tokens.removed, ...methods.removed, ...policies.added, ...roles.added]),
       ...switched,
       ...batchesOf([...bindings.added, ...bindings.changed, ...bindings.removed, ...methods.added, ...methods.changed]),
       ...batchesOf([...others, ...roles.removed, ...policies.removed]),
+      ...batchesOf(outdated.map((method) => ({ list: 'methods', put: { ...method, importedIndex } }))),
     ],
     counts: {
       policies: policies.counts,

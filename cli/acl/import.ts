@@ -32,7 +32,7 @@ export const aclImport = defineVerb({
       const warnings = await fromConsul(settingsWarnings(consul, datacenter));
       const { counts, problems } = await changeAcls(session, (table) => {
         const { problems, wanted } = selectRecords(source, table);
-        return { ...planImport(wanted, table), problems };
+        return { ...planImport(wanted, table, source.tokensIndex), problems };
       });
       const lines = shownLists((list) => Object.values(counts[list]).some((count) => count > 0)).map((list) => {
         const parts = Object.entries(counts[list]).map(([outcome, count]) => `${count} ${outcome}`);

@@ -67,6 +67,8 @@ function adviceFor(text: string, node: string): string {
     return 'correct owner, free space or mount of the directory; until then, do not restart the agent';
   }
   if (text.startsWith('lost the definitions')) return 'restart these services, or register them in another way';
+  if (text.startsWith('logins:'))
+    return 'delete the unused ones with "consul acl token delete" on that host, or set MaxTokenTTL';
   if (text.startsWith('container engine:')) return 'start the engine on that host, or correct --docker of the agent';
   if (text.startsWith('container')) return 'correct the labels or variables of the container';
   return /clock/.test(text) ? 'synchronize it with NTP' : 'correct the file on that host';

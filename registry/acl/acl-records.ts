@@ -47,8 +47,16 @@ export interface Token extends Described, Links {
   readonly expiresMs?: number;
   /** The `queryMark` of each prepared query in Consul that has this token. */
   readonly queries?: readonly string[];
-  /** A login has made it. It ends with the method that has this id; an import may know only the name. */
-  readonly login?: { readonly methodName: string; readonly method?: string };
+  readonly login?: Login;
+}
+
+/** How a token was made. */
+export interface Login {
+  readonly methodName: string;
+  /** The token ends with the method that has this id. Absent if an import could not take that over. */
+  readonly method?: string;
+  /** Consul's `CreateIndex`, if a host has logged in there too. Only that host's own record has it. */
+  readonly consulIndex?: number;
 }
 
 /** An auth method of the type `jwt`. Its id is new for each creation, so old tokens do not return with its name. */
@@ -61,6 +69,8 @@ export interface AuthMethod extends Described {
   readonly locality: string;
   /** 0 for tokens that never expire. */
   readonly tokenLifeMs: number;
+  /** The cluster has all tokens that Consul had at this index, as far as an import could take them. */
+  readonly importedIndex?: number | undefined;
 }
 
 export interface BindingRule extends Described {

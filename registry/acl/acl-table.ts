@@ -97,18 +97,21 @@ export class AclTable {
     return this.all(list).find((record) => record.name.toLowerCase() === wanted);
   }
 
-  /** Whether it has expired, or its auth method is deleted or cannot be read. */
+  /** Whether it is dead, or its auth method cannot be read. */
   isOver(token: Token, wallMs: number): boolean {
     const method = token.login?.method;
-    return isExpired(token, wallMs) || (method !== undefined && this.get('methods', method) === undefined);
+    return this.isDead(token, wallMs) || (method !== undefined && this.get('methods', method) === undefined);
   }
 
-  /** Whether it can never be valid again, so that it may be deleted. */
+  /** Whether it has expired, its auth method is deleted, or Consul has deleted it. The record may then be deleted. */
   isDead(record: Token | BindingRule, wallMs: number): boolean {
-    const method = 'method' in record ? record.method : record.login?.method;
-    return (
-      ('digest' in record && isExpired(record, wallMs)) || (method !== undefined && !this.#lists.methods.has(method))
-    );
+    if ('method' in record) return !this.#lists.methods.has(record.method);
+    if (isExpired(record, wallMs)) return true;
+    if (record.login?.method === undefined) return false;
+    const { consulIndex = Number.POSITIVE_INFINITY, method } = record.login;
+    const isMissed =
+      consulIndex <= (this.get('methods', method)?.importedIndex ?? 0) && !this.#lists.tokens.has(record.id);
+    return isMissed || !this.#lists.methods.has(method);
   }
 
   /** The ids of the values that cannot be read. */

@@ -158,11 +158,14 @@ async function walk(
   for (const verb of verbs) {
     const ask = async (target: string, headers: Headers): Promise<{ status: number; text: string }> => {
       const response = await send(port, verb, `${target}?service=db&slot=db-1&key=${stored}&prefix=${stored}`, headers);
-      return { status: response.statusCode!, text: await textOf(response) };
+      const isLog = path === '/v1/agent/monitor' && response.statusCode === 200;
+      if (isLog) response.destroy();
+      return { status: response.statusCode!, text: isLog ? '' : await textOf(response) };
     };
     const about = `${verb} ${path}`;
     if (right === 'public') {
-      t.false([401, 403, 404].includes((await ask(path, {})).status), about);
+      const { status, text } = await ask(path, {});
+      t.true(![401, 403, 404].includes(status) || text === noAcls, about);
       continue;
     }
     if (right === 'read') {

@@ -4,6 +4,7 @@ import type { ExecutionContext } from 'ava';
 import { loadOptions } from '../../common/config/load-options.ts';
 import type { OptionTable, OptionValues } from '../../common/config/option.ts';
 import { silentLogger } from '../../common/log.ts';
+import { LogFeed } from '../../common/log-feed.ts';
 import { realClock } from '../../common/runtime/real-clock.ts';
 import type { RoleEnvironment, RunningRole } from '../../common/runtime/role.ts';
 import { systemRandom } from '../../common/runtime/system-random.ts';
@@ -19,7 +20,12 @@ export async function startRole<T extends OptionTable>(
   argv: readonly string[],
 ): Promise<RunningRole> {
   const { values } = loadOptions(role.options, { argv, env: {}, prefixes: ['X_'] });
-  const running = await role.start(values, { clock: realClock, random: systemRandom, log: silentLogger });
+  const running = await role.start(values, {
+    clock: realClock,
+    random: systemRandom,
+    log: silentLogger,
+    logFeed: new LogFeed(),
+  });
   t.teardown(() => running.stop());
   return running;
 }

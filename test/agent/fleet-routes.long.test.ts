@@ -69,7 +69,7 @@ test('ACLs decide about events and monitoring, and the built-in policy reads all
   ];
   const statuses = (token: string, ...requests: string[]) =>
     Promise.all(requests.map(async (request) => (await ask(host, request, undefined, token)).status));
-  const reads = ['agent/metrics', 'operator/raft/configuration', 'acl/policy/name/builtin/global-read-only'].map(
+  const reads = ['agent/metrics', 'operator/raft/configuration', 'acl/policy/name/builtin%252Fglobal-read-only'].map(
     (it) => `GET ${it}`,
   );
   await comesTo(() => host.readiness(), '{"health":"true","reason":""}');

@@ -45,7 +45,7 @@ withTools('consul')('the consul command registers services, keeps keys, and says
   t.is(await consul('kv', 'get', '-recurse', 'shop'), 'shop/colour:green');
   t.regex(await consul('watch', '-type=service', '-service=web'), /"Service": "web"/);
   t.regex(await consul('snapshot', 'save', join(temporaryDirectory(t), 'a')), /^1: .*use "rollcall snapshot save"/s);
-  t.regex(await consul('operator', 'raft', 'list-peers'), /^1: .*use "rollcall member list"/s);
+  t.regex(await consul('operator', 'raft', 'list-peers'), / leader +true /);
   t.regex(await consul('acl', 'token', 'list'), /^1: .*ACL support disabled/s);
 });
 

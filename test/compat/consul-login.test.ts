@@ -179,7 +179,21 @@ withLogins(
       t.deepEqual(await statuses(secret), [403, 403]);
     }
 
-    const last = await logIn(ours);
+    const [revoked, deleted, last] = [await logIn(ours), await logIn(ours), await logIn(ours)];
+    await theirs('POST acl/logout', undefined, revoked);
+    const { AccessorID } = (await ours('GET acl/token/self', undefined, deleted)).json;
+    t.is((await ours(`DELETE acl/token/${AccessorID}`)).status, 200);
+    await importAcls();
+    await comesTo(
+      () => Promise.all([revoked, deleted, last].map(statuses)),
+      [
+        [403, 403],
+        [403, 403],
+        [200, 200],
+      ],
+    );
+    t.deepEqual(await statuses(await logIn(ours)), [200, 200], 'a login after the import');
+
     await theirs('DELETE acl/auth-method/ci');
     await theirs('PUT acl/auth-method', { Name: 'ci', Type: 'jwt', Config });
     t.regex(await importAcls(), /auth methods: 1 added, 0 changed, 1 removed.*\nbinding rules: .* 1 removed/);

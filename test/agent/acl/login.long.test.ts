@@ -62,7 +62,7 @@ test('a token has its rights at once, on its host alone, and until its logout', 
     'another host does not claim to delete it',
   );
 
-  const query = { Service: { Service: 'web' }, Token: web };
+  const query = { Name: 'q', Service: { Service: 'web' }, Token: web };
   t.regex((await ask(host, root, 'POST query', query)).text, /Token: it is from a login/);
 
   const expired = await jwtFor('web', { exp: nowSeconds() - 100 });
@@ -144,7 +144,7 @@ test('a host has at most 10,000 tokens, fetches the keys once for them, and warn
     [10_000, 50],
   );
   t.is(issuer.fetches, 1);
-  await comesTo(async () => /over 8000 tokens from logins/.test(await core.run('doctor').catch(String)), true);
+  await comesTo(async () => /logins: has over 8000 tokens/.test(await core.run('doctor').catch(String)), true);
   await ask(host, last, 'POST acl/logout');
   t.is((await tryLogin(jwt)).status, 200);
 });

@@ -93,7 +93,8 @@ const serviceRows: readonly Row[] = [
   [{ Weights: { Passing: 0, Warning: 2 } }, 'refused'],
   [{ EnableTagOverride: true }, 'effect'],
   [{ Locality: { Zone: 'a' } }, 'effect'],
-  [{ Locality: { Region: 'eu' } }, 'warning'],
+  [{ Locality: { Region: 'eu' } }, 'effect'],
+  [{ Locality: { Rack: 'r1' } }, 'warning'],
   [{ Locality: 'eu' }, 'warning'],
   [{ Token: 'secret' }, 'warning'],
   [{ enable_tag_override: false }, 'warning', { EnableTagOverride: true }],
@@ -233,7 +234,7 @@ const envelopeRows = [
   { PeerName: 'a' },
   { Token: 'a' },
   { WriteRequest: { Token: 'a' } },
-  { Locality: { Region: 'a' } },
+  { Locality: { Rack: 'a' } },
 ].map((fields): Row => [fields, 'warning']);
 check('a node in the catalog', ofCatalog, [
   ...[
