@@ -55,6 +55,9 @@ const registryCopy = (name: 'dns' | 'proxy'): readonly string[] => [
   'StateDirectoryMode=0700',
 ];
 
+/** Neither sysexits.h nor systemd gives it a meaning. */
+const leaveExitCode = 79;
+
 /** Both roles use the same directories, so that each can take over from the other. */
 const registering = (name: 'agent' | 'host', successor: RoleName): readonly string[] => [
   `Environment=ROLLCALL_${name.toUpperCase()}_CONFIG_DIR=/etc/rollcall/services`,
@@ -65,6 +68,10 @@ const registering = (name: 'agent' | 'host', successor: RoleName): readonly stri
   '# a stop and a shutdown take them back (SIGINT).',
   '# Only the list of jobs tells them apart. "+": root can read it even when D-Bus has gone.',
   `ExecStop=+/bin/sh -c '${leaveWhenStopped(successor)}'`,
+  '# After "consul leave", the process stays down until somebody starts it.',
+  `Environment=ROLLCALL_${name.toUpperCase()}_LEAVE_EXIT_CODE=${leaveExitCode}`,
+  `SuccessExitStatus=${leaveExitCode}`,
+  `RestartPreventExitStatus=${leaveExitCode}`,
   'RuntimeDirectory=rollcall/agent',
   'StateDirectory=rollcall/agent',
   'StateDirectoryMode=0700',

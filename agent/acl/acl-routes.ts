@@ -156,6 +156,9 @@ export function addAclRoutes(router: Routes, options: AclRoutesOptions): void {
   // The JWT is the credential, so this route alone is open to other machines without a token.
   router.post('/v1/acl/login', 'public', async (context, next) => {
     await acls.rules.firstAttempt;
+    // After a 401, a client would do without a token for good.
+    if (acls.rules.knowledge !== 'known')
+      throw new Refusal(500, 'this host has not read the ACLs from its cluster yet');
     await refuseOtherPlaces(context, options);
     await answer(async () => logins.logIn(await readJsonBody(bodies, context.req), clientText(context)))(context, next);
   });

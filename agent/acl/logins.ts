@@ -61,8 +61,6 @@ export class Logins {
   async logIn(body: unknown, by: string): Promise<Shape> {
     const { acls } = this.#options;
     const request = JsonFields.read(body, requestIn);
-    if (acls.rules.knowledge !== 'known')
-      throw new Refusal(500, 'this host has not read the ACLs from its cluster yet');
     const name = request.methodName.toLowerCase();
     const running = this.#running.get(name) ?? 0;
     if (running >= runningMax) throw new Refusal(429, `${runningMax} logins with this method are already waiting`);

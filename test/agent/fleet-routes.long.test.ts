@@ -61,6 +61,7 @@ test('ACLs decide about events and monitoring, and the built-in policy reads all
   const root = (await core.run('acl', 'bootstrap')).trim();
   await core.run('acl', 'enable', '--force');
   const host = await (await hostNode(t, 'a')).start(await core.token('--kv', '--acl'));
+  await comesTo(() => host.readiness(), '{"health":"true","reason":""}');
   await ask(host, 'PUT acl/policy', { Name: 'team/deploy', Rules: 'event "deploy" { policy = "write" }' }, root);
   const tokenWith = async (Name: string) => (await ask(host, 'PUT acl/token', { Policies: [{ Name }] }, root)).json;
   const [{ SecretID: deployer }, reader] = [
@@ -72,7 +73,6 @@ test('ACLs decide about events and monitoring, and the built-in policy reads all
   const reads = ['agent/metrics', 'operator/raft/configuration', 'acl/policy/name/builtin%252Fglobal-read-only'].map(
     (it) => `GET ${it}`,
   );
-  await comesTo(() => host.readiness(), '{"health":"true","reason":""}');
 
   t.deepEqual(
     await statuses(deployer, 'PUT event/fire/deploy', 'PUT event/fire/other', ...reads),
@@ -183,6 +183,8 @@ withOpenssl('one agent serves HTTP and HTTPS, and a write to a missing feature i
     'response',
   );
   t.is(secure.resume().statusCode, 200);
+
+  t.is((await fetch(`http://127.0.0.1:${http}/v1/acl/login`, { method: 'POST' })).status, 500, 'ACLs may be on');
 
   const manual = readFileSync(new URL('../../../docs/consul.md', import.meta.url), 'utf8');
   for (const path of missingRoutes.keys()) {

@@ -119,11 +119,16 @@ async function startHost(t: Scope) {
   const [client, peer, http] = (await freePorts(3)) as [number, number, number];
   const core = `http://127.0.0.1:${client}`;
   await startRollcall(t, serverArgs(memoryDirectory(t), { client, peer }));
-  const run = async (...args: string[]) => (await execute(rollcallBin, [...args, `--endpoints=${core}`])).stdout.trim();
+  const run = async (...args: string[]) =>
+    (
+      await execute(rollcallBin, [...args, `--endpoints=${core}`, '--command-timeout=30s', '--dial-timeout=20s'])
+    ).stdout.trim();
   const root = await run('acl', 'bootstrap');
   await run('acl', 'enable', '--force');
   await startRollcall(t, ['agent', `--endpoints=${core}`, `--http-addr=${http}`, '--advertise=127.0.0.1']);
-  return { core, ask: asking(`http://127.0.0.1:${http}`, root) };
+  const ask = asking(`http://127.0.0.1:${http}`, root);
+  await comesTo(async () => (await ask('GET acl/token/self')).status, 200);
+  return { core, ask };
 }
 
 test('generated logins get what Consul 1.16.3 has given them', async (t) => {
@@ -165,6 +170,7 @@ withLogins(
     await site.rollcall('acl', 'enable', '--force');
     const host = await site.host('a', `--consul-forward=${consul.url}`);
     const ours = asking(host.url, consul.rootToken);
+    await comesTo(async () => (await ours('GET acl/token/self')).status, 200);
     const statuses = (token: string) =>
       Promise.all([ours, theirs].map(async (at) => (await at('GET acl/token/self', undefined, token)).status));
 

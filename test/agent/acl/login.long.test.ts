@@ -37,6 +37,7 @@ async function started(t: ExecutionContext, ...flags: string[]) {
     await manage('PUT acl/binding-rule', { AuthMethod: 'ci', BindType: 'service', BindName: variable('app') });
     await comesTo(async () => (await ask(host, root, 'GET acl/binding-rules?stale')).json?.length, 1);
   };
+  await comesTo(async () => (await ask(admin, root, 'GET acl/token/self')).status, 200);
   await createMethod();
   const tryLogin = (BearerToken: string) => ask(host, '', 'POST acl/login', { AuthMethod: 'ci', BearerToken });
   const logIn = async (app: string) => {
