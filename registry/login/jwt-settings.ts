@@ -124,12 +124,17 @@ function mappingIn(fields: JsonFields, name: string): Readonly<Record<string, st
   return pairs;
 }
 
-/** Nanoseconds, or text with a unit. As in Consul, 0 means the default, and a negative value none. */
+/** As in Consul, 0 means the default, and a negative value none. */
 function leewayIn(fields: JsonFields, name: string, defaultSeconds: number): number {
-  const value = fields.any(name) ?? 0;
-  const ms = typeof value === 'number' ? value / 1e6 : parseDuration(String(value), 'ns');
+  const ms = durationOf(fields.any(name));
   if (ms === undefined) throw fields.problem(name, 'expected nanoseconds, or a duration such as 30s');
   return ms === 0 ? defaultSeconds : Math.max(0, ms / 1000);
+}
+
+/** In ms, from nanoseconds or from text with a unit. Nothing counts as 0. */
+export function durationOf(value: unknown = 0): number | undefined {
+  if (typeof value === 'string') return parseDuration(value || '0', 'ns');
+  return typeof value === 'number' && Number.isFinite(value) ? value / 1e6 : undefined;
 }
 
 /** Undefined if the text that `parse` reads is not valid. */

@@ -37,8 +37,10 @@ export class JwtVerifier {
     const { compactVerify, decodeProtectedHeader } = await import('jose');
     if (jwt.length > jwtCharsMax) throw new LoginRefusal('format', `the JWT has more than ${jwtCharsMax} characters`);
     const header = jwt.split('.').length === 3 ? attempt(() => decodeProtectedHeader(jwt)) : undefined;
-    if (header === undefined) throw new LoginRefusal('format', 'the bearer token is not a signed JWT');
-    const { alg = '', kid = '' } = header;
+    const { alg, kid = '' } = header ?? {};
+    if (typeof alg !== 'string' || typeof kid !== 'string') {
+      throw new LoginRefusal('format', 'the bearer token is not a signed JWT');
+    }
     const algorithms = [...this.settings.algorithms];
     if (!algorithms.includes(alg)) {
       const text = `the JWT has the algorithm ${shownClaim(alg)}, and the method allows ${algorithms.join(', ')}`;
@@ -51,7 +53,7 @@ export class JwtVerifier {
         () => undefined,
       );
     const payload = await (this.#keys instanceof IssuerKeys
-      ? this.#keys.withKey(String(kid), ({ key }) => verifyWith(key))
+      ? this.#keys.withKey(kid, ({ key }) => verifyWith(key))
       : firstResult(this.#keys, verifyWith));
     if (payload !== undefined) return payload;
     const hint = kid === '' ? '' : `, whose key id is ${shownClaim(kid)}`;

@@ -2,24 +2,23 @@
 // All functions throw a FieldProblem.
 
 import type { JsonFields } from '../../common/consul/json-fields.ts';
-import { parseDuration } from '../../common/runtime/units.ts';
 import { type AuthMethod, type BindingRule, tokenLifeMs } from '../acl/acl-records.ts';
 import { ruleProblem } from './binding.ts';
-import { readJwtSettings } from './jwt-settings.ts';
+import { durationOf, readJwtSettings } from './jwt-settings.ts';
 
 const selectorCharsMax = 4096;
 
 /** `isNew`: a change may leave out the type. */
 export function methodFields(fields: JsonFields, isNew: boolean): Omit<AuthMethod, 'id' | 'name'> {
   fields.ignore('CreateIndex', 'ModifyIndex');
-  const [type, locality, ttl = 0] = [fields.text('Type'), fields.text('TokenLocality'), fields.any('MaxTokenTTL')];
+  const [type, locality] = [fields.text('Type'), fields.text('TokenLocality')];
   if (type !== 'jwt' && (isNew || type !== '')) {
     throw fields.problem('Type', 'Rollcall has only the type "jwt", which pods of Kubernetes can use too');
   }
   if (locality !== '' && locality !== 'local') {
     throw fields.problem('TokenLocality', 'must be "local", because a token is valid only on the host of its login');
   }
-  const lifeMs = typeof ttl === 'number' ? ttl / 1e6 : parseDuration(String(ttl) || '0');
+  const lifeMs = durationOf(fields.any('MaxTokenTTL'));
   if (lifeMs === undefined || (lifeMs !== 0 && (lifeMs < tokenLifeMs.min || lifeMs > tokenLifeMs.max))) {
     throw fields.problem('MaxTokenTTL', 'expected a duration from 1m to 24h');
   }

@@ -18,8 +18,14 @@ import { readOperation } from '../../agent/external/txn-routes.ts';
 import { readSettings } from '../../agent/kv/session.ts';
 import { Refusal } from '../../agent/refusal.ts';
 import { parseFilter } from '../../common/consul/filter-expression.ts';
+import { FieldProblem, JsonFields } from '../../common/consul/json-fields.ts';
 import { FilterProblem } from '../../common/consul/linear-pattern.ts';
 import { JsonError, parseExactJson } from '../../common/wire/api/json-scanner.ts';
+import { mapClaims } from '../../registry/login/binding.ts';
+import { checkClaims } from '../../registry/login/check-claims.ts';
+import { readJwtSettings } from '../../registry/login/jwt-settings.ts';
+import { LoginRefusal } from '../../registry/login/login-refusal.ts';
+import { bindingFields, methodFields } from '../../registry/login/method-records.ts';
 import { readStoredValue } from '../../registry/model/kv-entry.ts';
 import { inspectResponse } from '../agent/docker/fake-engine.ts';
 import { type FuzzTarget, jsonTarget, textTarget } from './target.ts';
@@ -114,6 +120,34 @@ export const agentTargets: readonly FuzzTarget[] = [
     (text) => readQuery(parseQuery(text)),
     Refusal,
     FilterProblem,
+  ),
+  jsonTarget(
+    'auth methods and binding rules',
+    [
+      {
+        Type: 'jwt',
+        MaxTokenTTL: '1h',
+        Config: { JWKSURL: 'https://a/b', BoundAudiences: ['a'], ClaimMappings: { '/a/b': 'b' }, ClockSkewLeeway: 5e9 },
+        Rule: { Selector: 'value.b matches "^a"', BindType: 'role', BindName: `a-\${value.b}` },
+      },
+    ],
+    (value) =>
+      JsonFields.read(value, (fields) => {
+        const method = { id: 'a', name: 'a', ...methodFields(fields, true) };
+        return fields.object('Rule', (rule) => bindingFields(rule, method));
+      }),
+    FieldProblem,
+  ),
+  jsonTarget(
+    'claims of a JWT',
+    [{ iss: 'a', aud: ['a'], exp: 9, iat: 1, a: { b: 7 }, groups: ['x', true] }],
+    (claims) => {
+      const mappings = { ClaimMappings: { '/a/b': 'b' }, ListClaimMappings: { groups: 'groups' } };
+      const settings = readJwtSettings({ JWKSURL: 'https://a/b', BoundAudiences: ['a'], ...mappings });
+      checkClaims({ ...(claims as object) }, settings, 5000);
+      return mapClaims({ ...(claims as object) }, settings);
+    },
+    LoginRefusal,
   ),
   textTarget(
     'filters',

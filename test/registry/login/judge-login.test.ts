@@ -74,6 +74,7 @@ test('forged, unsigned, expired and foreign JWTs are refused, and no reason has 
     ['rules', await sign(rsa, { ...good, app: 'we\u212a' })],
     ['format', await sign(rsa, { ...good, exp: '1' })],
     ['format', await sign(rsa, [good])],
+    ['format', `${encoded({ alg: 'RS256', kid: { toString: 1 } })}.${encoded(good)}.${signature}`],
     ['format', 'a.b.c'],
     ['format', 'secret'],
   ] as const;
