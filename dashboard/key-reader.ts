@@ -10,7 +10,7 @@ import {
   type RangeResponse,
 } from '../common/wire/api/generated/messages.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
-import type { KeyDetails, KeyEntry, KeyLevel, KeyValueText, LeaseDetails } from './messages.ts';
+import type { KeyDetails, KeyEntry, KeyLevel, KeyValueText, LeaseDetails } from './key-messages.ts';
 
 /** The cluster as one client may use it. */
 export interface KeyAccess {

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { type KeyAccess, readKey, readLevel } from '../../dashboard/key-reader.ts';
-import type { KeyDetails, KeyLevel } from '../../dashboard/messages.ts';
+import type { KeyDetails, KeyLevel } from '../../dashboard/key-messages.ts';
 import { TestNode, testCall } from '../harness/test-node.ts';
 
 async function start() {

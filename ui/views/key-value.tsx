@@ -1,6 +1,6 @@
 // One key: its value, its lease, and how it changed.
 
-import type { KeyDetails, KeyValueText, LeaseDetails } from '../../dashboard/messages.ts';
+import type { KeyDetails, KeyValueText, LeaseDetails } from '../../dashboard/key-messages.ts';
 import { bytesText } from '../model/bytes-text.ts';
 import { jsonLayout } from '../model/json-layout.ts';
 import { lineDiff } from '../model/line-diff.ts';

@@ -2,7 +2,7 @@
 
 import { useSignalEffect } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyDetails, KeyEntry, KeyLevel } from '../../dashboard/messages.ts';
+import type { KeyDetails, KeyEntry, KeyLevel } from '../../dashboard/key-messages.ts';
 import { Loader } from '../browser/loaded.ts';
 import { askJson } from '../browser/server.ts';
 import { hello, place } from '../browser/state.ts';
