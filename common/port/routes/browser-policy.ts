@@ -103,7 +103,8 @@ export class BrowserPolicy {
   #originProblem(headers: BrowserHeaders, method: string | undefined): string | undefined {
     const { origin, 'sec-fetch-site': site } = headers;
     if (origin !== undefined) {
-      if (this.#origins.has(origin) || isSameHost(origin, headers.host)) return undefined;
+      // A reverse proxy may have replaced `Host`. The browser knows better, and no page can set this header.
+      if (site === 'same-origin' || this.#origins.has(origin) || isSameHost(origin, headers.host)) return undefined;
       return `pages of the origin ${quoted(origin)} may not use this server; to allow them, add the origin to --cors`;
     }
     // `same-site` is no safer: all ports of this machine are one site, and so are all hosts of a

@@ -2,24 +2,22 @@
 // reached from places where clients may not connect, and even when all client connections are in
 // use.
 
-import type { Logger } from '../../log.ts';
-import type { Clock } from '../../runtime/clock.ts';
 import type { Declaration } from '../../runtime/route-declaration.ts';
 import type { BindOptions } from '../listener/bind.ts';
 import { addMetricsRoutes, type Operations } from '../operations/operations-routes.ts';
-import type { BrowserPolicy } from '../routes/browser-policy.ts';
 import { Routes } from '../routes/routes.ts';
 import { type ClientPort, type ListenAddress, listen } from './client-port.ts';
+import type { SmallSidesOptions } from './small-sides.ts';
 import { smallSides } from './small-sides.ts';
 
-export interface OperationsPortOptions extends Pick<BindOptions, 'mayBeInstance'> {
-  readonly operations: Operations;
-  readonly browsers: BrowserPolicy;
+export interface SmallPortOptions extends Pick<BindOptions, 'mayBeInstance'>, SmallSidesOptions {
   readonly listen: readonly ListenAddress[];
   /** The option that set them, for error messages. */
   readonly option: string;
-  readonly clock: Clock;
-  readonly log: Logger;
+}
+
+export interface OperationsPortOptions extends SmallPortOptions {
+  readonly operations: Operations;
 }
 
 export interface OperationsPort {
@@ -32,10 +30,15 @@ export interface OperationsPort {
 const connectionsMax = 256;
 
 /** Rejects with a StartError if any port cannot be opened; the others are then closed. */
-export async function openOperationsPort(options: OperationsPortOptions): Promise<OperationsPort> {
-  const { option, mayBeInstance, clock, log } = options;
+export function openOperationsPort(options: OperationsPortOptions): Promise<OperationsPort> {
   const router = new Routes();
   addMetricsRoutes(router, options.operations);
+  return openSmallPort(router, options);
+}
+
+/** A port with only these routes. Rejects like `openOperationsPort`. */
+export async function openSmallPort(router: Routes, options: SmallPortOptions): Promise<OperationsPort> {
+  const { option, mayBeInstance, clock, log } = options;
   const sides = smallSides(router, options);
   const { http, http2 } = sides;
   const ports: ClientPort[] = [];

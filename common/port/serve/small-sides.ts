@@ -20,6 +20,8 @@ export interface SmallSidesOptions {
   readonly browsers: BrowserPolicy;
   /** The answer to all other requests and calls. Default: there is no such route or method. */
   readonly refusal?: ApiError;
+  /** Default: `smallBodyBytesMax`. */
+  readonly bodyBytesMax?: number;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -27,8 +29,15 @@ export interface SmallSidesOptions {
 export const smallBodyBytesMax = 64 * 1024;
 
 export function smallSides(router: Routes, options: SmallSidesOptions): Sides & { close(): Promise<void> } {
-  const { browsers, clock, log, refusal } = options;
+  const { bodyBytesMax = smallBodyBytesMax, browsers, clock, log, refusal } = options;
   const app = createKoa(log);
+  app.use((context, next) =>
+    next().catch((error: unknown) => {
+      context.respond = false;
+      context.req.resume();
+      sendError(context.res, errorAnswer(error, log, context.path));
+    }),
+  );
   app.use(router.middleware());
   if (refusal !== undefined) {
     app.use((context) => {
@@ -49,7 +58,7 @@ export function smallSides(router: Routes, options: SmallSidesOptions): Sides & 
     implement: () => () => Promise.reject(refusal),
     refusal: () => refusal,
     clock,
-    fallback: http2Side({ handle, clock, bodyBytesMax: smallBodyBytesMax }),
+    fallback: http2Side({ handle, clock, bodyBytesMax }),
   });
   return { http, http2, close: async () => void (await Promise.all([http2.close(0), http.close(0)])) };
 }
