@@ -10,9 +10,12 @@ import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { productVersion } from '../common/version.ts';
-import { Dashboard, type PageCaller } from '../dashboard/dashboard.ts';
+import type { PageCaller } from '../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
+import { DashboardViews } from '../dashboard/dashboard-views.ts';
 import type { CommandAccess } from '../dashboard/messages.ts';
+import { anonymousToken } from '../registry/acl/acl-records.ts';
+import type { Holder } from '../registry/acl/host-acls.ts';
 import type { ApiAccess } from './api/api-access.ts';
 import { coreSource } from './monitoring/core-source.ts';
 import type { RegistryReader } from './registry-reader.ts';
@@ -40,7 +43,7 @@ export interface AgentDashboard {
 
 export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
   const { access, cluster, node, registry } = options;
-  const dashboard = new Dashboard({
+  const views = new DashboardViews({
     ...options,
     hello: {
       version: productVersion,
@@ -53,18 +56,28 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
     registry,
     cluster: coreSource(cluster),
     service: cluster,
+    accessFiles: registry.accessFiles,
+    foreignLayouts: registry.foreignLayouts,
+    datacenters: async () => (await registry.current('routing')).routing.datacenters,
   });
   const callerOf = (message: IncomingMessage): PageCaller => ({
     service: cluster,
     mayWrite: access.refusal('write', message) === undefined,
-    name: `somebody at ${message.socket.remoteAddress ?? 'this host'}`,
+    name: `${nameOf(access.callerOf(message, 'the dashboard').holder)} at ${message.socket.remoteAddress ?? 'this host'}`,
+    partialRights: () => access.callerOf(message, 'the dashboard').partialRights,
+    onRightsChange: (review) => access.whileReading(review),
     call: () => outgoingCall({ timeoutMs }),
     rights: () => ({ id: '', service: cluster }),
   });
   return {
-    addRoutes: (router) => addDashboardRoutes(router, { ...options, dashboard, callerOf }),
-    close: () => dashboard.close(),
+    addRoutes: (router) => addDashboardRoutes(router, { ...options, views, callerOf }),
+    close: () => views.close(),
   };
+}
+
+function nameOf(holder: Holder | undefined): string {
+  if (holder === undefined || holder.token.id === anonymousToken.id) return 'somebody';
+  return `token ${holder.token.description.slice(0, 60) || holder.token.id}`;
 }
 
 /** A user may stand with the password, which no page needs to know. */

@@ -21,6 +21,8 @@ export class RegistryReader implements RegistryView {
   readonly catalog: Catalog;
   readonly resolver: Resolver;
   readonly usage: HostRegistry['usage'];
+  readonly accessFiles: HostRegistry['accessFiles'];
+  readonly foreignLayouts: HostRegistry['foreignLayouts'];
   readonly #registry: HostRegistry;
   /** Requests that wait for the next change of the catalog. */
   readonly #waiting = new Set<() => void>();
@@ -32,6 +34,8 @@ export class RegistryReader implements RegistryView {
     this.#registry = registry;
     this.resolver = registry.resolver;
     this.usage = registry.usage;
+    this.accessFiles = registry.accessFiles;
+    this.foreignLayouts = registry.foreignLayouts;
     this.catalog = registry.resolver.status.catalog;
     registry.onChange(() => {
       for (const done of this.#waiting) done();

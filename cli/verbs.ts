@@ -39,6 +39,7 @@ import { checkPerf } from './verbs/check-perf.ts';
 import { clusterHealth } from './verbs/cluster-health.ts';
 import { compaction } from './verbs/compaction.ts';
 import { completionOf } from './verbs/completion.ts';
+import { dashboardLink, dashboardRevoke, dashboardSessions } from './verbs/dashboard.ts';
 import { defrag } from './verbs/defrag.ts';
 import { del } from './verbs/del.ts';
 import { doctor } from './verbs/doctor.ts';
@@ -158,6 +159,9 @@ export const verbs: readonly Verb[] = [
   joinTokenRevoke,
   joinTokenPrepare,
   tokenCreate,
+  dashboardLink,
+  dashboardSessions,
+  dashboardRevoke,
   virtualSetup,
   virtualList,
   corednsAdd,
@@ -193,6 +197,7 @@ export const groupSummaries: Readonly<Record<string, string>> = {
   cert: 'creates and renews certificates, for TLS on every connection',
   'join-token': 'tokens with which hosts and core nodes join a secure cluster',
   token: "tokens for the agent's HTTP API",
+  dashboard: 'links that sign people in to the dashboard, and their sessions',
   virtual: 'addresses at which any program reaches a service through the local proxy',
   coredns: 'makes the CoreDNS of a Kubernetes cluster forward the domain',
   check: 'measures whether the cluster is fit for a load',

@@ -1,97 +1,50 @@
-// The dashboard over HTTP, below /ui: the page itself, which contains no data and is open to all,
-// and the data below /ui/data, for which the port decides who may read and who may write.
+// The data of the dashboard over HTTP, below /ui/data. The port decides who may read and who may write.
+// Each read is answered by the view for the caller's rights and for the datacenter in the query.
 
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
+import { outgoingCall } from '../common/client/outgoing-call.ts';
 import type { Logger } from '../common/log.ts';
 import { errorAnswer, errorJson } from '../common/port/routes/error-answer.ts';
 import type { Routes } from '../common/port/routes/routes.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { DnsNeighbor } from '../common/runtime/role.ts';
 import { ApiError, Status } from '../common/wire/api/status.ts';
-import { toWrite } from '../registry/acl/rights.ts';
-import { reads, wholeCatalog, writes } from '../registry/acl/route-needs.ts';
+import { toRead, toWrite } from '../registry/acl/rights.ts';
+import { reads, writes } from '../registry/acl/route-needs.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
+import type { DashboardViews } from './dashboard-views.ts';
 import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
 import { addKeyRoutes } from './key-routes.ts';
-import type { ServiceDetails } from './messages.ts';
-import { PageFiles } from './page-files.ts';
+import type { Datacenters, ServiceDetails } from './messages.ts';
+import { addPageRoutes } from './page-routes.ts';
 import { rowsAt } from './past.ts';
 import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts';
 
 export interface DashboardRoutesOptions {
-  readonly dashboard: Dashboard;
+  readonly views: DashboardViews;
   readonly callerOf: (request: IncomingMessage) => PageCaller;
   readonly clock: Clock;
   readonly log: Logger;
   readonly dns?: () => DnsNeighbor | undefined;
 }
 
-/** The page shows the whole registry with its history, so ACLs let a token see all of it or nothing. */
-const overview = reads(() => wholeCatalog);
+/** A token that may see nothing is asked for another one. */
+const overview = reads(() => [{ ...toRead('service'), isAny: true, orElse: { ...toRead('key'), isAny: true } }]);
 
 /** The latest ones; `rollcall service history` prints all. */
 const eventsMax = 500;
-
-/**
- * Nothing from other origins, no inline script or style, no frames. Trusted types forbid turning
- * text into HTML, whatever the code does.
- */
-const contentSecurityPolicy = [
-  "default-src 'none'",
-  ...['script-src', 'style-src', 'img-src', 'connect-src'].map((directive) => `${directive} 'self'`),
-  ...['base-uri', 'form-action', 'frame-ancestors', 'trusted-types'].map((directive) => `${directive} 'none'`),
-  "require-trusted-types-for 'script'",
-].join('; ');
-
-const pageHeaders = {
-  'Content-Security-Policy': contentSecurityPolicy,
-  'X-Content-Type-Options': 'nosniff',
-  'Referrer-Policy': 'no-referrer',
-  'Cross-Origin-Opener-Policy': 'same-origin',
-  'Cross-Origin-Resource-Policy': 'same-origin',
-  'Cache-Control': 'no-cache',
-};
+const timeoutMs = 3_000;
 
 export function addDashboardRoutes(router: Routes, options: DashboardRoutesOptions): void {
   addPageRoutes(router);
   addDataRoutes(router, options);
 }
 
-export function addPageRoutes(router: Routes): void {
-  const files = new PageFiles();
-  router.get('/ui', 'public', (context) => {
-    if (context.path.endsWith('/')) return servePage(context, files, 'index.html');
-    // Relative, so that it also works at another path of a reverse proxy.
-    context.set('Location', 'ui/');
-    context.status = 302;
-    context.body = '';
-    return undefined;
-  });
-  router.get('/ui/:file', 'public', (context) => servePage(context, files, context.params.file ?? ''));
-}
-
-async function servePage(context: Context, files: PageFiles, name: string): Promise<void> {
-  if (!PageFiles.has(name)) return;
-  const { type, plain, compressed, etag } = await files.get(name);
-  context.set(pageHeaders);
-  context.set('ETag', etag);
-  context.vary('Accept-Encoding');
-  context.type = type;
-  context.status = 200;
-  if (context.fresh) {
-    context.status = 304;
-    return;
-  }
-  const isCompressed = context.acceptsEncodings('gzip', 'identity') === 'gzip';
-  if (isCompressed) context.set('Content-Encoding', 'gzip');
-  context.body = isCompressed ? compressed : plain;
-}
-
 function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
-  const { dashboard, callerOf, clock, log, dns } = options;
+  const { views, callerOf, clock, log, dns } = options;
   const answer = async (context: Context, read: (caller: PageCaller) => Promise<unknown>): Promise<void> => {
     context.set({ 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' });
     context.type = 'application/json';
@@ -104,16 +57,42 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       context.body = errorJson(refusal);
     }
   };
+  // `dc` and `datacenter` are Consul's, and the agent's guard judges them.
+  const viewOf = ({ query }: Context, caller: PageCaller): Promise<Dashboard> =>
+    views.of({ datacenter: String(query.site ?? ''), rights: caller.partialRights?.() });
+  const show = (context: Context, read: (view: Dashboard, caller: PageCaller) => Promise<unknown>): Promise<void> =>
+    answer(context, async (caller) => read(await viewOf(context, caller), caller));
+  /** Other views know only what their own service shows them. */
+  const readerOf = (view: Dashboard, caller: PageCaller): PageCaller =>
+    view === views.home ? caller : { ...caller, service: view.service, call: () => outgoingCall({ timeoutMs }) };
   router.get('/ui/data/stream', overview, (context) =>
     answer(context, async (caller) => {
+      const { res } = context;
+      const digest = caller.partialRights?.()?.digest;
+      const dashboard = await viewOf(context, caller);
       if (!dashboard.hasRoom)
         throw new ApiError(Status.RESOURCE_EXHAUSTED, 'too many dashboards are open on this node');
-      dashboard.open(context.res, caller);
       context.respond = false;
+      if (context.req.socket.destroyed) return;
+      // The page connects again, and then gets the view that is right for it.
+      const review = (): void => void (caller.partialRights?.()?.digest === digest || res.end());
+      const check = async (): Promise<void> => {
+        await caller.check?.();
+        if ((await viewOf(context, caller).catch(() => undefined)) !== dashboard) res.end();
+      };
+      dashboard.open(res, { ...caller, check });
+      if (caller.onRightsChange !== undefined) res.once('close', caller.onRightsChange(review));
+      review();
+    }),
+  );
+  router.get('/ui/data/datacenters', overview, (context) =>
+    answer(context, async (): Promise<Datacenters> => {
+      return { home: views.home.registry.resolver?.home.datacenter, others: await views.otherDatacenters() };
     }),
   );
   router.get('/ui/data/service/:label', overview, (context) =>
-    answer(context, async (caller) => {
+    show(context, async (dashboard, client) => {
+      const caller = readerOf(dashboard, client);
       const { catalog } = dashboard.registry;
       const label = context.params.label ?? '';
       const isVacant = catalog.service(label) === undefined;
@@ -125,23 +104,30 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const details = serviceDetails({ catalog, entries, label, leases, troubles, vacantName, nowMs: clock.wallMs() });
       if (details === undefined)
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
+      // The responder answers for its own datacenter, and with its own token.
+      if (dashboard !== views.home) return details satisfies ServiceDetails;
       const [asked, responder] = [labelOfService(details.name), dns?.()];
       const answers = { dns: await dnsAnswer(asked, responder), virtual: await virtualAnswer(asked, responder) };
       return { ...details, ...answers } satisfies ServiceDetails;
     }),
   );
   router.get('/ui/data/callers/:label', overview, (context) =>
-    answer(context, async () => (await dashboard.usage.view()).callers(context.params.label ?? '')),
+    show(context, async ({ usage }) => (await usage.view()).callers(context.params.label ?? '')),
   );
   router.get('/ui/data/traffic/:label', overview, (context) =>
-    answer(context, (caller) => dashboard.usage.traffic(context.params.label ?? '', caller.rights())),
+    show(context, async (view, caller) => {
+      refuseRemote(view);
+      const [label, rights] = [context.params.label ?? '', caller.rights()];
+      if (view === views.home) return view.usage.traffic(label, rights);
+      // The request for reports is a write, and the reports must pass the view.
+      return view.usage.traffic(label, { ...rights, service: { ...rights.service, watch: view.service.watch } });
+    }),
   );
   router.get('/ui/data/map', overview, (context) =>
-    answer(context, async () => (await dashboard.usage.view()).map(String(context.query.focus ?? ''))),
+    show(context, async ({ usage }) => (await usage.view()).map(String(context.query.focus ?? ''))),
   );
   router.get('/ui/data/events', overview, (context) =>
-    answer(context, async () => {
-      const { journal } = dashboard;
+    show(context, async ({ journal }) => {
       const untilMs = context.query.until === undefined ? Number.POSITIVE_INFINITY : Number(context.query.until);
       if (Number.isNaN(untilMs)) throw new ApiError(Status.INVALID_ARGUMENT, 'until: expected a time in milliseconds');
       const known = journal.entries();
@@ -152,9 +138,8 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
     }),
   );
   router.get('/ui/data/past', overview, (context) =>
-    answer(context, async () => {
+    show(context, async ({ journal, registry }) => {
       const atMs = Number(context.query.at);
-      const { journal, registry } = dashboard;
       if (!Number.isFinite(atMs)) throw new ApiError(Status.INVALID_ARGUMENT, 'at: expected a time in milliseconds');
       if (journal.startMs === undefined || atMs < journal.startMs) {
         throw new ApiError(Status.NOT_FOUND, 'the journal does not reach back to that time');
@@ -166,7 +151,8 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
     '/ui/data/instance/:verb',
     writes(({ query }) => [toWrite('service', String(query.service))]),
     (context) =>
-      answer(context, async (caller) => {
+      show(context, async (dashboard, caller) => {
+        refuseRemote(dashboard);
         const verb = instanceVerbs.find((each) => each === context.params.verb);
         if (verb === undefined) throw new ApiError(Status.NOT_FOUND, `expected one of ${instanceVerbs.join(', ')}`);
         const { service, slot } = context.query;
@@ -179,10 +165,15 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       }),
   );
   router.get('/ui/data/drain', overview, (context) =>
-    answer(context, async (caller) => {
+    show(context, async (view, caller) => {
       const { service, slot } = context.query;
-      return (await drainProgressOf(caller, { service: String(service), slot: String(slot) })) ?? null;
+      return (await drainProgressOf(readerOf(view, caller), { service: String(service), slot: String(slot) })) ?? null;
     }),
   );
-  addKeyRoutes(router, { dashboard, answer });
+  addKeyRoutes(router, { dashboard: views.home, answer });
+}
+
+function refuseRemote({ hello }: Dashboard): void {
+  if (hello.datacenter === undefined) return;
+  throw new ApiError(Status.FAILED_PRECONDITION, `this needs a dashboard in ${hello.datacenter} itself`);
 }

@@ -6,6 +6,7 @@ import type { Logger } from '../common/log.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import type { Random } from '../common/runtime/random.ts';
 import type { Service } from '../common/wire/api/generated/service.ts';
+import type { Rights } from '../registry/acl/rights.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness } from '../registry/catalog/source.ts';
 import type { Resolver } from '../registry/resolve/resolver.ts';
@@ -35,6 +36,12 @@ export interface PageCaller extends KeyAccess, ActionAccess {
   readonly mayWrite: boolean;
   /** For the journal: `somebody at 10.0.0.7`. */
   readonly name: string;
+  /** Who has signed in. */
+  readonly person?: string | undefined;
+  /** The ACL rules of this moment, if they hide a part of the registry. */
+  readonly partialRights?: () => Rights | undefined;
+  /** Calls `review` whenever those may have changed, until the returned function is called. */
+  readonly onRightsChange?: (review: () => void) => () => void;
   /** For asking proxies for their traffic, which is a write. */
   readonly rights: () => ClientRights;
   /**
@@ -59,9 +66,10 @@ export interface RegistryView {
 }
 
 export interface DashboardOptions {
-  readonly hello: Omit<Hello, 'mayWrite'>;
+  readonly hello: Omit<Hello, 'mayWrite' | 'person'>;
   readonly registry: RegistryView;
-  readonly cluster: ClusterSource;
+  /** Undefined: the page says nothing about the members. */
+  readonly cluster: ClusterSource | undefined;
   /** For the journal, and for the reports of hosts. */
   readonly service: Service;
   readonly clock: Clock;
@@ -74,7 +82,7 @@ export interface DashboardOptions {
 export class Dashboard implements PageSource {
   readonly #options: DashboardOptions;
   readonly #board = new Board();
-  readonly #cluster: ClusterWatch;
+  readonly #cluster: ClusterWatch | undefined;
   readonly #streams: PageStreams;
   readonly journal: JournalFollower;
   readonly troubles: TroubleFollower;
@@ -107,14 +115,20 @@ export class Dashboard implements PageSource {
     this.usage = new DashboardUsage({ ...options, reports });
     this.troubles = new TroubleFollower({ ...options, usage: reports });
     this.vacancies = new VacancyFollower(options);
-    this.#cluster = new ClusterWatch(options.cluster, options.clock, () => {
-      this.#clusterChange = this.#board.touch();
-      this.#streams.changed();
-    });
+    this.#cluster =
+      options.cluster &&
+      new ClusterWatch(options.cluster, options.clock, () => {
+        this.#clusterChange = this.#board.touch();
+        this.#streams.changed();
+      });
   }
 
   get hello(): DashboardOptions['hello'] {
     return this.#options.hello;
+  }
+
+  get service(): Service {
+    return this.#options.service;
   }
 
   get registry(): RegistryView {
@@ -127,9 +141,9 @@ export class Dashboard implements PageSource {
   }
 
   /** Sends everything, then changes, until the page disconnects or `check` rejects. */
-  open(response: ServerResponse, { check, mayWrite }: Pick<PageCaller, 'check' | 'mayWrite'>): void {
+  open(response: ServerResponse, { check, mayWrite, person }: Pick<PageCaller, 'check' | 'mayWrite' | 'person'>): void {
     const { command } = this.#options;
-    const hello: Hello = { ...this.hello, mayWrite, ...(command === undefined ? {} : { command }) };
+    const hello: Hello = { ...this.hello, mayWrite, person, ...(command === undefined ? {} : { command }) };
     this.#streams.add(response, JSON.stringify(hello), check);
   }
 
@@ -148,12 +162,12 @@ export class Dashboard implements PageSource {
     this.#unfollow();
     this.#unfollow = isWatched ? this.registry.follow(() => this.#streams.changed()) : () => {};
     if (isWatched) {
-      this.#cluster.start();
+      this.#cluster?.start();
       this.journal.start(() => this.#streams.changed());
       this.troubles.start(() => this.#streams.changed());
       this.vacancies.start(() => this.#streams.changed());
     } else {
-      this.#cluster.stop();
+      this.#cluster?.stop();
       this.journal.stop();
       this.troubles.stop();
       this.vacancies.stop();
@@ -214,7 +228,7 @@ export class Dashboard implements PageSource {
       problem,
       unreadable: catalog.unreadableCount,
       isUnkept: this.#hasNoKeeper || undefined,
-      cluster: this.#clusterChange > change ? this.#cluster.facts : undefined,
+      cluster: this.#clusterChange > change ? this.#cluster?.facts : undefined,
       sites: this.#sitesChange > change ? (this.#sites ?? null) : undefined,
       timeline: this.#timelineChange > change ? this.#timeline : undefined,
     };

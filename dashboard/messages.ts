@@ -9,6 +9,11 @@ import type { InstanceState } from './instance-state.ts';
 /** A page always hears something within this time, if the connection and the server are alive. */
 export const pulseMs = 1_500;
 
+/** The header with the secret of a session. Browsers never add it by themselves, and no other origin may set it. */
+export const sessionHeader = 'x-rollcall-session';
+/** In the address of a link, after `#`, which browsers do not send. The secret follows. */
+export const linkPath = '/sign-in/';
+
 /** The worst instance of a service, for the sentence at the top of the page. */
 export interface RowProblem {
   readonly id: string;
@@ -167,6 +172,18 @@ export interface Hello {
   readonly showsAllKeys: boolean;
   /** The client of this page may change something. */
   readonly mayWrite: boolean;
+  /** Who has signed in; absent without a session. */
+  readonly person?: string | undefined;
+  /** The page shows this other datacenter. */
+  readonly datacenter?: string | undefined;
+  /** ACLs may hide some services or nodes. */
+  readonly isPartial?: boolean;
+}
+
+export interface Datacenters {
+  /** Absent on a core node, which does not know the name. */
+  readonly home?: string | undefined;
+  readonly others: readonly string[];
 }
 
 /** The other events: what has changed since the last one. */
@@ -267,7 +284,8 @@ export interface ServiceDetails {
   readonly instances: readonly InstanceDetails[];
   /** Those that disappeared in the last day, latest first. */
   readonly gone: readonly JournalEntry[];
-  readonly dns: DnsAnswer;
+  /** Absent for another datacenter, and under ACLs that hide something. */
+  readonly dns?: DnsAnswer;
   /** Absent if the host has no virtual addresses. */
   readonly virtual?: VirtualAnswer | undefined;
   /** The command that shows the same. */

@@ -21,6 +21,7 @@ import type { RemoteLinkOptions } from './follow/remote-link.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import type { Probes } from './keeper/probe-queue.ts';
 import type { AclReport } from './model/acl-report.ts';
+import type { KeyLayout } from './model/key-layout.ts';
 import type { Complaint } from './model/proxy-reports.ts';
 import type { DnsLack, OpenTraffic, ReaderState } from './model/reader-record.ts';
 import { openField } from './model/reader-record.ts';
@@ -28,6 +29,7 @@ import { taskProblems } from './model/task-problems.ts';
 import { reporterNamed } from './model/usage-keys.ts';
 import { ReaderPresence } from './presence/reader-presence.ts';
 import { Resolver } from './resolve/resolver.ts';
+import type { AccessFiles } from './sites/remote-access.ts';
 import { remoteAccess } from './sites/remote-access.ts';
 import { homeOf } from './sites/site-options.ts';
 import type { HostUsage } from './usage/host-usage.ts';
@@ -63,6 +65,8 @@ export class HostRegistry {
   /** For all bulk work of this process in its own cluster. */
   readonly pace: Pace;
   readonly datacenters: Datacenters;
+  readonly accessFiles: AccessFiles;
+  readonly foreignLayouts: readonly KeyLayout[];
   /** Resolves with whether there may be a saved copy. */
   readonly hasCopy: Promise<boolean>;
   /** Undefined with `--report-usage=false`. */
@@ -100,6 +104,8 @@ export class HostRegistry {
     const files = { directory: values.datacenterDir, readFile: readUserText };
     const { follow, staleFor: staleForMs } = values;
     this.#options = options;
+    this.accessFiles = files;
+    this.foreignLayouts = layouts.slice(1);
     this.pace = new Pace(options);
     this.hasCopy = copy.then((opened) => opened !== undefined);
     this.home = new Datacenter({

@@ -6,9 +6,9 @@ import type { Logger } from '../common/log.ts';
 import { registerTaskMetrics } from '../common/metrics/task-metrics.ts';
 import { keepForNext } from '../common/port/listener/kept-sockets.ts';
 import type { HealthChecks } from '../common/port/operations/operations-routes.ts';
-import { Routes } from '../common/port/routes/routes.ts';
 import { urlOf } from '../common/port/serve/client-port.ts';
 import { warnOfExposure } from '../common/port/serve/exposure.ts';
+import type { OperationsPort } from '../common/port/serve/operations-port.ts';
 import { type ServedService, serveService } from '../common/port/serve/serve-service.ts';
 import { addV2KeysRoutes } from '../common/port/v2-api/keys/v2-keys-routes.ts';
 import { addV2MembersRoutes } from '../common/port/v2-api/v2-members-routes.ts';
@@ -17,13 +17,14 @@ import type { RoleEnvironment, RunningRole } from '../common/runtime/role.ts';
 import type { ServerTls } from '../common/tls/server-tls.ts';
 import { apiVersion, productVersion } from '../common/version.ts';
 import { apiError } from '../common/wire/api/errors.ts';
-import { addPageRoutes } from '../dashboard/dashboard-routes.ts';
+import { LoginLanes } from './auth/login-lanes.ts';
 import { passwordThread } from './auth/password-thread.ts';
 import { bcryptCosts, Passwords } from './auth/passwords.ts';
 import type { SigningKeys } from './auth/signed-tokens.ts';
 import { readSigningKeys } from './auth/signing-keys.ts';
 import { ignoredFlags } from './bootstrap/ignored-flags.ts';
 import { serverNames, systemNames } from './bootstrap/node-names.ts';
+import { openDashboardPort } from './dashboard/dashboard-port.ts';
 import { type NodeDashboard, nodeDashboard } from './dashboard/node-dashboard.ts';
 import { ClusterIsFull, planFirstStart } from './first-start.ts';
 import { hadNotStarted } from './join/core-entry.ts';
@@ -151,12 +152,15 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
   await files.removeOldStores();
   let transport: PeerTransport | undefined;
   let served: ServedService | undefined;
+  const lanes = new LoginLanes(environment);
   const dashboard = nodeDashboard(
     node,
     {
       name: config.name,
       needsCertificate: () => config.node.clientCertAuth && joined?.guests.isOpen !== true,
       foreignLayouts: config.foreignLayouts,
+      lanes,
+      sessionTtlMs: config.dashboard.sessionTtlMs,
     },
     environment,
   );
@@ -168,15 +172,18 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
       ...environment,
       node,
       connections,
+      lanes,
       isConnected,
       tls: peerTls.dialer,
       metrics: metrics.registry,
     });
   let peers: PeerPort | undefined;
+  let pages: OperationsPort | undefined;
   const unfollow = peerTls.dialer.follow(environment);
   try {
     transport = links.connect(node);
     served = await serveClients(setup, { node, transport, dashboard, joined });
+    pages = await openDashboardPort(dashboard, setup, environment);
     peers = await openPeerPort({
       addresses: config.listenPeers.map((url) => listenAddress(url, peerTls.listener, environment)),
       clusterId: node.identity.clusterId,
@@ -190,6 +197,7 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
   } catch (error) {
     await joined?.close();
     dashboard.close();
+    await pages?.close();
     await served?.close(0);
     transport?.close();
     await peers?.close();
@@ -202,11 +210,12 @@ async function startNode(setup: Setup, files: NodeFiles): Promise<RunningMember>
   warnOfExposure(
     [
       ...served.addresses.map((address) => ({ address, hasUsers, allows: 'read and change everything' })),
+      ...pages.addresses.map((address) => ({ address, hasUsers, allows: 'read everything' })),
       ...peers.addresses.map((address) => ({ address, allows: 'act as a member' })),
     ],
     log,
   );
-  return running(setup, { node, transport, served, peers, dashboard, joined, unfollow });
+  return running(setup, { node, transport, served, pages, peers, dashboard, joined, unfollow });
 }
 
 /** As in etcd, an impossible cost is replaced by the default. */
@@ -221,6 +230,7 @@ interface Parts {
   readonly node: CoreNode;
   readonly transport: PeerTransport;
   readonly served: ServedService;
+  readonly pages: OperationsPort;
   readonly peers: PeerPort;
   readonly dashboard: NodeDashboard;
   readonly joined: JoinedNode | undefined;
@@ -230,7 +240,7 @@ interface Parts {
 
 function running(
   { config, entered, metrics, audit }: Setup,
-  { node, transport, served, peers, dashboard, joined, unfollow }: Parts,
+  { node, transport, served, pages, peers, dashboard, joined, unfollow }: Parts,
 ): RunningMember {
   const stop = async (): Promise<void> => {
     await joined?.close();
@@ -242,7 +252,7 @@ function running(
     const closed = served.close(closeGraceMs);
     await node.settle(() => served.refuseCalls());
     served.endEndless();
-    await Promise.all([node.stop(), closed]);
+    await Promise.all([node.stop(), closed, pages.close()]);
     transport.close();
     await peers.close();
     unfollow();
@@ -256,11 +266,13 @@ function running(
       ...served.addresses.map((address) => `clients ${urlOf(address)}`),
       ...peers.addresses.map((address) => `peers ${urlOf(address)}`),
       ...served.metricsAddresses.map((address) => `metrics ${urlOf(address)}`),
+      ...pages.addresses.map((address) => `dashboard ${urlOf(address)}`),
     ],
     routes: {
       '--listen-client-urls': served.routes,
       ...(joined === undefined ? {} : { '--init': joined.routes.declarations }),
       '--listen-metrics-urls': served.metricsRoutes,
+      '--listen-dashboard-urls': pages.routes,
       '--listen-peer-urls': peerRoutes,
     },
     readiness: {
@@ -286,8 +298,6 @@ function serveClients(
 ): Promise<ServedService> {
   const { clock, log } = environment;
   const { service, membership } = node;
-  const page = new Routes();
-  addPageRoutes(page);
   return serveService({
     service,
     listen: config.listenClients.map((url) => listenAddress(url, tls, environment)),
@@ -306,7 +316,7 @@ function serveClients(
     ...config.browsers,
     guards: dashboard.guards,
     entranceRoutes: joined?.routes,
-    forGuests: joined && { guests: joined.guests, openRoutes: [joined.routes, page], routes: dashboard.addRoutes },
+    forGuests: joined && { guests: joined.guests, openRoutes: [joined.routes, dashboard.routes] },
     routes: (router, stats) => {
       dashboard.addRoutes(router);
       addV2KeysRoutes(router, { service, clock, log });

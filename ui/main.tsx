@@ -1,16 +1,35 @@
 // Starts the page.
 
 import { render } from 'preact';
-import { follow } from './browser/follow.ts';
+import { linkPath } from '../dashboard/messages.ts';
+import { connectAgain, follow } from './browser/follow.ts';
 import { listenToKeys } from './browser/keyboard.ts';
 import { land, listenToLinks } from './browser/landing.ts';
-import { place } from './browser/state.ts';
+import { datacenter, sessionKey, signIn } from './browser/server.ts';
+import { place, signInProblem } from './browser/state.ts';
 import { keepTitle } from './browser/title.ts';
-import { placeOf } from './model/place.ts';
+import { ownViews, placeOf } from './model/place.ts';
 import { Page } from './views/page.tsx';
 
+/** Takes the secret out of the address and the browser's history before it is used. */
+const takeLink = (): Promise<void> | undefined => {
+  if (!location.hash.startsWith(`#${linkPath}`)) return undefined;
+  const link = location.hash.slice(linkPath.length + 1);
+  history.replaceState(null, '', location.pathname + location.search);
+  return signIn({ link })
+    .then(
+      () => '',
+      (error: Error) => error.message,
+    )
+    .then((problem) => {
+      signInProblem.value = problem;
+    });
+};
+const signingIn = takeLink();
 const look = (): void => {
-  const next = placeOf(location.hash);
+  void takeLink()?.then(connectAgain);
+  const wanted = placeOf(location.hash);
+  const next = datacenter !== '' && ownViews.has(wanted.view) ? placeOf('') : wanted;
   land(next);
   place.value = next;
 };
@@ -19,7 +38,9 @@ look();
 listenToKeys();
 listenToLinks();
 keepTitle();
-follow();
+void Promise.resolve(signingIn).then(follow);
+// Another tab has signed in or out.
+addEventListener('storage', ({ key }) => key === sessionKey && connectAgain());
 const root = document.getElementById('page')!;
 root.replaceChildren();
 render(<Page />, root);

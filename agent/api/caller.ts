@@ -5,7 +5,7 @@ import type { Context } from 'koa';
 import { messageOf } from '../../common/runtime/error-text.ts';
 import { anonymousToken } from '../../registry/acl/acl-records.ts';
 import type { Holder, HostAcls } from '../../registry/acl/host-acls.ts';
-import { type Need, needText, type Rights, toRead } from '../../registry/acl/rights.ts';
+import { type Need, needText, Rights, toRead } from '../../registry/acl/rights.ts';
 import type { FilteredRead, RightsStamp } from '../../registry/acl/rights-indexes.ts';
 import { idOf, seesEverything } from '../../registry/acl/sight.ts';
 import { Refusal } from '../refusal.ts';
@@ -38,6 +38,7 @@ export interface View {
   readonly hasHidden: boolean;
 }
 
+const noRights = new Rights([]);
 const wholeView: View = { sees: () => true, key: '', hasHidden: false };
 
 export class Caller {
@@ -113,6 +114,14 @@ export class Caller {
     const { acls, localRights } = this.#options;
     if (acls?.rules.mode !== 'enforce') return false;
     return acls.rules.knowledge === 'missing' || (this.holder?.rights ?? localRights) === undefined;
+  }
+
+  /** Those that are enforced for this caller, if they hide a part of the catalog. */
+  get partialRights(): Rights | undefined {
+    const { acls } = this.#options;
+    if (acls?.rules.mode !== 'enforce') return undefined;
+    const rights = this.holder?.rights ?? this.#options.localRights ?? noRights;
+    return seesEverything(rights) ? undefined : rights;
   }
 
   /** Whether nothing would be left out of an answer about these services, or about all. */

@@ -41,6 +41,8 @@ export interface Need {
   readonly level: Exclude<Level, 'deny'>;
   /** It is needed for every label that begins with this one. */
   readonly isTree?: boolean;
+  /** Reading any one label of the kind is enough. */
+  readonly isAny?: boolean;
   /** This would do as well. */
   readonly orElse?: Need;
 }
@@ -106,7 +108,10 @@ export class Rights {
 
   decide(need: Need): Decision {
     const rule = this.#ruleFor(need);
-    const decision = { isAllowed: rule !== undefined && allows(rule, need), rule };
+    const decision = {
+      isAllowed: need.isAny ? this.readsAny(need.kind) : rule !== undefined && allows(rule, need),
+      rule,
+    };
     const other = decision.isAllowed || need.orElse === undefined ? undefined : this.decide(need.orElse);
     return other?.isAllowed ? other : decision;
   }
@@ -146,8 +151,9 @@ export class Rights {
 }
 
 /** As in Consul's messages: `'key:read' on "app/x"`. */
-export function needText({ isTree, kind, label, level }: Need): string {
+export function needText({ isAny, isTree, kind, label, level }: Need): string {
   const permission = `'${kind}:${level}'`;
+  if (isAny) return `${permission} on any`;
   if (isTree) return `${permission} on ${label === '' ? 'all' : `all below ${JSON.stringify(label)}`}`;
   return singleKinds.some((each) => each === kind) ? permission : `${permission} on ${JSON.stringify(label)}`;
 }

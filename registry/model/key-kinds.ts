@@ -255,6 +255,9 @@ export const expulsionKey = declare('/rollcall-join/expulsion', 'JSON', ['operat
 export const passwordsKey = declare('/rollcall-join/passwords', 'JSON', ['core', 'operator'], 'state', {
   content: 'exists if clients with a password need no certificate',
 })();
+export const signInsPrefix = declare('/rollcall-join/sign-ins/DIGEST', 'JSON', ['core', 'operator'], 'lease', {
+  content: 'a link to the [dashboard](dashboard.md#signing-in), or a session there, by the digest of its secret',
+})();
 export const linksPrefix = declare('/rollcall-join/links/NAME', 'JSON', ['operator'], 'data', {
   content: 'the secret with which core nodes renew the link to another datacenter',
 })();

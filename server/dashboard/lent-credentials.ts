@@ -2,18 +2,19 @@
 // that was last allowed to read all of it. So the dashboard needs no user of its own, and nobody
 // sees more through it than over the API. It writes only with those of the client that asks.
 
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import type { Call } from '../../common/wire/api/call.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import type { ClientRights } from '../../dashboard/traffic-looks.ts';
 
-type Credentials = Pick<Call, 'metadata' | 'certificateName'>;
+type Credentials = Pick<Call, 'metadata' | 'certificateName' | 'localUser'>;
 
 export class LentCredentials {
   #latest: Credentials = { metadata: new Map() };
 
   /** The client with this call may read the whole registry. */
-  lend({ metadata, certificateName }: Call): void {
-    this.#latest = { metadata, certificateName };
+  lend({ metadata, certificateName, localUser }: Call): void {
+    this.#latest = { metadata, certificateName, localUser };
   }
 
   /** `service` with these credentials, for reading and watching. */
@@ -27,10 +28,10 @@ export class LentCredentials {
 }
 
 /** `service` with the credentials of one client, for the calls of a look at traffic. */
-export function rightsOf({ metadata, certificateName }: Credentials, service: Service): ClientRights {
-  const own = (call: Call): Call => added({ metadata, certificateName }, call);
+export function rightsOf({ metadata, certificateName, localUser }: Credentials, service: Service): ClientRights {
+  const own = (call: Call): Call => added({ metadata, certificateName, localUser }, call);
   return {
-    id: JSON.stringify([certificateName, ...metadata]),
+    id: JSON.stringify([certificateName, localUser, ...metadata]),
     service: {
       ...service,
       put: (request, call) => service.put(request, own(call)),
@@ -42,10 +43,16 @@ export function rightsOf({ metadata, certificateName }: Credentials, service: Se
   };
 }
 
-function added({ metadata, certificateName }: Credentials, call: Call): Call {
+/** The call as that of a user of this node. */
+export function callAs(localUser: string, peer: string): Call {
+  return added({ metadata: new Map(), localUser }, outgoingCall({ peer }));
+}
+
+function added({ metadata, certificateName, localUser }: Credentials, call: Call): Call {
   return {
     metadata: new Map([...metadata, ...call.metadata]),
     certificateName,
+    localUser,
     timeoutMs: call.timeoutMs,
     peer: call.peer,
     get cancelled() {

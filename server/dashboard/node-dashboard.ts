@@ -1,50 +1,53 @@
-// The dashboard of a core node. Its clients see what they may read over the API: with
-// authentication, a page needs a token that may read the registry.
+// The dashboard of a core node, put together. Its clients see what they may read over the API: with
+// authentication, a page needs a session or a token that may read the registry.
 
-import type { IncomingMessage } from 'node:http';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
-import { isLoopback } from '../../common/config/host-port.ts';
-import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
-import type { Guard, Guards, Routes } from '../../common/port/routes/routes.ts';
+import { type Guards, Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { productVersion } from '../../common/version.ts';
 import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
-import { ApiError, Status } from '../../common/wire/api/status.ts';
-import { Dashboard, type PageCaller } from '../../dashboard/dashboard.ts';
+import type { Service } from '../../common/wire/api/generated/service.ts';
 import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
-import { defaultPrefix } from '../../registry/model/key-kinds.ts';
+import { DashboardViews } from '../../dashboard/dashboard-views.ts';
+import { type DatacenterRecord, parseDatacenter } from '../../registry/model/datacenter-record.ts';
+import { datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
+import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { statusOf } from '../node/member-status.ts';
-import { LentCredentials, rightsOf } from './lent-credentials.ts';
+import { dashboardGuards } from './dashboard-guards.ts';
+import { LentCredentials } from './lent-credentials.ts';
+import { Sessions } from './sessions.ts';
 
 export interface NodeDashboard {
   /** For the port that gets the routes. */
   readonly guards: Guards;
   addRoutes(router: Routes): void;
+  /** The same routes with these guards, for clients that get no others. */
+  readonly routes: Routes;
   close(): void;
 }
 
-/** `needsCertificate`: clients must have one. */
+export interface NodeDashboardOptions {
+  readonly name: string;
+  /** Clients must have a certificate. */
+  readonly needsCertificate: () => boolean;
+  readonly foreignLayouts?: readonly KeyLayout[];
+  readonly lanes: LoginLanes;
+  readonly sessionTtlMs: number;
+}
+
 export function nodeDashboard(
   node: CoreNode,
-  {
-    name,
-    needsCertificate,
-    foreignLayouts = [],
-  }: {
-    readonly name: string;
-    readonly needsCertificate: () => boolean;
-    readonly foreignLayouts?: readonly KeyLayout[];
-  },
+  { name, needsCertificate, foreignLayouts = [], lanes, sessionTtlMs }: NodeDashboardOptions,
   environment: RoleEnvironment,
 ): NodeDashboard {
-  const { service } = node;
   const credentials = new LentCredentials();
-  const lent = credentials.over(service);
+  const lent = credentials.over(node.service);
   const registry = new OnDemandRegistry({ ...environment, service: lent, foreignLayouts });
-  const dashboard = new Dashboard({
+  const views = new DashboardViews({
     hello: {
       version: productVersion,
       role: 'server',
@@ -63,36 +66,34 @@ export function nodeDashboard(
       statusOf: (member) => statusOf(node, member),
     },
     service: lent,
+    foreignLayouts,
+    datacenters: () => readDatacenters(lent),
+    accessFiles: { directory: '', readFile: () => '' },
     ...environment,
   });
-  const check = async (request: IncomingMessage): Promise<void> => {
-    const call = new GatewayCall(request);
-    const range = { ...prefixRange(defaultPrefix), limit: 1, keysOnly: true, serializable: true };
-    await service.range(RangeRequest.create(range), call);
-    credentials.lend(call);
+  const sessions = new Sessions({ ...environment, node, lanes, ttlMs: sessionTtlMs });
+  const { callerOf, guards } = dashboardGuards(node, sessions, credentials);
+  const addRoutes = (router: Routes): void => {
+    addDashboardRoutes(router, { views, callerOf, ...environment });
+    sessions.addRoutes(router);
   };
-  // The API itself is open without authentication; the dashboard need not be.
-  const mayWrite = ({ socket }: IncomingMessage): boolean => node.hasUsers || isLoopback(socket.remoteAddress ?? '');
-  const read: Guard = ({ req }, proceed) => check(req).then(proceed);
-  // The change is then made with the client's credentials.
-  const write: Guard = async (context, proceed) => {
-    if (mayWrite(context.req)) return read(context, proceed);
-    throw new ApiError(Status.PERMISSION_DENIED, 'changes need a token, or a browser on the same host');
-  };
-  const callerOf = (request: IncomingMessage): PageCaller => ({
-    service,
-    mayWrite: mayWrite(request),
-    name: `somebody at ${request.socket.remoteAddress}`,
-    call: () => new GatewayCall(request),
-    check: () => check(request),
-    rights: () => rightsOf(new GatewayCall(request), service),
-  });
+  const routes = new Routes(guards);
+  addRoutes(routes);
   return {
-    guards: { read, write },
-    addRoutes: (router) => addDashboardRoutes(router, { dashboard, callerOf, ...environment }),
+    guards,
+    addRoutes,
+    routes,
     close() {
-      dashboard.close();
+      views.close();
       registry.close();
+      sessions.close();
     },
   };
+}
+
+async function readDatacenters(service: Service): Promise<ReadonlyMap<string, DatacenterRecord>> {
+  const request = RangeRequest.create({ ...prefixRange(datacentersPrefix()), serializable: true });
+  const { kvs } = await service.range(request, outgoingCall());
+  const parsed = kvs.map(({ key, value }) => parseDatacenter(value, key.toString().slice(datacentersPrefix().length)));
+  return new Map(parsed.flatMap((each) => ('value' in each ? [[each.value.name, each.value] as const] : [])));
 }

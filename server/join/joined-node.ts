@@ -16,6 +16,7 @@ import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
 import { passwordsKey } from '../../registry/model/key-kinds.ts';
 import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
+import type { LoginLanes } from '../auth/login-lanes.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import type { ServerConfig } from '../options/server-config.ts';
 import { openCoreDuties } from './core-duties.ts';
@@ -29,6 +30,7 @@ import { startKeeperThread } from './keeper-thread.ts';
 export interface JoinedNodeOptions extends EnteredCluster, RoleEnvironment {
   readonly node: CoreNode;
   readonly connections: HostConnections;
+  readonly lanes: LoginLanes;
   /** With the certificate of this member. */
   readonly tls: ClientTls;
   readonly metrics: MetricsRegistry;
@@ -75,7 +77,11 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   void node.joined.then(
     () => place === undefined && node.membership.learners.includes(node.identity.memberId) && onReady(),
   );
-  const guests = new GuestAccess(node, options, () => !given.clientCertAuth && duties.view.records.has(passwordsKey));
+  const guests = new GuestAccess(
+    node,
+    options.lanes,
+    () => !given.clientCertAuth && duties.view.records.has(passwordsKey),
+  );
   const bodies = new BodyReader(clock, smallBodyBytesMax);
   return {
     routes: joinRoutes(duties.entrance, bodies),

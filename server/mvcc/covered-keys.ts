@@ -17,6 +17,10 @@ export class CoveredKeys {
   /** Sorted; each ends before the next one starts. */
   readonly #intervals: Interval[] = [];
 
+  get isEmpty(): boolean {
+    return this.#intervals.length === 0;
+  }
+
   has(key: string): boolean {
     const before = this.#intervals[this.#startingAfter(key) - 1];
     return before !== undefined && (before.end === null || key < before.end);

@@ -56,6 +56,9 @@ export interface CoreNode {
   onUsersChange(listener: () => void): void;
   /** Rejects unless the call has the credentials of a user, or authentication is off. */
   requireUser(call: Call): MaybePromise<unknown>;
+  /** Undefined without authentication, and for credentials that this member has not seen. */
+  userOf(call: Call): string | undefined;
+  readonly users: Pick<AuthStore, 'find' | 'rangesOf'>;
   readonly lessor: Lessor;
   readonly membership: Membership;
   readonly alarms: Alarms;
@@ -217,6 +220,8 @@ function startNode({ options, budgets, durable, state, stateOptions, failure }: 
     onUsersChange: (listener) => state.auth.onChange(listener),
     service: calls.service,
     requireUser: calls.requireUser,
+    userOf: calls.userOf,
+    users: state.auth,
     store,
     lessor,
     membership,

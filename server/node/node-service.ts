@@ -53,6 +53,7 @@ export interface NodeServiceParts {
 
 export interface NodeService {
   readonly requireUser: (call: Call) => MaybePromise<unknown>;
+  readonly userOf: (call: Call) => string | undefined;
   readonly service: Service;
   readonly quota: Quota;
   readonly sizes: StoreSizes;
@@ -165,6 +166,7 @@ export function nodeService(parts: NodeServiceParts): NodeService {
   return {
     service: audit === undefined ? served : auditedService(served, { ...audit, userOf }),
     requireUser: (call) => callers.admit(call, (rules, requester) => rules.someone(requester)),
+    userOf,
     clients,
     admission,
     shares,

@@ -8,6 +8,9 @@ import { formatUnixUrl, parseUnixUrl } from '../../common/config/unix-url.ts';
 import type { BrowserRules } from '../../common/port/routes/browser-policy.ts';
 import { UsageError } from '../../common/runtime/role.ts';
 import { formatDuration, parseDuration } from '../../common/runtime/units.ts';
+import { chooseProtocols } from '../../common/tls/protocol-choice.ts';
+import type { ListenerTlsValues } from '../../common/tls/server-tls.ts';
+import { wantsTls } from '../../common/tls/server-tls.ts';
 import { foreignLayoutsOf } from '../../registry/catalog/foreign-options.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import type { AuditFilesOptions } from '../audit/audit-files.ts';
@@ -61,8 +64,16 @@ export interface ServerConfig {
   readonly bcryptCost: number;
   /** Registries of other systems that the dashboard shows. */
   readonly foreignLayouts: readonly KeyLayout[];
+  readonly dashboard: DashboardConfig;
   /** Undefined: no audit log. */
   readonly auditLog: (AuditFilesOptions & { readonly reads: boolean }) | undefined;
+}
+
+export interface DashboardConfig {
+  readonly listen: readonly ListenUrl[];
+  /** Undefined: an https URL shows the certificate of the client port. */
+  readonly tls: ListenerTlsValues | undefined;
+  readonly sessionTtlMs: number;
 }
 
 export const defaultClientUrl = 'http://localhost:2379';
@@ -121,6 +132,7 @@ export function serverConfig(values: ServerValues): ServerConfig {
     listenPeers,
     peerTls: peerTlsConfig(values, dataDir, listenPeers),
     listenMetrics,
+    dashboard: dashboardConfig(values),
     clientTls: clientTlsConfig(values, dataDir, [...listenClients, ...listenMetrics]),
     callTimes: values.metrics === 'extensive',
     advertisePeerUrls,
@@ -210,6 +222,22 @@ export function listenUrls(flag: string, urls: readonly string[]): ListenUrl[] {
     }
     return { ...address, secure: isSecure(url) };
   });
+}
+
+function dashboardConfig(values: ServerValues): DashboardConfig {
+  const listen = listenUrls('listen-dashboard-urls', values.listenDashboardUrls);
+  const [certFile, keyFile, prefix] = [values.dashboardCertFile, values.dashboardKeyFile, 'dashboard-'];
+  const files = { certFile, keyFile, prefix, trustedCaFile: '', clientCertAuth: false };
+  const hasOwn = wantsTls(files, prefix);
+  const isSecured = listen.some(({ secure }) => secure);
+  if (hasOwn && !isSecured)
+    throw new UsageError(
+      '--dashboard-cert-file: needs an https URL in --listen-dashboard-urls, such as https://0.0.0.0:8443',
+    );
+  if (isSecured && !hasOwn && values.certFile === '' && !values.autoTls)
+    throw new UsageError('--listen-dashboard-urls: an https URL needs --dashboard-cert-file and --dashboard-key-file');
+  const tls = hasOwn ? { ...files, protocols: chooseProtocols(values) } : undefined;
+  return { listen, tls, sessionTtlMs: values.dashboardSessionTtl };
 }
 
 function isSecure(url: string): boolean {

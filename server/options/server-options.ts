@@ -9,6 +9,7 @@ import { defineOptions, type OptionValues } from '../../common/config/option.ts'
 import { foreignOptions } from '../../registry/catalog/foreign-options.ts';
 import { clusteringOptions } from './clustering.ts';
 import { compatibleOptions } from './compatible.ts';
+import { dashboardOptions } from './dashboard.ts';
 import { joiningOptions } from './joining.ts';
 import { memberOptions } from './member.ts';
 import { proxyModeOptions } from './proxy-mode.ts';
@@ -20,6 +21,7 @@ export const options = defineOptions({
   ...clusteringOptions,
   ...proxyModeOptions,
   ...securityOptions,
+  ...dashboardOptions,
   ...foreignOptions,
   ...compatibleOptions,
 });

@@ -211,7 +211,8 @@ export class Callers {
   }
 
   /** A proxy's certificate does not speak for the proxy's clients. */
-  #byCertificate({ certificateName, metadata }: Call): Requester {
+  #byCertificate({ certificateName, localUser, metadata }: Call): Requester {
+    if (localUser !== undefined) return { user: localUser, revision: anyRevision };
     const { namedByCertificate } = this.#options;
     if (!namedByCertificate || certificateName === undefined || metadata.has(proxyPathName)) return nobody;
     return { user: certificateName, revision: anyRevision };

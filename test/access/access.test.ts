@@ -23,6 +23,7 @@ const listeners: Readonly<Record<string, string>> = {
   'server --listen-client-urls': 'calls',
   'server --listen-client-http-urls': 'calls',
   'server --listen-metrics-urls': 'routes',
+  'server --listen-dashboard-urls': 'routes',
   'server --listen-peer-urls': 'peers',
   'agent --http-addr': 'routes',
   'agent --https-addr': 'routes',

@@ -58,6 +58,7 @@ test.serial('no spelling of a route gives more than its right, and docs/access.m
   const ports = [
     [portOf(core, 'clients'), [...core.routes!['--listen-client-urls']!, ...calls], ofCluster],
     [portOf(core, 'metrics'), core.routes!['--listen-metrics-urls']!, ofCluster],
+    [portOf(core, 'dashboard'), core.routes!['--listen-dashboard-urls']!, ofCluster],
     [portOf(forwarder, 'clients'), [...forwarder.routes!['--listen-addr']!, ...calls], ofCluster],
     [portOf(sidecar, 'http'), sidecar.routes!['--http-addr']!, ofAgent],
   ] as const;
@@ -70,6 +71,7 @@ test.serial('no spelling of a route gives more than its right, and docs/access.m
     routes: declarationTable({
       server: core.routes!['--listen-client-urls']!,
       metrics: core.routes!['--listen-metrics-urls']!,
+      dashboard: core.routes!['--listen-dashboard-urls']!,
       peer: core.routes!['--listen-peer-urls']!,
       proxy: forwarder.routes!['--listen-addr']!,
       agent: sidecar.routes!['--http-addr']!,
@@ -112,7 +114,7 @@ async function startRoles(t: ExecutionContext) {
   const [client, peer] = (await freePorts(2)) as [number, number];
   const core = await startRole(t, server, [
     ...serverArgs(memoryDirectory(t), { client, peer }).slice(1),
-    ...['--listen-metrics-urls=http://127.0.0.1:0', '--bcrypt-cost=4'],
+    ...['--listen-metrics-urls=http://127.0.0.1:0', '--listen-dashboard-urls=http://127.0.0.1:0', '--bcrypt-cost=4'],
   ]);
   const upstream = [`--endpoints=http://127.0.0.1:${client}`, '--user=root:root'];
   const run = async (...argv: string[]): Promise<string> => {

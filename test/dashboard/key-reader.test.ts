@@ -1,8 +1,8 @@
 // The tree of keys, one level at a time, and single keys with their history, on a core node.
 
 import test from 'ava';
-import { type KeyAccess, readKey, readLevel } from '../../dashboard/key-reader.ts';
 import type { KeyDetails, KeyLevel } from '../../dashboard/key-messages.ts';
+import { type KeyAccess, readKey, readLevel } from '../../dashboard/key-reader.ts';
 import { TestNode, testCall } from '../harness/test-node.ts';
 
 async function start() {

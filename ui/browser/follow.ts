@@ -4,7 +4,7 @@ import { batch } from '@preact/signals';
 import { type Hello, pulseMs, type Update } from '../../dashboard/messages.ts';
 import { withUpdate } from '../model/overview.ts';
 import { readEvents, type StreamEvent } from './event-stream.ts';
-import { ask, Refused } from './server.ts';
+import { ask, Declined, Refused } from './server.ts';
 import { connection, hasUsers, hello, isCurrent, nowMs, overview } from './state.ts';
 import { userFirst } from './user-first.ts';
 
@@ -44,6 +44,7 @@ async function keepConnected(): Promise<void> {
   attempt = own;
   for (let pauseMs = retryMinMs; !own.signal.aborted; pauseMs = Math.min(2 * pauseMs, retryMaxMs)) {
     let problem = 'the connection was closed';
+    let isAnswered = false;
     try {
       await readUpdates(own, () => {
         pauseMs = retryMinMs / 2;
@@ -51,6 +52,7 @@ async function keepConnected(): Promise<void> {
     } catch (error) {
       if (own.signal.aborted) return;
       problem = error instanceof Error ? error.message : String(error);
+      isAnswered = error instanceof Declined;
       if (error instanceof Refused) {
         hasUsers.value = error.hasUsers;
         changeConnection('refused', problem);
@@ -58,7 +60,7 @@ async function keepConnected(): Promise<void> {
       }
     }
     if (own.signal.aborted) return;
-    changeConnection('lost', problem);
+    changeConnection('lost', problem, isAnswered);
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }
@@ -119,13 +121,13 @@ function show(): void {
   });
 }
 
-function changeConnection(state: 'live' | 'lost' | 'refused', problem: string): void {
+function changeConnection(state: 'live' | 'lost' | 'refused', problem: string, isAnswered = false): void {
   if (connection.value.state === state && connection.value.problem === problem) return;
   // A connection that cannot be restored has been lost since the first failure.
   const isSame = connection.value.state === state;
   const sinceMs = isSame ? connection.value.sinceMs : (silentSinceMs ?? Date.now()) + aheadMs;
   // The sentence says for how long, and the clock may have stood still for a while.
   if (state !== 'live') nowMs.value = Date.now() + aheadMs;
-  connection.value = { state, problem, sinceMs };
+  connection.value = { state, problem, sinceMs, isAnswered };
   silentSinceMs = undefined;
 }

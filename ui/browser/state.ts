@@ -31,6 +31,11 @@ export const nowMs = signal(0);
 /** A core node asks for a user, an agent for a token. */
 export const hasUsers = signal(false);
 
+/** Why the last attempt to sign in has failed. */
+export const signInProblem = signal('');
+/** The user has asked for the form, although the page shows something. */
+export const wantsSignIn = signal(false);
+
 /** For commands that the page shows. */
 export const flags = computed(() => (hello.value === undefined ? '' : clusterFlags(hello.value, location.origin)));
 
@@ -88,6 +93,7 @@ export const verdict = computed(() =>
         overview: overview.value,
         place: serverName.value,
         nowMs: nowMs.value,
+        isPartial: hello.value?.isPartial,
       }),
 );
 

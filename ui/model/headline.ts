@@ -17,6 +17,8 @@ export interface Connection {
   readonly state: 'connecting' | 'live' | 'lost' | 'refused';
   readonly sinceMs: number;
   readonly problem: string;
+  /** The problem is the server's own answer. */
+  readonly isAnswered?: boolean;
 }
 
 export interface Problem {
@@ -49,15 +51,19 @@ export interface HeadlineFacts {
   /** The server of the page: `agent host-a`. */
   readonly place: string;
   readonly nowMs: number;
+  /** ACLs hide a part of the registry. */
+  readonly isPartial?: boolean | undefined;
 }
 
-export function headline({ connection, overview, place, nowMs }: HeadlineFacts): Headline {
+export function headline({ connection, overview, place, nowMs, isPartial }: HeadlineFacts): Headline {
   const { latest } = overview;
   const lastSeen = latest === undefined ? '' : `Below is what it reported at ${clockText(latest.at, nowMs)}.`;
   if (connection.state === 'refused') {
-    return { ...nothing, tone: 'unknown', text: 'Sign in to see the services.', caveat: lastSeen };
+    return { ...nothing, tone: 'unknown', text: 'Sign in to see the services.' };
   }
   if (connection.state === 'lost') {
+    if (latest === undefined && connection.isAnswered)
+      return { ...nothing, tone: 'bad', text: 'The services cannot be shown.', caveat: connection.problem };
     const text = `No connection to ${place} for ${spanText(nowMs - connection.sinceMs)}.`;
     return { ...nothing, tone: 'bad', text, caveat: lastSeen };
   }
@@ -67,7 +73,8 @@ export function headline({ connection, overview, place, nowMs }: HeadlineFacts):
     return { ...nothing, tone: latest.problem === undefined ? 'unknown' : 'bad', text, caveat: latest.problem ?? '' };
   }
   const found = judge(overview, nowMs);
-  if (latest.freshness === 'live') return found;
+  if (latest.freshness === 'live')
+    return isPartial && overview.services.size === 0 ? { ...found, text: 'Your token may see no service.' } : found;
   const text = `The cluster has been unavailable for ${spanText(latest.lostForMs)}.`;
   return { ...found, tone: 'bad', text, caveat: 'This is the last known state; changes since then are missing.' };
 }

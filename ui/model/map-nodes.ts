@@ -41,6 +41,16 @@ export function faceOf(node: MapNode, services: Overview['services']): NodeFace 
   return { title, text, mark, look };
 }
 
+/** Where a drawing that is wider than the screen opens. Undefined if no node has a problem. */
+export function worstOf(nodes: readonly MapNode[], services: Overview['services']): MapNode | undefined {
+  const fine = conditionRank('held');
+  const rankOf = ({ id, kind }: MapNode): number => {
+    const row = services.get(id);
+    return row !== undefined ? conditionRank(rowCondition(row)) : kind === 'missing' ? fine - 0.5 : fine;
+  };
+  return nodes.filter((node) => rankOf(node) < fine).sort((a, b) => rankOf(a) - rankOf(b))[0];
+}
+
 /** Longer text is cut off. */
 export function sizeOf(node: MapNode): Size {
   const widthOf = (min: number, pixels: number): number => Math.round(Math.min(190, Math.max(min, 26 + pixels)));

@@ -88,3 +88,8 @@ export function marksOf(states: string): Marks {
 export function shapeOf(state: Mark): string {
   return `M0 0${shapes[state]}`;
 }
+
+/** The manual's word for a state. */
+export function markWord(mark: Mark): string {
+  return mark === 'gone' ? 'expired' : mark;
+}

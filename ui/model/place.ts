@@ -4,6 +4,9 @@
 export const views = ['services', 'map', 'nodes', 'events', 'cluster', 'keys'] as const;
 export type View = (typeof views)[number];
 
+/** The page has these only for its own datacenter. */
+export const ownViews: ReadonlySet<View> = new Set(['cluster', 'keys']);
+
 export const viewTitles: Readonly<Record<View, string>> = {
   services: 'Services',
   map: 'Map',

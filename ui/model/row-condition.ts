@@ -17,7 +17,7 @@ export const conditionWords: Readonly<Record<Condition, readonly [Mark, string]>
   paused: ['draining', 'paused'],
   unchecked: ['unchecked', 'unchecked'],
   ok: ['passing', 'ok'],
-  absent: ['gone', 'gone'],
+  absent: ['gone', 'removed'],
 };
 
 const known = new WeakMap<ServiceRow, Condition>();

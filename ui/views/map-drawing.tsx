@@ -6,8 +6,9 @@ import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Drawing } from '../../dashboard/usage-messages.ts';
 import { useHeld } from '../browser/held.ts';
+import { services } from '../browser/state.ts';
 import type { layOut, MapLayout } from '../model/map-layout.ts';
-import { shapeKey, sizeOf } from '../model/map-nodes.ts';
+import { shapeKey, sizeOf, worstOf } from '../model/map-nodes.ts';
 import { MapLink } from './map-node.tsx';
 
 /** A drawing that is too wide shrinks this far, and is scrolled beyond that. */
@@ -50,7 +51,8 @@ export function MapDrawing({ drawing: latest, firstIndex, focus, onDrawn }: MapD
   const zoom = Math.max(zoomMin, fit);
   useEffect(() => {
     if (layout === undefined) return;
-    const box = layout.boxes.find(({ id }) => id === focus);
+    const start = focus || worstOf(nodes, services.peek())?.id;
+    const box = layout.boxes.find(({ id }) => id === start);
     if (box !== undefined) frame.current!.scrollLeft = zoom * (box.left + box.width / 2) - roomWidth / 2;
     onDrawn();
   }, [layout === undefined]);

@@ -1,14 +1,23 @@
 // Instances as marks, and a single state as a shape with its word.
 
 import type { ServiceRow } from '../../dashboard/messages.ts';
-import { countMarks, type Mark, markLetters, markSeverity, marksMax, marksOf, shapeOf } from '../model/mark-shapes.ts';
+import {
+  countMarks,
+  type Mark,
+  markLetters,
+  markSeverity,
+  marksMax,
+  marksOf,
+  markWord,
+  shapeOf,
+} from '../model/mark-shapes.ts';
 
 type MarkedRow = Pick<ServiceRow, 'states' | 'total' | 'errors'>;
 
 /** `3 passing, 1 critical`, for those who cannot see the marks. */
 function summary(row: MarkedRow): string {
   return [...countMarks(markLetters(row))]
-    .map(([state, count]) => `${count} ${state === 'errors' ? 'with errors' : state}`)
+    .map(([state, count]) => `${count} ${state === 'errors' ? 'with errors' : markWord(state)}`)
     .join(', ');
 }
 
@@ -45,7 +54,7 @@ function StateCounts({ row }: { readonly row: MarkedRow }) {
   );
 }
 
-export function StateWord({ state, word = state }: { readonly state: Mark; readonly word?: string }) {
+export function StateWord({ state, word = markWord(state) }: { readonly state: Mark; readonly word?: string }) {
   return (
     <span class={`state ${state}`}>
       <svg aria-hidden="true" width="8" height="8" viewBox="0 0 8 8">

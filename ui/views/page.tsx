@@ -1,5 +1,6 @@
 // The whole page: the sentence at the top, the choice of views, and the chosen view.
 
+import { datacenter } from '../browser/server.ts';
 import {
   cluster,
   connection,
@@ -12,9 +13,13 @@ import {
   place,
   serverName,
   services,
+  signInProblem,
+  wantsSignIn,
 } from '../browser/state.ts';
-import { hashOf, type View, views, viewTitles } from '../model/place.ts';
+import { hashOf, ownViews, type View, views, viewTitles } from '../model/place.ts';
+import { line } from '../model/shown-text.ts';
 import { Cluster } from './cluster.tsx';
+import { DatacenterSwitch } from './datacenter-switch.tsx';
 import { Empty } from './empty.tsx';
 import { Events } from './events.tsx';
 import { Keys } from './keys.tsx';
@@ -23,7 +28,7 @@ import { NodeDetails } from './node-details.tsx';
 import { Nodes } from './nodes.tsx';
 import { ServiceDetails } from './service-details.tsx';
 import { Services } from './services.tsx';
-import { SignIn } from './sign-in.tsx';
+import { Account, SignIn } from './sign-in.tsx';
 import { SiteNotes } from './sites.tsx';
 import { TimeSlider } from './time-slider.tsx';
 import { Facts, Verdict } from './verdict.tsx';
@@ -40,25 +45,39 @@ export function Page() {
         <p class="brand">
           Rollcall <span>{hello.value === undefined ? '' : serverName.value}</span>
         </p>
+        <Account />
         <nav aria-label="Views">
-          {views.map((view) => (
-            <a
-              key={view}
-              href={hashOf({ view, item: '' })}
-              aria-current={place.value.view === view ? 'page' : undefined}
-            >
-              {viewTitles[view]}
-              <Count view={view} />
-            </a>
-          ))}
+          {views
+            .filter((view) => datacenter === '' || !ownViews.has(view))
+            .map((view) => (
+              <a
+                key={view}
+                href={hashOf({ view, item: '' })}
+                aria-current={place.value.view === view ? 'page' : undefined}
+              >
+                {viewTitles[view]}
+                <Count view={view} />
+              </a>
+            ))}
         </nav>
       </header>
       <main>
+        {isRefused || connection.value.state === 'connecting' ? null : <DatacenterSwitch />}
         <Verdict />
-        {isRefused ? <SignIn /> : null}
+        {isRefused || wantsSignIn.value ? (
+          <SignIn />
+        ) : signInProblem.value === '' ? null : (
+          <p class="note wrong" role="alert">
+            {line(signInProblem.value)}
+          </p>
+        )}
         {hasData ? (
-          <>
+          // Hidden, but kept, so that a draft outlives the session.
+          <div hidden={isRefused}>
             <Facts />
+            {hello.value?.isPartial ? (
+              <p class="note">ACLs apply: this page shows only what your token may see.</p>
+            ) : null}
             <SiteNotes />
             {showsPast.has(place.value.view) || past.value !== undefined ? <TimeSlider /> : null}
             <div class="view">
@@ -67,7 +86,7 @@ export function Page() {
               )}
               <CurrentView />
             </div>
-          </>
+          </div>
         ) : null}
       </main>
     </div>
@@ -88,7 +107,8 @@ function Count({ view }: { readonly view: View }) {
 function CurrentView() {
   switch (place.value.view) {
     case 'services':
-      if (services.value.size === 0 && place.value.item === '') return isLoaded.value ? <Empty /> : null;
+      if (services.value.size === 0 && place.value.item === '')
+        return isLoaded.value && !hello.value?.isPartial && datacenter === '' ? <Empty /> : null;
       return (
         <div class={place.value.item === '' ? 'panes' : 'panes split'}>
           <Services />

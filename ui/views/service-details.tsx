@@ -6,6 +6,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import type { ServiceDetails as Details, DnsAnswer } from '../../dashboard/messages.ts';
 import { Loader } from '../browser/loaded.ts';
 import { useReloads } from '../browser/polled.ts';
+import { datacenter } from '../browser/server.ts';
 import { eventFilter, flags, isLoaded, past, place, services } from '../browser/state.ts';
 import { hashOf } from '../model/place.ts';
 import { line, lines } from '../model/shown-text.ts';
@@ -71,11 +72,11 @@ function Content({ details }: { readonly details: Details }) {
         ))}
       </ol>
       {total > instances.length ? <p class="note">{total - instances.length} more, in no worse state.</p> : null}
-      <Traffic label={label} />
+      {datacenter === '' ? <Traffic label={label} /> : null}
       <Callers label={label} />
       {gone.length === 0 ? null : (
         <>
-          <h3>Gone in the last day</h3>
+          <h3>Removed in the last day</h3>
           <ol class="entries">
             {gone.map((entry) => (
               <Entry key={`${entry.atMs} ${entry.slot}`} entry={entry} />
@@ -83,9 +84,13 @@ function Content({ details }: { readonly details: Details }) {
           </ol>
         </>
       )}
-      <h3>DNS answer</h3>
-      <Command text={dns.command} />
-      {dns.status === undefined ? <NoResponder /> : <Records dns={dns} />}
+      {dns === undefined ? null : (
+        <>
+          <h3>DNS answer</h3>
+          <Command text={dns.command} />
+          {dns.status === undefined ? <NoResponder /> : <Records dns={dns} />}
+        </>
+      )}
       {virtual === undefined ? null : (
         <>
           <h3>Virtual address on this host</h3>

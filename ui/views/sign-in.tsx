@@ -1,27 +1,28 @@
 // Asks for what the server needs: a token on an agent, a user on a core node with authentication.
 
-import { useState } from 'preact/hooks';
+import type { JSX } from 'preact';
 import { connectAgain } from '../browser/follow.ts';
-import { signIn, storeToken } from '../browser/server.ts';
-import { connection, hasUsers } from '../browser/state.ts';
-import { line } from '../model/shown-text.ts';
+import { hasToken, signIn, signOut, storeToken } from '../browser/server.ts';
+import { connection, hasUsers, hello, signInProblem, wantsSignIn } from '../browser/state.ts';
+import { line, short } from '../model/shown-text.ts';
 
 const hasNoTokens = /has no tokens/;
 /** The server only says that it got no token. */
-const isFirstQuestion = /user name is empty|request has no token/;
+const isFirstQuestion = /user name is empty|request has no token|anonymous token/;
 
 export function SignIn() {
-  const [problem, setProblem] = useState('');
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const fields = new FormData(event.currentTarget as HTMLFormElement);
     const field = (name: string): string => String(fields.get(name) ?? '');
     try {
-      if (hasUsers.value) await signIn(field('name'), field('password'));
+      if (hasUsers.value) await signIn({ name: field('name'), password: field('password') });
       else storeToken(field('token'));
+      signInProblem.value = '';
+      wantsSignIn.value = false;
       connectAgain();
     } catch (error) {
-      setProblem(error instanceof Error ? error.message : String(error));
+      signInProblem.value = error instanceof Error ? error.message : String(error);
     }
   };
   const refusal = connection.value.problem;
@@ -39,20 +40,52 @@ export function SignIn() {
             Password
             <input name="password" type="password" autocomplete="current-password" required />
           </label>
+          <small>
+            Without a password, use the address that <code>rollcall dashboard link</code> prints on a core node.
+          </small>
         </>
       ) : (
         <label>
           Token of this agent
           <input name="token" type="password" autocomplete="off" required />
           <small>
-            <code>rollcall token create</code> on its host makes one
+            An ACL token, or one that <code>rollcall token create</code> has made on its host
           </small>
         </label>
       )}
       <button type="submit">Open</button>
       <p class="note wrong" role="alert">
-        {line(problem || (isFirstQuestion.test(refusal) ? '' : refusal))}
+        {line(signInProblem.value || (isFirstQuestion.test(refusal) ? '' : refusal))}
       </p>
     </form>
+  );
+}
+
+/** Who is signed in, and the way in or out. */
+export function Account(): JSX.Element | null {
+  const known = hello.value;
+  if (known === undefined || connection.value.state === 'refused') return null;
+  const leave = (): void => {
+    // Nothing that the page has learned may stay.
+    signOut().then(
+      () => location.reload(),
+      (error: Error) => (signInProblem.value = `The session has not ended in the cluster: ${error.message}`),
+    );
+  };
+  if (known.person === undefined && !hasToken()) {
+    return known.isPartial ? (
+      <button class="account" type="button" onClick={() => (wantsSignIn.value = !wantsSignIn.value)}>
+        Sign in
+      </button>
+    ) : null;
+  }
+  return (
+    <p class="account">
+      <bdi>{short(known.person ?? '', 24)}</bdi>
+      {known.mayWrite ? '' : ' (reader)'}{' '}
+      <button type="button" onClick={leave}>
+        Sign out
+      </button>
+    </p>
   );
 }

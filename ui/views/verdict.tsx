@@ -1,6 +1,7 @@
 // The top of the page: the sentence that says how things are, and the facts about the cluster.
 
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { datacenter } from '../browser/server.ts';
 import {
   cluster as clusterFacts,
   isCurrent,
@@ -65,7 +66,7 @@ const timeZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 export function Facts() {
   return (
     <dl class="facts">
-      {past.value === undefined ? <ClusterFacts /> : null}
+      {past.value === undefined && datacenter === '' ? <ClusterFacts /> : null}
       <div>
         <dt>Data</dt>
         <dd>

@@ -24,7 +24,7 @@ export interface Guests {
 
 export interface GuestOptions {
   readonly guests: Guests;
-  /** They need no login. */
+  /** They need no login, or have guards that ask for one. */
   readonly openRoutes: readonly Routes[];
   /** They need a login, whichever right they declare. */
   readonly routes: (router: Routes) => void;

@@ -61,7 +61,7 @@ export interface ServeServiceOptions extends BrowserRules, Pick<BindOptions, 'ma
    */
   readonly entranceRoutes?: Routes | undefined;
   /** What those of them may do that have a password. */
-  readonly forGuests?: GuestOptions | undefined;
+  readonly forGuests?: Omit<GuestOptions, 'routes'> | undefined;
   /** Additional ports for health and metrics only (etcd's --listen-metrics-urls). Default none. */
   readonly listenMetrics?: readonly ListenAddress[];
   /** Limit of open connections on each port. Default 10,000. */
@@ -119,10 +119,7 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
     guestSides({
       ...shared,
       ...forGuests,
-      routes: (router) => {
-        addOperationsRoutes(router, operations);
-        forGuests.routes(router);
-      },
+      routes: (router) => addOperationsRoutes(router, operations),
     });
   const sides = guest === undefined ? [main] : [main, guest];
   const unverified =

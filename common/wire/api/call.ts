@@ -12,6 +12,8 @@ export interface Call {
   readonly peer: string;
   /** The common name in the caller's verified client certificate; undefined without one. */
   readonly certificateName?: string | undefined;
+  /** The user for whom a core node makes this call to itself. No transport sets it. */
+  readonly localUser?: string | undefined;
   /** How many unary calls its connection has in progress; undefined if that is not known. */
   readonly concurrentCalls?: number | undefined;
   /** The caller knows that carrying out this write twice does no harm, so a client may repeat it. */

@@ -11,6 +11,7 @@ import { apiError } from '../../../common/wire/api/errors.ts';
 import { PutRequest, RangeRequest } from '../../../common/wire/api/generated/messages.ts';
 import { parseDatacenter } from '../../../registry/model/datacenter-record.ts';
 import { remoteAccess } from '../../../registry/sites/remote-access.ts';
+import { LoginLanes } from '../../../server/auth/login-lanes.ts';
 import { GuestAccess } from '../../../server/join/guest-access.ts';
 import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
@@ -83,7 +84,7 @@ test('a guesser gets one answer a second, and holds up nobody at another address
   const authenticate = async ({ password }) => (password === 'right' ? {} : Promise.reject(apiError('authFailed')));
   const { service } = new GuestAccess(
     { hasUsers: true, onUsersChange() {}, service: { authenticate } },
-    { clock, log: silentLogger },
+    new LoginLanes({ clock, log: silentLogger }),
     () => true,
   );
   const answers: string[] = [];

@@ -116,7 +116,8 @@ test('a repeated answer, a waiting client and the dashboard get no more than the
   await ask('all', '/v1/kv/db/a', { method: 'PUT', body: '1' });
   const pages = ['/ui/data/service/web', key('/rollcall-kv/data/db/a'), key('/rollcall/acl/tokens/all')];
   t.deepEqual(await Promise.all(pages.map((path) => status('all', path))), [200, 200, 403]);
-  t.deepEqual(await Promise.all(pages.map((path) => status('web', path))), [403, 403, 403]);
+  t.deepEqual(await Promise.all(pages.map((path) => status('web', path))), [200, 403, 403]);
+  t.deepEqual([await status('web', '/ui/data/service/db'), await status('none', '/ui/data/events')], [404, 403]);
   t.is(await status('all', '/ui/data/instance/drain?service=db&slot=a~1~x', { method: 'POST' }), 403);
 
   const waitFor = async (token: string, path: string) => {

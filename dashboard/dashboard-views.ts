@@ -1,0 +1,136 @@
+// The dashboards of one process: that of its own datacenter, and one for each other datacenter and each set of
+// rights that pages ask for. Each of those reads through its own Service, which decides what it can know, so
+// nothing that is derived from the registry can show more. DESIGN.md has the rules.
+
+import type { Timer } from '../common/runtime/clock.ts';
+import { messageOf } from '../common/runtime/error-text.ts';
+import { apiError } from '../common/wire/api/errors.ts';
+import { ApiError, Status } from '../common/wire/api/status.ts';
+import type { Rights } from '../registry/acl/rights.ts';
+import { visibleRegistry } from '../registry/acl/visible-registry.ts';
+import type { DatacenterRecord } from '../registry/model/datacenter-record.ts';
+import type { KeyLayout } from '../registry/model/key-layout.ts';
+import { OnDemandRegistry } from '../registry/on-demand-registry.ts';
+import { type AccessFiles, type RemoteAccess, remoteAccess } from '../registry/sites/remote-access.ts';
+import { Dashboard, type DashboardOptions } from './dashboard.ts';
+
+/** Each reads and follows a registry. */
+export const viewsMax = 16;
+/** An open page asks for its view every few seconds. */
+export const viewIdleMs = 30_000;
+
+export interface DashboardViewsOptions extends DashboardOptions {
+  readonly foreignLayouts: readonly KeyLayout[];
+  /** The other datacenters. Rejects if they are not known. */
+  datacenters(): Promise<ReadonlyMap<string, DatacenterRecord>>;
+  readonly accessFiles: AccessFiles;
+}
+
+export interface WantedView {
+  /** Empty for the own one. */
+  readonly datacenter: string;
+  /** Undefined if nothing is hidden. */
+  readonly rights: Rights | undefined;
+}
+
+interface OpenView {
+  readonly dashboard: Dashboard;
+  /** Of the access to another datacenter. */
+  readonly fingerprint: string | undefined;
+  readonly close: () => void;
+  idle?: Timer;
+}
+
+export class DashboardViews {
+  readonly home: Dashboard;
+  readonly #options: DashboardViewsOptions;
+  readonly #views = new Map<string, OpenView>();
+  #isClosed = false;
+
+  constructor(options: DashboardViewsOptions) {
+    this.#options = options;
+    this.home = new Dashboard(options);
+  }
+
+  async otherDatacenters(): Promise<string[]> {
+    return [...(await this.#options.datacenters()).keys()].sort();
+  }
+
+  /** Rejects with an ApiError. A view whose link was renewed is replaced, and its pages connect again. */
+  async of({ datacenter, rights }: WantedView): Promise<Dashboard> {
+    if (datacenter === '' && rights === undefined) return this.home;
+    const record = datacenter === '' ? undefined : await this.#recordOf(datacenter);
+    if (this.#isClosed) throw apiError('stopped');
+    const key = `${datacenter} ${rights?.digest}`;
+    const access = record && orRefusal(() => remoteAccess(record, this.#options.accessFiles));
+    if (this.#views.get(key)?.fingerprint !== access?.fingerprint) this.#end(key);
+    const view = this.#views.get(key) ?? this.#open({ access, record, rights });
+    this.#views.set(key, view);
+    view.idle?.cancel();
+    view.idle = this.#options.clock.after(viewIdleMs, () => this.#end(key));
+    return view.dashboard;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.home.close();
+    for (const key of this.#views.keys()) this.#end(key);
+  }
+
+  async #recordOf(name: string): Promise<DatacenterRecord> {
+    const record = (await this.#options.datacenters()).get(name);
+    if (record !== undefined) return record;
+    throw new ApiError(Status.NOT_FOUND, `this cluster knows no datacenter ${JSON.stringify(name.slice(0, 64))}`);
+  }
+
+  #open({ access, record, rights }: ViewParts): OpenView {
+    if (this.#views.size >= viewsMax) {
+      const message = `this dashboard already shows ${viewsMax} views of other rights or datacenters; use another host`;
+      throw new ApiError(Status.RESOURCE_EXHAUSTED, message);
+    }
+    const options = this.#options;
+    const { clock, log, random } = options;
+    const client = access && orRefusal(() => access.open({ clock, log, random }));
+    const whole = client ?? options.service;
+    // The user of a link may read only the registry.
+    const foreignLayouts = record === undefined ? options.foreignLayouts : [];
+    const service =
+      rights === undefined ? whole : visibleRegistry(whole, (need) => rights.decide(need).isAllowed, foreignLayouts);
+    const registry = new OnDemandRegistry({ clock, log, random, service, foreignLayouts });
+    const remote = record && { datacenter: record.name, endpoints: record.urls.join(), access: { cacert: 'CA_FILE' } };
+    const dashboard = new Dashboard({
+      ...options,
+      hello: { ...options.hello, ...remote, isPartial: rights !== undefined },
+      registry,
+      service,
+      // The members of another datacenter may be out of reach from here, and would look as if they had failed.
+      cluster: record === undefined ? options.cluster : undefined,
+    });
+    const close = (): void => {
+      dashboard.close();
+      registry.close();
+      void client?.close();
+    };
+    return { dashboard, fingerprint: access?.fingerprint, close };
+  }
+
+  #end(key: string): void {
+    const view = this.#views.get(key);
+    this.#views.delete(key);
+    view?.idle?.cancel();
+    view?.close();
+  }
+}
+
+interface ViewParts extends Pick<WantedView, 'rights'> {
+  readonly record: DatacenterRecord | undefined;
+  readonly access: RemoteAccess | undefined;
+}
+
+function orRefusal<T>(make: () => T): T {
+  try {
+    return make();
+  } catch (error) {
+    throw new ApiError(Status.FAILED_PRECONDITION, messageOf(error));
+  }
+}

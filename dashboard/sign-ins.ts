@@ -1,0 +1,116 @@
+// The links and sessions of the dashboard, as keys of the cluster, so that every core node knows them.
+// Commands write links, and core nodes turn them into sessions. DESIGN.md has the rules.
+
+import { hash } from 'node:crypto';
+import { eachKey } from '../common/client/pages.ts';
+import { prefixRange } from '../common/client/prefix-range.ts';
+import type { Clock } from '../common/runtime/clock.ts';
+import { objectIn } from '../common/runtime/json-in.ts';
+import { newSecret, type Random } from '../common/runtime/random.ts';
+import type { Call } from '../common/wire/api/call.ts';
+import { type KeyValue, LeaseGrantRequest, RangeRequest, TxnRequest } from '../common/wire/api/generated/messages.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
+import { ApiError, Status } from '../common/wire/api/status.ts';
+import { isUnchanged, put, remove } from '../common/wire/api/txn.ts';
+import { signInsPrefix } from '../registry/model/key-kinds.ts';
+
+export const signInsMax = 1_000;
+/** Another session of the same user ends the oldest one, so no user can take all the room. */
+export const sessionsOfUserMax = 20;
+const idChars = 12;
+
+export interface SignInRecord {
+  readonly kind: 'link' | 'session';
+  /** The person, for the history. */
+  readonly name: string;
+  readonly mayWrite: boolean;
+  readonly createdMs: number;
+  readonly expiresMs: number;
+  /** The user who showed a password, and a digest of the stored password. Absent for links and their sessions. */
+  readonly user?: { readonly name: string; readonly passwordMark: string } | undefined;
+  /** The address of the browser. */
+  readonly from?: string;
+}
+
+export interface SignIn extends SignInRecord {
+  /** The start of the digest. It is no secret. */
+  readonly id: string;
+  readonly key: Buffer;
+  readonly modRevision: number;
+}
+
+export type NewSignIn = Omit<SignInRecord, 'createdMs' | 'expiresMs'> & { readonly ttlMs: number };
+
+export interface SignInsOptions {
+  readonly service: Pick<Service, 'range' | 'txn' | 'leaseGrant'>;
+  /** With the rights of root. */
+  readonly call: () => Call;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** All methods reject if the cluster does. */
+export class SignIns {
+  readonly #options: SignInsOptions;
+
+  constructor(options: SignInsOptions) {
+    this.#options = options;
+  }
+
+  /** Those that have not expired, the oldest first. */
+  async list(): Promise<SignIn[]> {
+    const { call, service } = this.#options;
+    const all: SignIn[] = [];
+    await eachKey(
+      async (request) => service.range(request, call()),
+      prefixRange(signInsPrefix),
+      (kv) => all.push(...this.#valid(kv)),
+    );
+    return all.sort((a, b) => a.modRevision - b.modRevision);
+  }
+
+  /** `serializable`: as the member that answers knows it, also without a majority. */
+  async find(secret: string, { serializable = false } = {}): Promise<SignIn | undefined> {
+    const { call, service } = this.#options;
+    const { kvs } = await service.range(RangeRequest.create({ key: keyOf(secret), serializable }), call());
+    return kvs.flatMap((kv) => this.#valid(kv))[0];
+  }
+
+  /** Returns the secret. `link` is used up in the same transaction; undefined if somebody else has used it. */
+  async add({ ttlMs, ...fields }: NewSignIn, link?: SignIn): Promise<string | undefined> {
+    const { call, clock, random, service } = this.#options;
+    const all = await this.list();
+    const own = all.filter(({ user }) => user !== undefined && user.name === fields.user?.name);
+    const replaced = link === undefined ? own.slice(0, 1 - sessionsOfUserMax) : [link];
+    if (all.length - replaced.length >= signInsMax) {
+      const message = `the dashboard has ${signInsMax} links and sessions; end some with "rollcall dashboard revoke"`;
+      throw new ApiError(Status.RESOURCE_EXHAUSTED, message);
+    }
+    const lease = await service.leaseGrant(LeaseGrantRequest.create({ ttl: Math.ceil(ttlMs / 1000) }), call());
+    const [secret, createdMs] = [newSecret(random), clock.wallMs()];
+    const record: SignInRecord = { ...fields, createdMs, expiresMs: createdMs + ttlMs };
+    const request = TxnRequest.create({
+      compare: link === undefined ? [] : [isUnchanged(link.key, link.modRevision)],
+      success: [put(keyOf(secret), JSON.stringify(record), lease.id), ...replaced.map(({ key }) => remove(key))],
+    });
+    return (await service.txn(request, call())).succeeded ? secret : undefined;
+  }
+
+  async end(which: SignIn | 'all'): Promise<void> {
+    const { call, service } = this.#options;
+    const deletion = remove(which === 'all' ? prefixRange(signInsPrefix) : which.key);
+    await service.txn(TxnRequest.create({ success: [deletion] }), call());
+  }
+
+  /** A lease lives longer after each election and each restore, so the record's own time decides. */
+  #valid({ key, modRevision, value }: KeyValue): SignIn[] {
+    const record = objectIn(value) as SignInRecord | undefined;
+    if (typeof record?.name !== 'string' || !(record.expiresMs > this.#options.clock.wallMs())) return [];
+    const id = key.toString('latin1', signInsPrefix.length, signInsPrefix.length + idChars);
+    return [{ ...record, id, key, modRevision }];
+  }
+}
+
+function keyOf(secret: string): Buffer {
+  return Buffer.from(signInsPrefix + hash('sha256', secret));
+}

@@ -1,0 +1,131 @@
+// Signs people in to the dashboard of a core node, with a link or a password, and finds the session of a
+// request. A session counts only below /ui. ../../dashboard/DESIGN.md has the rules.
+
+import { hash } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import type { Context } from 'koa';
+import { outgoingCall } from '../../common/client/outgoing-call.ts';
+import { parseHostPort } from '../../common/config/host-port.ts';
+import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
+import { type BodyProblem, BodyReader } from '../../common/port/gateway/request-body.ts';
+import type { Routes } from '../../common/port/routes/routes.ts';
+import { objectIn } from '../../common/runtime/json-in.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import { isApiError } from '../../common/wire/api/errors.ts';
+import { AuthenticateRequest } from '../../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../../common/wire/api/status.ts';
+import { sessionHeader } from '../../dashboard/messages.ts';
+import { type NewSignIn, type SignIn, SignIns } from '../../dashboard/sign-ins.ts';
+import type { LoginLanes } from '../auth/login-lanes.ts';
+import { rootName } from '../auth/user-ranges.ts';
+import type { CoreNode } from '../node/core-node.ts';
+import { callAs } from './lent-credentials.ts';
+
+const bodyBytesMax = 4_096;
+
+const ended = new ApiError(Status.UNAUTHENTICATED, 'your session has ended: sign in again');
+const deadLink = new ApiError(
+  Status.UNAUTHENTICATED,
+  'this link was used, has expired or was revoked: "rollcall dashboard link" prints a new one',
+);
+
+export interface SessionsOptions extends Pick<RoleEnvironment, 'clock' | 'log' | 'random'> {
+  readonly node: Pick<CoreNode, 'hasUsers' | 'requireUser' | 'service' | 'users'>;
+  readonly lanes: LoginLanes;
+  readonly ttlMs: number;
+}
+
+/** `token` is one of etcd's API, for a cluster that has no space for a session. */
+type Admission = { readonly session: string } | { readonly token: string };
+
+export class Sessions {
+  readonly #options: SessionsOptions;
+  readonly #signIns: SignIns;
+  readonly #bodies: BodyReader;
+
+  constructor(options: SessionsOptions) {
+    this.#options = options;
+    this.#signIns = new SignIns({ ...options, service: options.node.service, call: () => callAs(rootName, 'local') });
+    this.#bodies = new BodyReader(options.clock, bodyBytesMax);
+  }
+
+  /**
+   * Undefined if the request names no session; rejects if that has ended. Only a change asks the majority, so an
+   * open page outlives it.
+   */
+  async of({ headers }: IncomingMessage, { isChange = false } = {}): Promise<SignIn | undefined> {
+    const secret = headers[sessionHeader];
+    if (secret === undefined) return undefined;
+    const known = isChange ? undefined : await this.#signIns.find(String(secret), { serializable: true });
+    // Another member may have made it a moment ago.
+    const session = known ?? (await this.#signIns.find(String(secret)));
+    if (session?.kind !== 'session') throw ended;
+    if (session.user !== undefined && session.user.passwordMark !== this.#passwordMark(session.user.name)) throw ended;
+    return session;
+  }
+
+  addRoutes(router: Routes): void {
+    router.post('/ui/session', 'public', async (context) => {
+      context.set('Cache-Control', 'no-store');
+      context.body = await this.#signIn(context);
+    });
+    router.delete('/ui/session', 'public', async (context) => {
+      const session = await this.#signIns.find(context.get(sessionHeader));
+      if (session !== undefined) await this.#signIns.end(session);
+      context.body = {};
+    });
+  }
+
+  close(): void {
+    this.#bodies.close();
+  }
+
+  async #signIn({ req }: Context): Promise<Admission> {
+    const body = await new Promise<Buffer | BodyProblem>((resolve) => this.#bodies.read(req, resolve));
+    const { link, name, password } = ((typeof body === 'string' ? {} : objectIn(body)) ?? {}) as Record<
+      string,
+      unknown
+    >;
+    const { peer } = new GatewayCall(req);
+    if (typeof link === 'string') return this.#withLink(link, peer);
+    if (typeof name === 'string' && typeof password === 'string') return this.#withPassword({ name, password }, peer);
+    throw new ApiError(Status.INVALID_ARGUMENT, 'expected JSON with "link", or with "name" and "password"');
+  }
+
+  async #withLink(secret: string, peer: string): Promise<Admission> {
+    const link = await this.#signIns.find(secret);
+    if (link?.kind !== 'link') throw deadLink;
+    return this.#begin({ name: link.name, mayWrite: link.mayWrite }, peer, link);
+  }
+
+  async #withPassword(login: Pick<AuthenticateRequest, 'name' | 'password'>, peer: string): Promise<Admission> {
+    const { lanes, node } = this.#options;
+    const { name } = login;
+    const call = outgoingCall({ peer });
+    const { token } = await lanes.run(name, call, () =>
+      node.service.authenticate(AuthenticateRequest.create(login), call),
+    );
+    const user = { name, passwordMark: this.#passwordMark(name) };
+    // A new password ends the token, so the mark is that of the password that was shown.
+    await node.requireUser(outgoingCall({ metadata: new Map([['token', token]]), peer }));
+    const ranges = node.users.rangesOf(name);
+    const mayWrite = ranges !== undefined && (ranges.isRoot || !ranges.write.isEmpty);
+    return this.#begin({ name, mayWrite, user }, peer).catch((error: unknown) =>
+      isApiError(error, 'noSpace') ? { token } : Promise.reject(error),
+    );
+  }
+
+  async #begin(person: Pick<NewSignIn, 'mayWrite' | 'name' | 'user'>, peer: string, link?: SignIn): Promise<Admission> {
+    const { log, ttlMs } = this.#options;
+    const from = parseHostPort(peer)?.host ?? 'a socket';
+    const session = await this.#signIns.add({ ...person, kind: 'session', from, ttlMs }, link);
+    if (session === undefined) throw deadLink;
+    log.info('somebody has signed in to the dashboard', { name: person.name, from, with: link ? 'link' : 'password' });
+    return { session };
+  }
+
+  /** The stored hash has a salt, so the mark differs for a new user with the same name and password. */
+  #passwordMark(name: string): string {
+    return hash('sha256', this.#options.node.users.find(name)?.password ?? '');
+  }
+}

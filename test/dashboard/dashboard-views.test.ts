@@ -1,0 +1,38 @@
+// How many views a process keeps, and for how long.
+
+import test from 'ava';
+import { silentLogger } from '../../common/log.ts';
+import { seededRandom } from '../../common/runtime/random.ts';
+import { DashboardViews, viewIdleMs, viewsMax } from '../../dashboard/dashboard-views.ts';
+import { Rights } from '../../registry/acl/rights.ts';
+import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
+import { ModelEtcd } from '../harness/model-etcd.ts';
+import { SimulatedClock } from '../harness/simulated-clock.ts';
+import { rule } from '../registry/acl/records.ts';
+
+const of = (service: string) => ({
+  datacenter: '',
+  rights: new Rights([{ ...rule(`read service ${service}`), from: '' }]),
+});
+
+test('tokens with equal rules share a view, and a view that nobody asks for makes room', async (t) => {
+  const clock = new SimulatedClock();
+  const parts = { clock, log: silentLogger, random: seededRandom(1), service: new ModelEtcd().service };
+  const views = new DashboardViews({
+    ...parts,
+    hello: {},
+    registry: new OnDemandRegistry(parts),
+    foreignLayouts: [],
+    datacenters: async () => new Map(),
+  });
+  const first = await views.of(of('s0'));
+  for (let at = 1; at < viewsMax; at++) t.not(await views.of(of(`s${at}`)), first);
+  await t.throwsAsync(views.of(of('more')), { message: /already shows 16 views/ });
+  t.is(await views.of({ datacenter: '', rights: undefined }), views.home);
+  await clock.runFor(viewIdleMs - 1);
+  t.is(await views.of(of('s0')), first);
+  await clock.runFor(1);
+  await t.notThrowsAsync(views.of(of('more')));
+  t.is(await views.of(of('s0')), first);
+  await t.throwsAsync(views.of({ datacenter: 'dc9', rights: undefined }), { message: /knows no datacenter "dc9"/ });
+});
