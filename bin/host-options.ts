@@ -30,6 +30,19 @@ const shared = defineOptions({
   ...aclOptions,
   join: { ...joinOptions.join, env: ['ROLLCALL_JOIN'] },
   'join-file': { ...joinOptions['join-file'], env: ['ROLLCALL_JOIN_FILE'], section: 'Cluster' },
+  init: {
+    kind: 'boolean',
+    default: false,
+    env: ['ROLLCALL_INIT'],
+    section: 'Cluster',
+    help: 'the core node of this machine founds the cluster: without other settings for it, join with --own-host-token',
+  },
+  'own-host-token': {
+    ...joinOptions['join-file'],
+    env: ['ROLLCALL_OWN_HOST_TOKEN'],
+    section: 'Cluster',
+    help: 'with --init: the file to which the core node writes the token for this host',
+  },
   'data-dir': {
     ...agentOptions['data-dir'],
     help: 'directory for registrations and a copy of the registry; may be one that rollcall agent used before',

@@ -23,6 +23,7 @@ import { ownNodeName } from '../registry/model/own-node-name.ts';
 import { type PreparedRole, type SharedParts, startRoles } from '../registry/start-roles.ts';
 import type { VirtualRange } from '../registry/virtual/range.ts';
 import { parseRange } from '../registry/virtual/range.ts';
+import { withFounderToken } from './founder-token.ts';
 import { type HostValues, type PartName, valuesOf, withHostFlags } from './host-options.ts';
 
 export { environmentWarnings, options } from './host-options.ts';
@@ -115,7 +116,7 @@ export async function start(
   check(given);
   const handover = given.proxy ? await Handover.open(environment) : undefined;
   const node = valuesOf('agent', given).node || ownNodeName();
-  const joined = await JoinedHost.open({ ...environment, values: given, node });
+  const joined = await JoinedHost.open({ ...environment, values: await withFounderToken(given, environment), node });
   const values = { ...given, ...joined?.settings };
   // The agent, which has the dashboard, starts before the responder.
   let neighbor: DnsNeighbor | undefined;

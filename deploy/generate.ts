@@ -84,6 +84,15 @@ const openSockets = [
   `if [ -S "$$socket" ]; then chgrp ${hostUser} "$$socket" && chmod g+w "$$socket"; fi; done`,
 ].join(' ');
 
+const ownHostToken = '/run/rollcall/server/host.token';
+const joinedFile = '/etc/rollcall/joined';
+
+/** Only root may write there, and the file outlasts the loss of /var. */
+const markJoined = (dataVariable: string): readonly string[] => [
+  '# Once this machine has joined a cluster, ROLLCALL_INIT founds no other.',
+  `ExecStartPost=-+/bin/sh -c 'if [ -e "$$${dataVariable}/tls/machine.json" ]; then touch ${joinedFile}; fi'`,
+];
+
 const separateUnits = 'rollcall-agent.service rollcall-dns.service rollcall-proxy.service';
 
 interface UnitLines {
@@ -109,6 +118,11 @@ const units: Readonly<Record<RoleName, UnitLines>> = {
       'RuntimeDirectory=rollcall/server',
       '# Lets the host connect to them.',
       `ExecStartPost=-/bin/sh -c '${openSockets}'`,
+      '# With ROLLCALL_INIT, the host of this machine joins with this token.',
+      `Environment=ROLLCALL_OWN_HOST_TOKEN=${ownHostToken}`,
+      `ExecStartPost=-/bin/sh -c 'if [ -e ${ownHostToken} ]; then chgrp ${hostUser} ${ownHostToken} && chmod g+r ${ownHostToken}; fi'`,
+      ...markJoined('ROLLCALL_DATA_DIR'),
+      `Environment=ROLLCALL_JOINED_FILE=${joinedFile}`,
       '# For --audit-log /var/log/rollcall/server/audit.log',
       'LogsDirectory=rollcall/server',
       'LogsDirectoryMode=0700',
@@ -129,6 +143,9 @@ const units: Readonly<Record<RoleName, UnitLines>> = {
     ],
     lines: [
       ...registering('host', 'agent'),
+      '# With ROLLCALL_INIT, the core node of this machine writes a token there.',
+      `Environment=ROLLCALL_OWN_HOST_TOKEN=${ownHostToken}`,
+      ...markJoined('ROLLCALL_HOST_DATA_DIR'),
       'RuntimeDirectory=rollcall/proxy',
       '# For DNS on port 53. The programs of script checks inherit it.',
       'AmbientCapabilities=CAP_NET_BIND_SERVICE',

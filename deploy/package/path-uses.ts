@@ -140,7 +140,8 @@ function usesOf(texts: ReadonlyMap<string, readonly string[]>): PathUse[] {
       const isPath = /(Dir|File|^auditLog)$/.test(name);
       const paths = isPath ? values.map((value) => resolve('/', value)) : values.flatMap(pathsIn);
       // The other layouts are prefixes of keys, which only look like paths.
-      return name.endsWith('Prefix') ? [] : paths.map((path) => useOf(name, path));
+      // Nobody opens the file of --joined-file.
+      return name.endsWith('Prefix') || name === 'joinedFile' ? [] : paths.map((path) => useOf(name, path));
     })
     .filter(({ path }) => !isWithin({ path: realPath(path), directory: socketDirectory }));
 }

@@ -43,6 +43,7 @@ export interface CoreDutiesOptions
 export interface CoreDuties {
   readonly entrance: Entrance;
   readonly view: JoinView;
+  readonly store: JoinStore;
   close(): Promise<void>;
 }
 
@@ -94,6 +95,7 @@ export function openCoreDuties(options: CoreDutiesOptions): CoreDuties {
   return {
     entrance: new Entrance({ ...parts, isSettled: () => upkeep.isSettled }),
     view,
+    store,
     close() {
       for (const loop of loops) void loop.stop();
       view.close();

@@ -31,7 +31,8 @@ import { firstMembersOf, foundingEntry, joiningEntry } from './core-entry.ts';
 import { awaitGroup, type CoreGroup, isRunning } from './core-group.ts';
 import { CoreIdentity, clientsCaFile } from './core-identity.ts';
 import type { GivenAuthority } from './first-secrets.ts';
-import { givenAuthority, readAuthority, readCertificates, readTokens } from './first-secrets.ts';
+import { givenAuthority, hasBelongedToCluster, readAuthority, readCertificates, readTokens } from './first-secrets.ts';
+import { newOwnHost } from './own-host.ts';
 import { listenForCallers } from './own-ports.ts';
 import { discardMember, restoreFounder } from './restore-founder.ts';
 import type { UpkeepParts } from './upkeep.ts';
@@ -43,7 +44,9 @@ export interface EnteredCluster extends Pick<UpkeepParts, 'identity' | 'firstTok
   readonly config: ServerConfig;
   /** For a node without data that was added to a running cluster. */
   readonly place: FirstMembers | undefined;
-  readonly given: Pick<ServerValues, 'initDir' | 'replaceCa' | 'clientCertAuth'>;
+  readonly given: Pick<ServerValues, 'initDir' | 'replaceCa' | 'clientCertAuth' | 'ownHostToken'>;
+  /** `host:port` of its client port. */
+  readonly endpoint: string;
 }
 
 interface Start extends RoleEnvironment {
@@ -117,6 +120,7 @@ export async function enterCluster(
   const config = isFounder ? serverConfig({ ...values, initialClusterToken: entry.authority.cluster }) : start.config;
   return {
     config,
+    endpoint,
     identity,
     place: place && firstMembersOf(place),
     firstTokens,
@@ -163,12 +167,27 @@ async function entryOf(start: Start, token: JoinToken | undefined, firstTokens: 
     : (token ?? (await tokenOfRunningCluster(firstTokens, start)));
   // The operator who gives a backup says that the other members are lost.
   if (known !== undefined || (given.fromBackup === '' && (saved?.others.length ?? 0) > 0)) return join(start, known);
+  const hasBelonged = hasBelongedToCluster(given.joinedFile);
+  if (hasBelonged && given.fromBackup === '') throw new UsageError(secondClusterText(given.joinedFile));
   const caller = await listenForCallers(config.listenPeers, clock, foundingWaitMs);
-  if (caller === undefined) return given.fromBackup === '' ? (saved ?? newEntry(start)) : restoredEntry(start);
+  if (caller === undefined) {
+    const entry = given.fromBackup === '' ? (saved ?? newEntry(start)) : await restoredEntry(start);
+    const needsToken = given.ownHostToken !== '' && !hasBelonged && entry.ownHost === undefined;
+    return needsToken ? { ...entry, ownHost: newOwnHost(start) } : entry;
+  }
   throw new StartError(
     `--init: the member of a running cluster at ${caller} dials this address, so no second cluster is founded. ` +
       'To replace a core node that has lost its data, start it with --join and a token of "rollcall join-token create --core"' +
       (given.fromBackup === '' ? '' : '. To restore a backup, stop all old core nodes first'),
+  );
+}
+
+function secondClusterText(joinedFile: string): string {
+  return (
+    `--init: this core node has no data, but ${joinedFile} shows that its machine has belonged to a cluster, so no ` +
+    'second one is founded. If that cluster runs, replace ROLLCALL_INIT by ROLLCALL_JOIN with a token of ' +
+    '"rollcall join-token create --core". If it is lost, restore a backup with ROLLCALL_FROM_BACKUP. ' +
+    "To start over with an empty cluster, delete that file and the data directory of this machine's host"
   );
 }
 

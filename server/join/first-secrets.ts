@@ -50,6 +50,11 @@ export function readAuthority(directory: string, { isNew, nowMs }: { isNew: bool
   return givenAuthority(isOfKey ? lineage : [own], pemOf(createPrivateKey(key)), nowMs);
 }
 
+/** `path`: that of --joined-file. */
+export function hasBelongedToCluster(path: string): boolean {
+  return path !== '' && existsSync(path);
+}
+
 export function readTokens(directory: string): JoinToken[] {
   const paths = directory === '' ? [] : ['core.token', 'host.token', 'sync.token'].map((name) => join(directory, name));
   return paths.filter(existsSync).map((path) => tokenIn(readTokenText(path), path));

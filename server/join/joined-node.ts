@@ -11,9 +11,11 @@ import type { BodyProblem } from '../../common/port/gateway/request-body.ts';
 import { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { Routes } from '../../common/port/routes/routes.ts';
 import { smallBodyBytesMax } from '../../common/port/serve/small-sides.ts';
+import { messageOf } from '../../common/runtime/error-text.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import type { ClientTls } from '../../common/tls/client-tls.ts';
+import type { JoinStore } from '../../registry/join/join-store.ts';
 import { passwordsKey } from '../../registry/model/key-kinds.ts';
 import { registerVacancyMetric } from '../../registry/usage/vacancy-metric.ts';
 import type { CoreNode } from '../node/core-node.ts';
@@ -25,6 +27,7 @@ import { machinePaths } from './entrance.ts';
 import { GuestAccess } from './guest-access.ts';
 import type { HostConnections } from './host-connections.ts';
 import { startKeeperThread } from './keeper-thread.ts';
+import { offerToOwnHost } from './own-host.ts';
 
 export interface JoinedNodeOptions extends EnteredCluster, RoleEnvironment {
   readonly node: CoreNode;
@@ -64,9 +67,10 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
     learnersMax: config.node.learnersMax,
     responds: async (url) => (await serverFacts(url, tls)).clockMs !== undefined,
     onSettled() {
+      if (keeper !== undefined) return;
       const files = identity.files.paths();
-      keeper ??= startKeeperThread({ name: `server on ${config.name}`, endpoint: ownUrl(config), files }, options);
-      onReady();
+      keeper = startKeeperThread({ name: `server on ${config.name}`, endpoint: ownUrl(config), files }, options);
+      void offerToken(options, duties.store).then(onReady);
     },
     onRecords: () => guests.changed(),
     onFailure,
@@ -88,6 +92,21 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
       await keeper?.close();
     },
   };
+}
+
+/** Never rejects: the core node works without its host. */
+async function offerToken(
+  { clock, endpoint, given, identity, log }: JoinedNodeOptions,
+  store: JoinStore,
+): Promise<void> {
+  const { ownHostToken: path } = given;
+  if (path === '' || identity.state.ownHost === undefined) return;
+  await offerToOwnHost({ endpoint, path, store, state: identity.state, nowMs: clock.wallMs() }).catch(
+    (error: unknown) =>
+      log.warn('cannot give the host of this machine a token; it needs one in ROLLCALL_HOST_JOIN', {
+        reason: messageOf(error),
+      }),
+  );
 }
 
 function joinRoutes(entrance: Entrance, bodies: BodyReader): Routes {

@@ -35,6 +35,20 @@ export const joiningOptions = defineOptions({
     section,
     help: 'with --init: use the CA in DIR (ca.pem, ca-key.pem), and accept the tokens of "rollcall join-token prepare"',
   },
+  'own-host-token': {
+    kind: 'string',
+    default: '',
+    placeholder: 'FILE',
+    section,
+    help: 'with --init: after founding the cluster, write a token to FILE that admits the host of this machine for an hour',
+  },
+  'joined-file': {
+    kind: 'string',
+    default: '',
+    placeholder: 'FILE',
+    section,
+    help: 'with --init: found no empty cluster if FILE exists, which says that this machine has belonged to one',
+  },
   'from-backup': {
     kind: 'string',
     default: '',

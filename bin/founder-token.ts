@@ -1,0 +1,39 @@
+// The first start of the host on the machine that founds a cluster: it waits for the token that the core
+// node writes for it (server/join/own-host.ts).
+
+import { clientOptions } from '../common/config/client-options.ts';
+import { readTokenText } from '../common/join/join-options.ts';
+import { MachineFiles } from '../common/join/machine-files.ts';
+import { messageOf } from '../common/runtime/error-text.ts';
+import { type RoleEnvironment, StartError } from '../common/runtime/role.ts';
+import type { HostValues } from './host-options.ts';
+
+/** Less than systemd waits for a start. */
+const patienceMs = 60_000;
+const lookEveryMs = 200;
+
+/** The same values, unless the host needs that token. Rejects with a StartError if none appears. */
+export async function withFounderToken(values: HostValues, environment: RoleEnvironment): Promise<HostValues> {
+  const { dataDir, discoverySrv, endpoints, init, join, joinFile, ownHostToken: path } = values;
+  // With --init on existing data, the host goes on with the settings that it has.
+  const hasCluster = join + joinFile + discoverySrv !== '' || endpoints.join() !== clientOptions.endpoints.default;
+  if (!init || path === '' || hasCluster) return values;
+  if (dataDir !== '' && (await new MachineFiles(dataDir, 'host', environment).state()) !== undefined) return values;
+  const { clock, log } = environment;
+  const endMs = clock.monotonicMs() + patienceMs;
+  for (let looks = 0; ; looks++) {
+    try {
+      return { ...values, join: readTokenText(path) };
+    } catch (error) {
+      if (looks === 0) log.info('waiting for the core node of this machine to found the cluster', { token: path });
+      if (clock.monotonicMs() >= endMs) {
+        throw new StartError(
+          `--init: the core node of this machine has no token for this host (${messageOf(error)}). It offers one ` +
+            'for an hour after it has founded the cluster. Start rollcall-server, or put a token of ' +
+            '"rollcall join-token create" into ROLLCALL_HOST_JOIN',
+        );
+      }
+    }
+    await new Promise<void>((resolve) => clock.after(lookEveryMs, resolve));
+  }
+}

@@ -1,0 +1,45 @@
+// The token with which the host on a founder's machine joins. It admits one host, for an hour after the
+// founding, so it is of no use to a host that has been removed or has narrower rights. The unit lets the
+// host read the file.
+
+import { dirname } from 'node:path';
+import { digestOf } from '../../common/join/authority.ts';
+import { formatToken, secretDigest, tokenIdOf } from '../../common/join/join-token.ts';
+import { makeDirectory, removeFile, replaceFile } from '../../common/runtime/durable-files.ts';
+import { newSecret } from '../../common/runtime/random.ts';
+import type { RoleEnvironment } from '../../common/runtime/role.ts';
+import type { CoreState } from '../../registry/identity/core-machine.ts';
+import type { JoinStore } from '../../registry/join/join-store.ts';
+import { type TokenRecord, tokenRecordKey, tokenState } from '../../registry/model/join-records.ts';
+
+const lifeMs = 3_600_000;
+
+export function newOwnHost({ clock, random }: RoleEnvironment): CoreState['ownHost'] {
+  return { secret: newSecret(random), createdMs: clock.wallMs() };
+}
+
+export interface Offer {
+  readonly path: string;
+  readonly state: CoreState;
+  /** `host:port` of this node. */
+  readonly endpoint: string;
+  readonly store: JoinStore;
+  readonly nowMs: number;
+}
+
+/** Records the token unless the cluster has it. The file exists afterwards exactly if the token is valid. */
+export async function offerToOwnHost({ endpoint, nowMs, path, state, store }: Offer): Promise<void> {
+  const { authority, ownHost } = state;
+  if (ownHost === undefined || Math.abs(nowMs - ownHost.createdMs) >= lifeMs) return removeFile(path);
+  const { createdMs, secret } = ownHost;
+  const id = tokenIdOf(secret);
+  const records = await store.read([tokenRecordKey(id)]);
+  const known = records.tokens.get(id);
+  if (known !== undefined && tokenState(known, nowMs) !== 'valid') return removeFile(path);
+  const terms = { services: ['*'], kv: false, createdMs, expiresMs: createdMs + lifeMs, usesMax: 1 };
+  const record: TokenRecord = { kind: 'host', digest: secretDigest(secret), ...terms };
+  if (known === undefined) await store.commit(records, { writes: { [tokenRecordKey(id)]: record } });
+  const proof = { cluster: authority.cluster, authority: digestOf(authority.lineage[authority.trusted - 1]!) };
+  await makeDirectory(dirname(path));
+  await replaceFile(path, `${formatToken({ kind: 'host', ...proof, secret, endpoints: [endpoint] })}\n`);
+}
