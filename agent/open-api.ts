@@ -16,12 +16,15 @@ import { UnreadSockets } from '../common/wire/unread-output.ts';
 import type { HostAcls } from '../registry/acl/host-acls.ts';
 import { audienceOf } from '../registry/acl/operations-sight.ts';
 import { UsageCache } from '../registry/usage/usage-cache.ts';
+import { type ListedAddress, listAddresses } from '../registry/virtual/listed-addresses.ts';
+import { readSetup } from '../registry/virtual/network-tools.ts';
 import { addAclRoutes } from './acl/acl-routes.ts';
 import type { Agent } from './agent.ts';
 import { agentDashboard, commandAccess } from './agent-dashboard.ts';
 import { agentRequestListener } from './agent-routes.ts';
 import type { AgentSettings } from './agent-settings.ts';
 import { ApiAccess } from './api/api-access.ts';
+import { addCommandRoutes } from './api/command-routes.ts';
 import { IgnoredFields } from './api/ignored-fields.ts';
 import { requestBytesMax } from './api/json-body.ts';
 import { ReadUses } from './api/read-uses.ts';
@@ -109,6 +112,12 @@ export function openApi(parts: ApiParts): AgentApi {
         uses,
       });
       addUsageRoutes(router, { registry, usage: new UsageCache({ clock, service: client }) });
+      addCommandRoutes(router, {
+        ...parts,
+        service: client,
+        remote: (name) => registry.remote(name),
+        virtualAddresses: () => virtualAddresses(parts),
+      });
       streams.push(...addFleetRoutes(router, parts, bodies));
     },
     bodies,
@@ -169,6 +178,11 @@ function addFleetRoutes(router: Routes, parts: ApiParts, bodies: BodyReader): re
       ? [addEventRoutes(router, { ...parts, bodies, recipient, startRevision, polls: agent.polls, service: client })]
       : []),
   ];
+}
+
+async function virtualAddresses({ random }: ApiParts): Promise<readonly ListedAddress[]> {
+  const setup = await readSetup();
+  return (setup && (await listAddresses(setup, random))) ?? [];
 }
 
 function openAccess({ acls, listeners, log, metrics, registry, tokens }: ApiParts): ApiAccess {

@@ -3,6 +3,7 @@
 // or without a cluster, clients get the reason, and the agent goes on registering.
 
 import type { Clock } from '../common/runtime/clock.ts';
+import type { Service } from '../common/wire/api/generated/service.ts';
 import type { RegistryView } from '../dashboard/dashboard.ts';
 import type { Catalog } from '../registry/catalog/catalog.ts';
 import type { Freshness, Need, ServiceNeed } from '../registry/catalog/source.ts';
@@ -110,6 +111,18 @@ export class RegistryReader implements RegistryView {
     this.#registry.read();
     await this.#listed('routing');
     return this.resolver.others;
+  }
+
+  /** The cluster of another datacenter. Rejects with a Refusal. */
+  async remote(datacenter: string): Promise<Service> {
+    const { datacenters } = this.#registry;
+    await this.otherDatacenters();
+    const client = datacenters.remote(datacenter) && datacenters.links.get(datacenter)?.client;
+    if (typeof client === 'object') return client;
+    throw refusalFor(
+      { cause: client === undefined ? 'unknown' : 'unread', datacenter, problem: client },
+      this.resolver,
+    );
   }
 
   /** Resolves when the catalog has this revision of the store, or after `waitMs`. */

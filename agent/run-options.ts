@@ -2,14 +2,13 @@
 
 import { clientOptions } from '../common/config/client-options.ts';
 import { defineOptions } from '../common/config/option.ts';
+import { defaultAgent } from '../common/consul/own-agent.ts';
 import { dropExpired } from '../registry/catalog/registry-options.ts';
 import { siteOptions } from '../registry/sites/site-options.ts';
 
 const section = 'Service';
 const checks = 'Check';
 const agent = 'Agent';
-
-export const defaultAgent = '127.0.0.1:8500';
 
 export const options = defineOptions({
   service: {

@@ -6,8 +6,8 @@ import { chosenAddress, followHostAddress, type HostAddress } from '../common/cl
 import { OpenSockets } from '../common/client/open-sockets.ts';
 import { outgoingCall } from '../common/client/outgoing-call.ts';
 import { createRoleClient } from '../common/client/role-client.ts';
-import { isLoopback } from '../common/config/host-port.ts';
 import type { OptionValues } from '../common/config/option.ts';
+import { ownAgentAt } from '../common/consul/own-agent.ts';
 import { readSecretLine } from '../common/files/user-file.ts';
 import { hostNetwork } from '../common/host/host-network.ts';
 import { silentLogger } from '../common/log.ts';
@@ -24,7 +24,7 @@ import { LeasePublication } from './exec/lease-publication.ts';
 import { type LocalAgent, localAgent } from './exec/local-agent.ts';
 import type { Publication, PublicationParts } from './exec/publication.ts';
 import type { Identity } from './identity.ts';
-import { defaultAgent, type options } from './run-options.ts';
+import type { options } from './run-options.ts';
 
 const clusterProbeMs = 500;
 
@@ -144,8 +144,7 @@ function agentTarget(
 }
 
 function openAgentLink(values: RunValues, { consulAddress }: RunSurroundings): LocalAgent {
-  const address =
-    values.agent === '' ? (ownAgentAt(consulAddress) ?? parseEndpoint(defaultAgent)) : named(values.agent);
+  const address = values.agent === '' ? ownAgentAt(consulAddress) : named(values.agent);
   const token = values.agentTokenFile === '' ? values.agentToken : readToken(values.agentTokenFile);
   if (/[^ -~]/.test(token)) throw new UsageError("the agent's token may only have printable ASCII characters");
   return localAgent({ address, token, tls: address.scheme === 'https' ? readClientTls(values) : undefined });
@@ -156,16 +155,6 @@ function named(text: string): EndpointAddress {
     return parseEndpoint(text);
   } catch (error) {
     throw new UsageError(`--agent: ${messageOf(error)}`, { cause: error });
-  }
-}
-
-/** The variable may be meant for a Consul elsewhere, which must not get in the way. */
-function ownAgentAt(text: string): EndpointAddress | undefined {
-  try {
-    const address = parseEndpoint(text);
-    return address.host === 'localhost' || isLoopback(address.host) ? address : undefined;
-  } catch {
-    return undefined;
   }
 }
 

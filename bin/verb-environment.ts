@@ -3,6 +3,7 @@
 
 import { uptime } from 'node:os';
 import { onProcessSignals } from '../agent/exec/process-signals.ts';
+import { openLocalAgent } from '../cli/local-agent.ts';
 import { findMachineSettings } from '../cli/own-machine.ts';
 import type { SessionEnvironment } from '../cli/session.ts';
 import { lookupSrv } from '../common/client/srv-lookup.ts';
@@ -30,6 +31,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
         if (process.stderr.isTTY) process.stderr.write(`${eraseLine}${text}`);
       },
       showsProgress: process.stderr.isTTY,
+      terminals: { stdout: process.stdout.isTTY, stderr: process.stderr.isTTY },
     },
     onInterrupt: (listener) => {
       for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, listener);
@@ -43,6 +45,7 @@ export function verbEnvironment(context: RunContext, otherCommands: readonly str
     lookupSrv,
     readFile: readUserText,
     findMachine: findMachineSettings,
+    openAgent: () => openLocalAgent(context.shell.env),
     fetchText: async (url, timeoutMs) => {
       const { status, text } = await fetchText({ url: new URL(url), timeoutMs, bytesMax: 64 * 1024 * 1024 });
       if (status !== 200) throw new Error(`HTTP status ${status}`);

@@ -11,15 +11,16 @@ import { flagsHelp } from '../common/config/option-text.ts';
 import { withoutJoinTokens } from '../common/join/join-token.ts';
 import { printableLine, printableText } from '../common/printable-text.ts';
 import { StartError, UsageError } from '../common/runtime/role.ts';
+import { readAnyWay } from './agent-reads.ts';
 import { ExitError, exitCodes } from './exit-error.ts';
 import { type GlobalValues, globalOptions } from './global-options.ts';
 import { withHostSettings, withMachineSettings } from './host-settings.ts';
 import type { Output } from './output.ts';
 import { withPassword } from './secret-prompt.ts';
-import { createSession, type SessionEnvironment } from './session.ts';
+import { createSession, type Session, type SessionEnvironment } from './session.ts';
 import { machineAdvice, withSettingsHint } from './settings-hint.ts';
 import type { Verb } from './verb.ts';
-import { groupNames, groupSummaries, registryVerbs, verbs } from './verbs.ts';
+import { groupNames, groupSummaries, readingVerbs, registryVerbs, verbs } from './verbs.ts';
 
 export interface VerbSummary {
   readonly name: string;
@@ -73,6 +74,7 @@ function safeOutput(out: Output): Output {
     write: (chunk) => out.write(typeof chunk === 'string' ? printableText(chunk) : chunk),
     complain: (line) => out.complain(printableLine(withoutJoinTokens(line))),
     progress: (text) => out.progress(printableLine(text)),
+    terminals: out.terminals,
   };
 }
 
@@ -184,10 +186,13 @@ async function run(verb: Verb, argv: readonly string[], environment: SessionEnvi
   });
   const given = loaded.origins.get('endpoints') ?? loaded.origins.get('discovery-srv');
   const settings = { host, endpoints: given, isAnonymous: credentials === undefined };
+  const runIn = async (session: Session): Promise<number> =>
+    verb.run({ ...invocation, session, advice: machineAdvice(settings) });
+  const explained = (error: unknown): unknown => withSettingsHint(error, settings);
   try {
-    return await verb.run({ ...invocation, session, advice: machineAdvice(settings) });
-  } catch (error) {
-    throw withSettingsHint(error, settings);
+    if (readingVerbs.includes(verb))
+      return await readAnyWay({ environment, explained, given: origins, host, run: runIn, session });
+    return await runIn(session).catch((error: unknown) => Promise.reject(explained(error)));
   } finally {
     await session.close();
   }

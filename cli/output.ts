@@ -12,4 +12,6 @@ export interface Output {
   progress(text: string): void;
   /** Whether `progress` shows anything. */
   readonly showsProgress?: boolean;
+  /** Whether stdout and stderr are terminals. */
+  readonly terminals?: { readonly stdout: boolean; readonly stderr: boolean } | undefined;
 }

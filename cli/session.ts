@@ -15,9 +15,11 @@ import type { RestoreSnapshot } from '../common/snapshot/restore.ts';
 import { type ClientTls, readClientTls } from '../common/tls/client-tls.ts';
 import type { Call } from '../common/wire/api/call.ts';
 import { withFormatGuard } from '../registry/model/format-guard.ts';
+import { manualWords, scriptWords, type Wording } from '../registry/model/wording.ts';
 import { createDebugLog } from './debug-log.ts';
 import type { GlobalValues } from './global-options.ts';
 import type { FindMachine } from './host-settings.ts';
+import type { LocalAgent } from './local-agent.ts';
 import type { Output } from './output.ts';
 import { createPrinter } from './printers/create-printer.ts';
 import type { Printer } from './printers/printer.ts';
@@ -48,6 +50,8 @@ export interface SessionEnvironment {
   readonly readFile: (path: string) => string;
   /** Absent: this machine has not joined a cluster. */
   readonly findMachine?: FindMachine;
+  /** The agent of this host. Absent: commands ask only the cluster. Throws a UsageError or StartError. */
+  readonly openAgent?: () => LocalAgent;
   /** HTTP GET. Rejects if there is no response or its status is not 2xx. */
   readonly fetchText: (url: string, timeoutMs: number) => Promise<string>;
   /** Creates a data directory from a snapshot. This is server code, which bin/ loads on demand. */
@@ -71,7 +75,12 @@ export interface Session extends SessionEnvironment {
    * connections. It is closed with the session.
    */
   connect(endpoints: readonly string[], other?: OtherCluster, connectTimeoutMs?: number): ClusterClient;
+  /** Present if `client` reads through it. */
+  readonly agent?: LocalAgent | undefined;
   readonly printer: Printer;
+  /** For stdout and for stderr: the manual's on a terminal, and otherwise those that scripts depend on. */
+  readonly words: Wording;
+  readonly errorWords: Wording;
   /** A call with the deadline of --command-timeout, or with its own. */
   call(timeoutMs?: number): Call;
   close(): Promise<void>;
@@ -85,13 +94,16 @@ export interface SessionOptions {
   readonly problem?: string | undefined;
   /** Whether `client` refuses keys of a newer format, because the verb interprets them. */
   readonly usesRegistry?: boolean;
+  /** Takes the place of the cluster. */
+  readonly agent?: LocalAgent;
 }
 
 export function createSession(
   environment: SessionEnvironment,
-  { global, endpoints, credentials, problem, usesRegistry = false }: SessionOptions,
+  { agent, global, endpoints, credentials, problem, usesRegistry = false }: SessionOptions,
 ): Session {
   const printer = createPrinter(global.writeOut, { hex: global.hex, out: environment.out });
+  const { terminals } = environment.out;
   const clients: ClusterClient[] = [];
   let sharedTls: ClientTls | undefined;
   const ownTls = (): ClientTls => {
@@ -126,14 +138,17 @@ export function createSession(
     if (problem !== undefined) throw new UsageError(problem);
     return endpoints;
   };
-  let shared: ClusterClient | undefined;
+  let shared = agent?.client();
   return {
     ...environment,
+    agent,
     global,
     get endpoints() {
       return knownEndpoints();
     },
     printer,
+    words: terminals?.stdout && printer.format !== 'json' ? manualWords : scriptWords,
+    errorWords: terminals?.stderr ? manualWords : scriptWords,
     get client() {
       shared ??= usesRegistry
         ? withFormatGuard(connect(knownEndpoints()), { ...environment, log: silentLogger })

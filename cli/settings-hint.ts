@@ -34,7 +34,9 @@ export function withSettingsHint(error: unknown, { host, endpoints, isAnonymous 
   const isUnreached = error.message.includes(noEndpointText) || (host.access === 'denied' && isFromNoEndpoint(error));
   const hint = isUnreached ? endpointHint(host, endpoints) : isRefused ? userHint(host) : undefined;
   if (hint === undefined) return error;
-  return new ExitError(error.exitCode, `${error.message}; ${hint}`, { cause: error });
+  // The default endpoint was only a guess then, so its error would mislead.
+  const isGuess = endpoints === undefined && isClosed(host) && error.message.includes(noEndpointText);
+  return new ExitError(error.exitCode, isGuess ? hint : `${error.message}; ${hint}`, { cause: error });
 }
 
 /** For `doctor`: what an endpoint that cannot be asked may have to do with this machine. */
@@ -47,11 +49,15 @@ export function machineAdvice({ endpoints, host }: CommandSettings): MachineAdvi
         'give it a new token in ROLLCALL_JOIN, and restart it',
     };
   }
-  const isClosed = host.used.size === 0 && (host.access === 'denied' || hasJoined(host));
-  return isClosed ? { silent: endpointHint(host, undefined) } : {};
+  return isClosed(host) ? { silent: endpointHint(host, undefined) } : {};
 }
 
-function hasJoined({ variables = {} }: HostSettings): boolean {
+/** The machine has a cluster, but this user cannot learn which. */
+function isClosed(host: HostSettings): boolean {
+  return host.used.size === 0 && (host.access === 'denied' || hasJoined(host));
+}
+
+export function hasJoined({ variables = {} }: HostSettings): boolean {
   return variables.ROLLCALL_JOIN !== undefined || variables.ROLLCALL_INIT !== undefined;
 }
 
@@ -82,6 +88,11 @@ function endpointHint(host: HostSettings, endpoints: Origin | undefined): string
 function userHint({ hasUser }: HostSettings): string {
   const howToLogIn = 'name a user with --user or ROLLCALL_USER';
   return hasUser ? `ROLLCALL_USER in ${hostSettingsPath} is only for services: ${howToLogIn}` : howToLogIn;
+}
+
+/** Whether the error says that this user may not read a file for TLS that the settings name. */
+export function isFileClosed(error: unknown, host: HostSettings): boolean {
+  return error instanceof Error && /EACCES/.test(tlsFileHint(error.message, host) ?? '');
 }
 
 /** For an error that names a flag whose value is from the file. */

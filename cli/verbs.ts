@@ -99,6 +99,18 @@ export const registryVerbs: readonly Verb[] = [
   doctor,
 ];
 
+/** They only read the registry, so every user of a host can run them through its agent. */
+export const readingVerbs: readonly Verb[] = [
+  serviceList,
+  serviceShow,
+  serviceResolve,
+  serviceWait,
+  serviceCallers,
+  serviceHistory,
+  nodeList,
+  explain,
+];
+
 export const verbs: readonly Verb[] = [
   ...registryVerbs,
   get,

@@ -1,4 +1,4 @@
-// A command's way into another datacenter, with the same files as the hosts use.
+// A command's way into another datacenter, with the same files as the hosts use, or through the agent.
 
 import { silentLogger } from '../../common/log.ts';
 import { messageOf } from '../../common/runtime/error-text.ts';
@@ -18,9 +18,10 @@ export interface OpenSession extends Session {
 
 /** Throws if the files of this host are wrong. */
 export function openRemote(session: Session, record: DatacenterRecord): OpenSession {
-  const { clock, global, random, readFile } = session;
+  const { agent, clock, global, random, readFile } = session;
   const environment = { clock, random, log: silentLogger };
-  const client = remoteAccess(record, { directory: global.datacenterDir, readFile }).open(environment);
+  const client =
+    agent?.client(record.name) ?? remoteAccess(record, { directory: global.datacenterDir, readFile }).open(environment);
   const call = () => session.call(Math.min(global.commandTimeout, callMsMax));
   return { ...session, client: withFormatGuard(client, environment), call, close: () => client.close() };
 }

@@ -1,26 +1,18 @@
 // `virtual list`, and what `explain` says about virtual addresses. They read the ledger of this machine,
-// so they work while the host or the cluster is away, and only for root and the user of the host.
+// so for root and the user of the host, they work while the host or the cluster is away.
 
 import { printableLine } from '../../common/printable-text.ts';
 import { labelOfService } from '../../registry/model/dns-label.ts';
+import { type ListedAddress, listAddresses } from '../../registry/virtual/listed-addresses.ts';
 import type { Setup } from '../../registry/virtual/machine-setup.ts';
-import { readLedger, readSetup } from '../../registry/virtual/network-tools.ts';
-import type { VirtualName } from '../../registry/virtual/virtual-name.ts';
-import { dayMs, nameOfKey, nameText } from '../../registry/virtual/virtual-name.ts';
-import { ExitError, exitCodes } from '../exit-error.ts';
+import { readSetup } from '../../registry/virtual/network-tools.ts';
+import { ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { columns } from '../format/columns.ts';
 import { usageError } from '../service-arguments.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, noOptions, type Verb } from '../verb.ts';
 
-export interface ListedAddress extends VirtualName {
-  readonly address: string;
-  /** Without the domain. */
-  readonly name: string;
-  /** UTC: `2026-03-01`. */
-  readonly lastUsed: string;
-  readonly isWithheld: boolean;
-}
+const closed = 'only root and the user of the host may read the table';
 
 export const virtualList: Verb = {
   ...defineVerb({
@@ -37,9 +29,8 @@ export const virtualList: Verb = {
           'this machine has no virtual addresses; see "rollcall virtual setup --help"',
         );
       }
-      const addresses = await listAddresses(session, setup);
-      if (addresses === undefined)
-        throw new ExitError(exitCodes.error, 'only root and the user of the host may read the table');
+      const addresses = await orExit(readAddresses(session, setup), exitCodes.error, closed);
+      if (addresses === undefined) throw new ExitError(exitCodes.error, closed);
       const rows = addresses.map(({ address, isWithheld, lastUsed, name }) => [
         address,
         name,
@@ -59,7 +50,7 @@ export const virtualList: Verb = {
 /** The addresses of a service's names. Undefined on a machine without any, and for a user who may not know. */
 export async function addressesOf(session: Session, service: string): Promise<ListedAddress[] | undefined> {
   const setup = await readSetup().catch(() => undefined); // doctor reports why
-  const all = setup && (await listAddresses(session, setup));
+  const all = setup && (await readAddresses(session, setup).catch(() => undefined));
   return all?.filter((each) => !each.isQuery && !each.isWithheld && each.service === labelOfService(service));
 }
 
@@ -69,14 +60,7 @@ export function addressesText(service: string, addresses: readonly ListedAddress
   return lines.map((line) => `virtual address on this machine: ${printableLine(line)}\n`).join('');
 }
 
-async function listAddresses({ random }: Session, setup: Setup): Promise<ListedAddress[] | undefined> {
-  const entries = await readLedger(setup, random);
-  const listed = Array.from(entries ?? [], ([address, { isServed, key, usedDay }]) => ({
-    address,
-    name: nameText(nameOfKey(key)),
-    ...nameOfKey(key),
-    lastUsed: new Date(usedDay * dayMs).toISOString().slice(0, 10),
-    isWithheld: !isServed,
-  }));
-  return entries && listed.sort((one, other) => (one.name < other.name ? -1 : 1));
+/** A user who may not read the ledger asks the agent. Rejects if that fails too. */
+async function readAddresses({ call, openAgent, random }: Session, setup: Setup): Promise<ListedAddress[] | undefined> {
+  return (await listAddresses(setup, random)) ?? openAgent?.().virtualAddresses(call());
 }

@@ -70,6 +70,11 @@ export class RemoteLink {
     return this.record.clusterId || (this.#connection?.client.clusterId?.toString(16) ?? '');
   }
 
+  /** Why there is none, if the files of this host are wrong. */
+  get client(): Service | string {
+    return this.#connection?.client ?? this.#refusal ?? 'it is not connected';
+  }
+
   /** Connects if the record has changed, or the files of this host have. */
   follow(record: DatacenterRecord): void {
     const { access, clock, log, random } = this.#options;

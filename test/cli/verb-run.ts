@@ -6,6 +6,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import type { ExecutionContext } from 'ava';
 import { hostSettingsPath } from '../../cli/host-settings.ts';
+import { openLocalAgent } from '../../cli/local-agent.ts';
 import { runVerb } from '../../cli/main.ts';
 import type { SessionEnvironment } from '../../cli/session.ts';
 import { readUserText } from '../../common/files/user-file.ts';
@@ -23,6 +24,8 @@ export interface VerbOptions {
   /** Reads the environment file of the host; default: there is none. */
   readonly hostSettings?: () => string;
   readonly findMachine?: SessionEnvironment['findMachine'];
+  /** Commands may ask the agent at this address. Default: they ask none. */
+  readonly agent?: string;
 }
 
 export interface VerbResult {
@@ -60,6 +63,7 @@ export function recordedEnvironment(options: VerbOptions = {}, input = new PassT
     restoreSnapshot: (request) => restoreSnapshot(request, { clock: realClock, log: silentLogger }),
     otherCommands: ['server'],
     findMachine: options.findMachine ?? (() => undefined),
+    ...(options.agent && { openAgent: () => openLocalAgent({ ...options.env, CONSUL_HTTP_ADDR: options.agent }) }),
   };
   return {
     environment,
