@@ -1,6 +1,7 @@
 // What is missing from the answers: nodes that disappeared, and services that are not well. Pure.
 
 import { isSyncNode } from '../../registry/model/sync-records.ts';
+import { scriptWords, type Wording } from '../../registry/model/wording.ts';
 import { callersOfVacant, hostsText, type VacancyFacts } from '../../registry/usage/vacant-services.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
 import type { ListedNode } from '../reads/node-rows.ts';
@@ -8,7 +9,7 @@ import type { JudgedService } from '../service/service-rows.ts';
 import { type Finding, ok, problem, shortened, warning } from './finding.ts';
 
 /** An agent that stopped on purpose is no finding. */
-export function nodeFindings(nodes: readonly ListedNode[], nowMs: number): Finding[] {
+export function nodeFindings(nodes: readonly ListedNode[], nowMs: number, words: Wording = scriptWords): Finding[] {
   const gone = nodes.filter(({ end }) => end === 'expired');
   if (gone.length === 0) return [ok('nodes', 'no agent disappeared in the last day')];
   const adviceFor = (node: string): string =>
@@ -16,7 +17,7 @@ export function nodeFindings(nodes: readonly ListedNode[], nowMs: number): Findi
   const findings = gone.map(({ node, since = nowMs, cause }) =>
     warning(
       'nodes',
-      `${node} has been gone since ${timeText(since)} (${ageText(since, nowMs)}): ${cause}`,
+      `${node} ${words('has been gone since', 'failedNode')} ${timeText(since)} (${ageText(since, nowMs)}): ${cause}`,
       adviceFor(node),
     ),
   );
@@ -35,12 +36,16 @@ export function vacancyFindings(facts: VacancyFacts): Finding[] {
 }
 
 /** A problem if a service has no answer left, otherwise a warning. */
-export function serviceFindings(services: readonly JudgedService[], vacant: readonly Finding[] = []): Finding[] {
+export function serviceFindings(
+  services: readonly JudgedService[],
+  vacant: readonly Finding[] = [],
+  words: Wording = scriptWords,
+): Finding[] {
   const wrong = services.filter(({ condition }) => condition !== 'ok' && condition !== 'paused');
   if (wrong.length + vacant.length === 0) return [ok('services', 'no service has a failing or missing instance')];
   const findings = wrong.map(({ service, condition, passing, total, problem: why = '' }) => {
     const state = condition === 'missing' ? 'missing an instance' : condition;
-    const text = `${service} is ${state}, ${passing} of ${total} answered: ${why}`;
+    const text = `${service} is ${state}, ${passing} of ${total} ${words('answered')}: ${why}`;
     const advice = `"rollcall explain ${service}" says what to do`;
     return condition === 'down' ? problem('services', text, advice) : warning('services', text, advice);
   });

@@ -4,6 +4,7 @@
 import type { Instance } from '../../registry/model/instance.ts';
 import { deniedServices, type Node } from '../../registry/model/node.ts';
 import { parseTaskProblem } from '../../registry/model/task-problems.ts';
+import { scriptWords, type Wording } from '../../registry/model/wording.ts';
 import type { UnreadableInstance } from '../reads/registry-read.ts';
 import { placeOf } from '../service/place.ts';
 import { type PortProbes, refusalAdvice } from '../service/port-probes.ts';
@@ -18,17 +19,17 @@ export function unreadableFindings(unreadable: readonly UnreadableInstance[]): F
 }
 
 /** Answered instances on whose ports nothing listens. */
-export function portFindings({ probed, skipped }: PortProbes): Finding[] {
+export function portFindings({ probed, skipped }: PortProbes, words: Wording = scriptWords): Finding[] {
   const silent = probed.filter(({ isListening }) => !isListening);
   const findings = silent.map(({ instance }) => {
     const { id, node, service } = instance;
     const place = `${service}/${id} at ${placeOf(instance)}${node === '' ? '' : ` on ${node}`}`;
-    const text = `${place} is answered, but refuses connections from this host`;
+    const text = `${place} is ${words('answered')}, but refuses connections from this host`;
     return problem('ports', text, refusalAdvice(instance));
   });
   const more = skipped === 0 ? '' : `; ${skipped} were not tried`;
   if (findings.length === 0)
-    return [ok('ports', `answered instances that accept connections: ${probed.length}${more}`)];
+    return [ok('ports', `${words('answered')} instances that accept connections: ${probed.length}${more}`)];
   return shortened(findings);
 }
 
@@ -97,13 +98,22 @@ export function resolverFindings({ name, expected, found }: Resolution): Finding
 /**
  * `keeper`: the value of its key, if there is one. `journalEndMs`: when it wrote the journal last.
  */
-export function keeperFinding(keeper: Buffer | undefined, journalEndMs: number | undefined, nowMs: number): Finding[] {
+export function keeperFinding(
+  keeper: Buffer | undefined,
+  journalEndMs: number | undefined,
+  nowMs: number,
+  words: Wording = scriptWords,
+): Finding[] {
   if (keeper === undefined) {
     const advice =
       'start "rollcall host"; with authentication, a few hosts need the right: "rollcall auth setup --keeper ' +
       'NODE,NODE,NODE"; a separate "rollcall dns" or proxy has it with its user of "rollcall auth setup"';
     return [
-      warning('keeper', 'nobody keeps the registry: there is no journal, and silent agents are not looked at', advice),
+      warning(
+        'keeper',
+        `nobody keeps the registry: there is no journal, and ${words('silent agents')} are not looked at`,
+        advice,
+      ),
     ];
   }
   const name = /"name":"([^"\\]+)"/.exec(keeper.toString())?.[1] ?? 'one process';

@@ -4,6 +4,7 @@
 import type { Instance } from '../../registry/model/instance.ts';
 import { hasEnded, type JournalEntry } from '../../registry/model/journal-entry.ts';
 import { nodeNameOf } from '../../registry/model/node.ts';
+import { scriptWords, type Wording } from '../../registry/model/wording.ts';
 import { timeText } from '../format/wall-time.ts';
 
 export interface Lookup {
@@ -16,7 +17,10 @@ export interface Lookup {
 }
 
 /** One sentence without a full stop; undefined if there is no trace of it. */
-export function foundElsewhere({ service, id, instances, entries }: Lookup): string | undefined {
+export function foundElsewhere(
+  { service, id, instances, entries }: Lookup,
+  words: Wording = scriptWords,
+): string | undefined {
   const wanted = id ?? service;
   const other = instances.find((instance) => instance.id === wanted || instance.slot === wanted);
   if (other !== undefined) {
@@ -30,7 +34,7 @@ export function foundElsewhere({ service, id, instances, entries }: Lookup): str
   if (last !== undefined) {
     const subject = id === undefined ? `service "${service}"` : `instance "${id}"`;
     // The journal may be up to a minute late.
-    const word = hasEnded(last) ? 'has been gone since' : 'disappeared after';
+    const word = hasEnded(last) ? words('has been gone since') : 'disappeared after';
     return `${subject} ${word} ${timeText(last.atMs)}: rollcall service history ${service} --since 7d`;
   }
   const isNode = instances.some((instance) => nodeNameOf(instance) === wanted);

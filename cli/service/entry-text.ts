@@ -1,12 +1,13 @@
 // An entry of the journal as a row of a table.
 
 import { changeWords, type JournalEntry, namesInstance, spanText } from '../../registry/model/journal-entry.ts';
+import { causeIn, type Wording } from '../../registry/model/wording.ts';
 import { timeText } from '../format/wall-time.ts';
 
 export const entryHeader = ['TIME', 'EVENT', 'NAME', 'NODE', 'CHANGE', 'CAUSE', 'BY'] as const;
 
-export function entryRow(entry: JournalEntry): readonly string[] {
-  const { atMs, event, kind, service, name, node, cause, actor } = entry;
+export function entryRow(entry: JournalEntry, words: Wording): readonly string[] {
+  const { atMs, event, kind, service, name, node, actor } = entry;
   const { before, after } = changeWords(entry);
   return [
     timeText(atMs),
@@ -14,7 +15,7 @@ export function entryRow(entry: JournalEntry): readonly string[] {
     namesInstance(kind) ? `${service}/${name}` : `${kind} ${name}`,
     node || '-',
     before === after && kind !== 'instance' ? '-' : `${before} > ${after}`,
-    [spanText(entry, timeText), cause].filter((text) => text !== '').join('; ') || '-',
+    [spanText(entry, timeText), causeIn(words, entry)].filter((text) => text !== '').join('; ') || '-',
     actor || '-',
   ];
 }

@@ -49,7 +49,7 @@ export const explain = defineVerb({
 const probesMax = 100;
 
 async function explainOne(session: Session, service: string, id: string | undefined): Promise<number> {
-  const { clock, out, printer } = session;
+  const { clock, errorWords, out, printer, words } = session;
   const { instances, unreadable: allUnreadable } = await readAllLayouts(session, service);
   const unreadable = allUnreadable.filter(({ key }) => id === undefined || key.endsWith(`/${id}`));
   const nowMs = clock.wallMs();
@@ -65,6 +65,7 @@ async function explainOne(session: Session, service: string, id: string | undefi
     instance: asPlaced(instance, placed),
     leaseId: lease,
     isUnchecked,
+    words,
   }));
   const explanation = explainService({ service, id, instances: known, entries, serviceNames, nowMs });
   const routing = await readRoutingIfAllowed(session);
@@ -86,12 +87,13 @@ async function explainOne(session: Session, service: string, id: string | undefi
       `${JSON.stringify({ ...explanation, unreadable, refusing: slots, placement, troubles, virtualAddresses })}\n`,
     );
   } else if (isFound) {
-    if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation)}\n`);
-    out.write(explanationText(explanation, { id, nowMs, refusing, troubles }));
+    if (policy !== undefined) out.write(`${placementText({ ...placed, policy }, explanation, words)}\n`);
+    out.write(explanationText(explanation, { id, nowMs, refusing, troubles, words }));
     if (virtualAddresses !== undefined) out.write(`\n${addressesText(service, virtualAddresses)}`);
   }
   for (const { key, problem } of routing.unreadable) out.complain(`unreadable: ${key}: ${problem}`);
-  for (const { key, problem } of unreadable) out.complain(`unreadable, so not answered: ${key}: ${problem}`);
+  for (const { key, problem } of unreadable)
+    out.complain(`unreadable, so not ${errorWords('answered')}: ${key}: ${problem}`);
   for (const { name, problems = [] } of id === undefined ? await recordedNodes(session).catch(() => []) : []) {
     if (!problems.flatMap(deniedServices).includes(service)) continue;
     out.complain(
@@ -129,7 +131,7 @@ function asPlaced(instance: Instance, { tiers }: PlacedInstances): Instance {
 
 /** The services that have a problem. */
 async function explainAll(session: Session): Promise<number> {
-  const { clock, out, printer } = session;
+  const { clock, errorWords, out, printer, words } = session;
   const { instances, unreadable } = await readAllLayouts(session);
   const nowMs = clock.wallMs();
   const entries = await readJournalIfPossible(session, nowMs - goneForMs);
@@ -137,12 +139,12 @@ async function explainAll(session: Session): Promise<number> {
     session,
     instances.map(({ instance }) => instance),
   );
-  const services = withTroubles(judgedServices(instances, entries, nowMs), troubles);
+  const services = withTroubles(judgedServices(instances, entries, nowMs, words), troubles);
   const wrong = services.filter(({ problem }) => problem !== undefined);
   const more = '"rollcall explain NAME" says more';
   if (printer.format === 'json') out.write(`${JSON.stringify({ services: wrong, unreadable, troubles })}\n`);
   else if (services.length === 0) out.write('no service is registered\n');
-  else if (wrong.length === 0) out.write('all instances of all services are answered and well\n');
+  else if (wrong.length === 0) out.write(`all instances of all services are ${words('answered')} and well\n`);
   else {
     const rows = wrong.map(({ service, condition, note, passing, total, problem = '' }) => [
       service,
@@ -152,9 +154,10 @@ async function explainAll(session: Session): Promise<number> {
       problem,
     ]);
     out.write(`services with a problem: ${wrong.length} of ${services.length}; ${more}\n\n`);
-    out.write(columns(['SERVICE', 'CONDITION', 'ANSWERED', 'PROBLEM'], rows));
+    out.write(columns(['SERVICE', 'CONDITION', words('ANSWERED'), 'PROBLEM'], rows));
   }
-  for (const { key, problem } of unreadable) out.complain(`unreadable, so not answered: ${key}: ${problem}`);
+  for (const { key, problem } of unreadable)
+    out.complain(`unreadable, so not ${errorWords('answered')}: ${key}: ${problem}`);
   return 0;
 }
 
@@ -163,6 +166,6 @@ async function nothingFound(session: Session, { service, similar }: Explanation,
   const entries = await readJournalIfPossible(session, 0);
   const missing =
     id === undefined ? `service "${service}" does not exist` : `service "${service}" has no instance "${id}"`;
-  const elsewhere = foundElsewhere({ service, id, instances, entries });
+  const elsewhere = foundElsewhere({ service, id, instances, entries }, session.errorWords);
   return elsewhere === undefined ? `${missing}${suggestion(similar)}` : `${missing}; ${elsewhere}`;
 }

@@ -5,7 +5,8 @@ import { printableLine } from '../../common/printable-text.ts';
 import type { ExplainedInstance, Explanation } from '../../registry/journal/explanation.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
-import { type ChainLink, linkNames } from '../../registry/model/verdict.ts';
+import { type ChainLink, linkNames, linkText } from '../../registry/model/verdict.ts';
+import { causeIn, type Wording } from '../../registry/model/wording.ts';
 import type { Trouble } from '../../registry/usage/troubles.ts';
 import { columns } from '../format/columns.ts';
 import { ageText, timeText } from '../format/wall-time.ts';
@@ -25,6 +26,7 @@ export interface TextOptions {
   /** The instance that was asked for, if only one was. */
   readonly id: string | undefined;
   readonly nowMs: number;
+  readonly words: Wording;
   /** Instances that are answered, but refuse connections from this host. */
   readonly refusing: ReadonlySet<Instance>;
   /** Its instances that fail for proxies. */
@@ -32,48 +34,50 @@ export interface TextOptions {
 }
 
 export function explanationText({ service, instances, gone }: Explanation, options: TextOptions): string {
+  const { words } = options;
   const known = instances.map((explained) => instanceText(explained, options));
-  if (options.id !== undefined) return [...known, ...gone.map(({ end }) => goneText(end))].join('\n');
+  if (options.id !== undefined) return [...known, ...gone.map(({ end }) => goneText(end, words))].join('\n');
   const answered = instances.filter(({ verdict }) => verdict.isServing).length;
   const total = instances.length + gone.filter(({ end }) => isLost(end)).length;
-  const rows = gone.map(({ end }) => entryRow(end));
+  const rows = gone.map(({ end }) => entryRow(end, words));
   const advice = [...new Set(gone.map(({ end }) => goneAdvice(end)))].filter((text) => text !== '');
   const ended = [columns(entryHeader, rows), ...advice.map((text) => `what to do: ${printableLine(text)}\n`)].join('');
-  const none = total === 0 ? 'no instance is registered' : `${answered} of ${total} answered`;
+  const none = total === 0 ? 'no instance is registered' : `${answered} of ${total} ${words('answered')}`;
   const far = (options.troubles ?? []).filter(({ datacenter }) => datacenter !== undefined);
   const others = far.map((trouble) =>
     [printableLine(troubledName(trouble)), ...troubleLines(trouble, options.nowMs), ''].join('\n'),
   );
   const blocks = [...known, ...others].map((text) => `\n${text}`).join('');
-  return `${printableLine(service)}: ${none}\n${blocks}${rows.length === 0 ? '' : `\ngone in the last day:\n${ended}`}`;
+  return `${printableLine(service)}: ${none}\n${blocks}${rows.length === 0 ? '' : `\n${words('gone in the last day')}:\n${ended}`}`;
 }
 
-function goneText(end: JournalEntry): string {
+function goneText(end: JournalEntry, words: Wording): string {
   const { name, node, event, atMs, actor, cause } = end;
   const place = node === '' ? name : `${name} on ${node}`;
   const by = actor === '' ? '' : `, by ${actor}`;
-  const why = cause === '' ? '' : `: ${cause}`;
+  const why = cause === '' ? '' : `: ${causeIn(words, end)}`;
   const word = isLost(end) ? 'lost' : event;
   const text = `${printableLine(`${place} is not registered; ${word} at ${timeText(atMs)}${by}${why}`)}\n`;
   const advice = goneAdvice(end);
   return advice === '' ? text : `${text}  what to do: ${printableLine(advice)}\n`;
 }
 
-function instanceText(explained: ExplainedInstance, { nowMs, refusing, troubles }: TextOptions): string {
+function instanceText(explained: ExplainedInstance, { nowMs, refusing, troubles, words }: TextOptions): string {
   const { instance, node, verdict, lastChange, sinceMs } = explained;
   const { chain, isServing } = verdict;
   const origin = instance.origin === undefined ? '' : `, from ${instance.origin}`;
   const place = printableLine(`${instance.id} at ${placeOf(instance)} on ${node}${origin}`);
-  const lines = [`${place}: ${isServing ? 'answered' : 'NOT ANSWERED'}${sinceText(sinceMs, nowMs)}`];
-  if (chain.every(({ state }) => state === 'ok')) lines.push(`  ${allOkText(instance)}`);
-  else lines.push(...chain.flatMap((link) => linkLines(link)));
+  const lines = [`${place}: ${words(isServing ? 'answered' : 'NOT ANSWERED')}${sinceText(sinceMs, nowMs)}`];
+  if (chain.every(({ state }) => state === 'ok')) lines.push(`  ${allOkText(instance, words)}`);
+  else lines.push(...chain.flatMap((link) => linkLines(link, words)));
   if (refusing.has(instance)) {
     lines.push('  BUT it refuses connections from this host', `  what to do: ${refusalAdvice(instance)}`);
   }
   const trouble = troubles?.find(({ datacenter, slot }) => datacenter === undefined && slot === instance.slot);
   if (trouble !== undefined) lines.push(...troubleLines(trouble, nowMs));
   if (!isServing && lastChange !== undefined) {
-    const { actor, atMs, cause } = lastChange;
+    const { actor, atMs } = lastChange;
+    const cause = causeIn(words, lastChange);
     const by = actor === '' ? '' : ` by ${actor}`;
     // Most causes are the evidence above.
     const isShown = cause === '' || chain.some(({ evidence }) => evidence.includes(cause));
@@ -97,14 +101,15 @@ function sinceText(sinceMs: number | undefined, nowMs: number): string {
   return age === '' ? '' : ` since ${timeText(sinceMs)} (${age})`;
 }
 
-function allOkText({ checks }: Instance): string {
-  if (checks.length > 0) return `${linkNames.join(' > ')}: all ok`;
-  return `${linkNames.filter((link) => link !== 'checks').join(' > ')}: all ok; it has no checks`;
+function allOkText({ checks }: Instance, words: Wording): string {
+  const links = linkNames.map((link) => linkText(link, words));
+  if (checks.length > 0) return `${links.join(' > ')}: all ok`;
+  return `${links.filter((link) => link !== 'checks').join(' > ')}: all ok; it has no checks`;
 }
 
-function linkLines({ link, state, evidence, advice }: ChainLink): string[] {
+function linkLines({ link, state, evidence, advice }: ChainLink, words: Wording): string[] {
   const shown = evidence.length > evidenceCharsMax ? `${evidence.slice(0, evidenceCharsMax)}…` : evidence;
-  const line = `  ${link.padEnd(linkWidth)}  ${stateWords[state].padEnd(stateWidth)}  ${printableLine(shown)}`;
+  const line = `  ${linkText(link, words).padEnd(linkWidth)}  ${stateWords[state].padEnd(stateWidth)}  ${printableLine(shown)}`;
   if (state === 'ok' || advice === '') return [line];
   return [line, `  ${' '.repeat(linkWidth)}  ${' '.repeat(stateWidth)}  what to do: ${printableLine(advice)}`];
 }

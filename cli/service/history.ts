@@ -39,7 +39,11 @@ export const serviceHistory = defineVerb({
     if (startMs !== undefined && startMs > sinceMs) {
       session.out.complain(`the journal begins at ${timeText(startMs)}: what happened before that is not known`);
     }
-    printService(session, { header: entryHeader, rows: entries.map(entryRow), json: entries });
+    printService(session, {
+      header: entryHeader,
+      rows: entries.map((entry) => entryRow(entry, session.words)),
+      json: entries,
+    });
     return 0;
   },
 });

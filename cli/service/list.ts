@@ -45,7 +45,7 @@ async function presentSummaries(session: Session, listed: readonly ListedInstanc
   const entries = await readJournalIfPossible(session, nowMs - goneForMs);
   const instances = listed.map(({ instance }) => instance);
   const troubles = await readTroubles(session, instances, { isLocal: true });
-  return summariesOf(withTroubles(judgedServices(listed, entries, nowMs), troubles));
+  return summariesOf(withTroubles(judgedServices(listed, entries, nowMs, session.words), troubles));
 }
 
 /** As on the dashboard. Throws an ExitError if the journal does not reach back to that time. */
@@ -61,7 +61,7 @@ async function pastSummaries(
   }
   const entries = await readJournal(session, atMs - goneForMs);
   const present = listed.map(({ instance }) => instance);
-  return summariesOf(rowsAt(entries, present, atMs).map(judgedRow));
+  return summariesOf(rowsAt(entries, present, atMs).map((row) => judgedRow(row, session.words)));
 }
 
 function summariesOf(services: readonly JudgedService[]): ServiceSummary[] {

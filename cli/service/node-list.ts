@@ -21,10 +21,10 @@ export const nodeList = defineVerb({
     const rows = await readNodes(session, { instances, entries });
     printService(session, {
       header: ['NODE', 'ADDRESS', 'STATUS', 'SINCE', 'PASSING', 'TOTAL', 'PROBLEM', 'RELEASE'],
-      rows: rows.map(({ node, address, status, since, passing, total, cause, release }) => [
+      rows: rows.map(({ node, address, status, end, since, passing, total, cause, release }) => [
         node,
         address || '-',
-        status,
+        status === 'gone' ? session.words(status, end === 'deregistered' ? 'leftNode' : 'failedNode') : status,
         timeText(since),
         String(passing),
         String(total),

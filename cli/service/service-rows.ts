@@ -8,6 +8,7 @@ import { goneForMs } from '../../registry/journal/explanation.ts';
 import { goneInstances } from '../../registry/journal/journal-queries.ts';
 import type { Instance } from '../../registry/model/instance.ts';
 import { isLost, type JournalEntry } from '../../registry/model/journal-entry.ts';
+import { reasonIn, type Wording } from '../../registry/model/wording.ts';
 import { timeText } from '../format/wall-time.ts';
 import type { ListedInstance } from '../reads/registry-read.ts';
 
@@ -31,6 +32,7 @@ export function judgedServices(
   listed: readonly Pick<ListedInstance, 'instance' | 'isUnchecked'>[],
   entries: readonly JournalEntry[],
   nowMs: number,
+  words: Wording,
 ): JudgedService[] {
   interface Facts {
     readonly name: string;
@@ -56,15 +58,16 @@ export function judgedServices(
   }
   return [...services]
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([label, facts]) => judgedRow(serviceRow({ label, strip: [], ...facts })));
+    .map(([label, facts]) => judgedRow(serviceRow({ label, strip: [], ...facts }), words));
 }
 
 /** A line of the dashboard's overview, in words. */
-export function judgedRow({ name, answered, total, states, problem }: ServiceRow): JudgedService {
+export function judgedRow({ name, answered, total, states, problem }: ServiceRow, words: Wording): JudgedService {
   const condition = conditionOf(states, answered);
   const summary = { service: name, passing: answered, total, condition, note: absenceNote(states) };
   if (problem === undefined) return summary;
   const { id, state, since, text } = problem;
-  const gone = state === 'gone' ? `gone since ${timeText(since)}: ` : '';
-  return { ...summary, problem: `${id}: ${gone}${text || state}` };
+  if (state !== 'gone') return { ...summary, problem: `${id}: ${text || state}` };
+  const why = reasonIn(words, text) || words(state);
+  return { ...summary, problem: `${id}: ${words('gone since')} ${timeText(since)}: ${why}` };
 }

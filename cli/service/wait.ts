@@ -38,7 +38,9 @@ export const serviceWait = defineVerb({
     const instances = await awaited(session, { service, isWanted, count, timeoutMs: timeout });
     const answered = instances.filter(isServing);
     if (answered.length >= count) {
-      const lines = answered.map((each) => `${printableLine(`answered ${service}/${each.id} at ${placeOf(each)}`)}\n`);
+      const lines = answered.map(
+        (each) => `${printableLine(`${session.words('answered')} ${service}/${each.id} at ${placeOf(each)}`)}\n`,
+      );
       session.out.write(
         session.printer.format === 'json' ? `${JSON.stringify(answered.map(placeOf))}\n` : lines.join(''),
       );
@@ -55,7 +57,7 @@ export const serviceWait = defineVerb({
         : `; none is registered${id || tag ? '' : await serviceHint(session, service)}`;
     throw new ExitError(
       exitCodes.error,
-      `${what}: ${answered.length} of ${count} answered after ${formatDuration(timeout)}${why}`,
+      `${what}: ${answered.length} of ${count} ${session.errorWords('answered')} after ${formatDuration(timeout)}${why}`,
     );
   },
 });

@@ -271,7 +271,7 @@ async function registryFindings(
       ...namesakeFindings(leases, clock.wallMs()),
       ...(await siteFindings(session, { instances: all, nodes })),
       ...(await keeperFindings(session)),
-      ...portFindings(await probePorts(serving, probesMax)),
+      ...portFindings(await probePorts(serving, probesMax), session.words),
       ...(await resolverCheck(nodes, serving, domain)),
     ];
   } catch (error) {
@@ -293,11 +293,14 @@ async function lossFindings(session: Session, listed: readonly ListedInstance[])
   const isExempt = (label: string): boolean => present.has(label) || retired.has(label);
   const isGoneOnPurpose = (label: string): boolean => retired.has(label) && !present.has(label);
   const services = serviceFindings(
-    judgedServices(listed, entries, nowMs).filter(({ service }) => !isGoneOnPurpose(labelOfService(service))),
+    judgedServices(listed, entries, nowMs, session.words).filter(
+      ({ service }) => !isGoneOnPurpose(labelOfService(service)),
+    ),
     usage && vacancyFindings({ usage, vacancies, isExempt }),
+    session.words,
   );
   try {
-    return [...nodeFindings(await readNodes(session, { instances, entries }), nowMs), ...services];
+    return [...nodeFindings(await readNodes(session, { instances, entries }), nowMs, session.words), ...services];
   } catch (error) {
     // A user who may read only services still gets the other findings.
     const advice = 'run doctor as a user who may read the whole registry; see docs/security.md';
@@ -325,7 +328,12 @@ async function rotationCheck(session: Session, nodes: readonly Node[]): Promise<
 async function keeperFindings(session: Session): Promise<Finding[]> {
   const { kvs } = await session.client.range(RangeRequest.create({ key: Buffer.from(keeperKey()) }), session.call());
   // This user may not be allowed to read the journal. Then only the clock of the keeper goes unchecked.
-  return keeperFinding(kvs[0]?.value, await journalEnd(session).catch(() => undefined), session.clock.wallMs());
+  return keeperFinding(
+    kvs[0]?.value,
+    await journalEnd(session).catch(() => undefined),
+    session.clock.wallMs(),
+    session.words,
+  );
 }
 
 /**

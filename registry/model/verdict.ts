@@ -9,10 +9,13 @@ import { formatDuration } from '../../common/runtime/units.ts';
 import { agentCheck } from './consul-details.ts';
 import { type Hold, type Instance, type InstanceCheck, isServing } from './instance.ts';
 import { checkAdvice, maintenanceAdvice } from './verdict-advice.ts';
+import { reasonIn, scriptWords, type Wording } from './wording.ts';
 
 /** In the order in which an instance passes them. */
 export const linkNames = ['registered', 'lease', 'checks', 'maintenance', 'held', 'answered'] as const;
 export type LinkName = (typeof linkNames)[number];
+
+export const linkText = (link: LinkName, words: Wording): string => (link === 'answered' ? words(link) : link);
 
 export interface ChainLink {
   readonly link: LinkName;
@@ -41,6 +44,8 @@ export interface Circumstances {
   readonly leaseId?: bigint | undefined;
   /** It has just been registered, and its checks have no result yet. */
   readonly isUnchecked?: boolean;
+  /** For the evidence. Default: those that are stored. */
+  readonly words?: Wording | undefined;
 }
 
 interface Finding {
@@ -52,12 +57,13 @@ interface Finding {
 
 export function verdictOf(instance: Instance, circumstances: Circumstances = {}): Verdict {
   const serving = isServing(instance);
+  const { words = scriptWords } = circumstances;
   const findings: Record<Exclude<LinkName, 'answered'>, Finding> = {
     registered: { isBad: false, evidence: registeredEvidence(instance) },
     lease: leaseFinding(instance, circumstances),
-    checks: circumstances.isUnchecked === true ? unchecked : checksFinding(instance),
+    checks: circumstances.isUnchecked === true ? unchecked : checksFinding(instance, words),
     maintenance: maintenanceFinding(instance),
-    held: holdFinding(instance.hold),
+    held: holdFinding(instance.hold, words),
   };
   const excused = serving ? 'warning' : 'broken';
   const chain = linkNames
@@ -107,7 +113,7 @@ function leaseFinding({ hold }: Instance, { leaseId }: Circumstances): Finding {
 
 const unchecked: Finding = { isBad: true, evidence: 'no result yet', advice: 'wait for the first result' };
 
-function checksFinding({ id: instanceId, status, checks, since, hold }: Instance): Finding {
+function checksFinding({ id: instanceId, status, checks, since, hold }: Instance, words: Wording): Finding {
   const failing = checks.filter((check) => check.status !== 'passing' && !isMaintenance(check));
   const [worst] = [...failing].sort((a, b) => severity(b) - severity(a));
   if (worst !== undefined) {
@@ -125,7 +131,7 @@ function checksFinding({ id: instanceId, status, checks, since, hold }: Instance
     const evidence = counted === 0 ? 'has no checks' : counted === 1 ? 'its check passes' : `${counted} checks pass`;
     // Nobody carries them out while its agent is silent.
     const isOld = hold !== undefined && counted > 0;
-    return { isBad: false, evidence: isOld ? `${evidence}, as of when its agent went silent` : evidence };
+    return { isBad: false, evidence: isOld ? `${evidence}, as of when ${words('its agent went silent')}` : evidence };
   }
   const evidence = `was registered as ${status}, without a failing check`;
   return { isBad: true, sinceMs: since, evidence, advice: 'correct its status where it is registered' };
@@ -178,10 +184,14 @@ export function whyStaysOut({ drainedNode, isNodeDrained, isTwinInMaintenance, n
   );
 }
 
-function holdFinding(hold: Hold | undefined): Finding {
+function holdFinding(hold: Hold | undefined, words: Wording): Finding {
   if (hold === undefined) return { isBad: false, evidence: 'not held' };
   const longest = formatDuration(Math.round((hold.untilMs - hold.sinceMs) / 1000) * 1000);
-  return { isBad: true, sinceMs: hold.sinceMs, evidence: `held for ${longest} at most: ${hold.reason}` };
+  return {
+    isBad: true,
+    sinceMs: hold.sinceMs,
+    evidence: `held for ${longest} at most: ${reasonIn(words, hold.reason)}`,
+  };
 }
 
 /** As in Consul, maintenance is a critical check with one of these ids. */
