@@ -16,6 +16,7 @@ import type { JournalEntry } from '../registry/model/journal-entry.ts';
 import { servicePrefix } from '../registry/model/key-layout.ts';
 import { portTexts } from '../registry/model/named-ports.ts';
 import { isMaintenance, nodeMaintenanceId, problemOf, whyStaysOut } from '../registry/model/verdict.ts';
+import { manualWords } from '../registry/model/wording.ts';
 import { asAnswered } from '../registry/resolve/selector.ts';
 import type { Trouble } from '../registry/usage/troubles.ts';
 import type { InstanceAction } from './instance-actions.ts';
@@ -53,6 +54,7 @@ export function serviceDetails(question: DetailsQuestion): Omit<ServiceDetails, 
       instance: member.instance,
       leaseId: leases.get(member.instance.slot),
       isUnchecked: isUnchecked(member),
+      words: manualWords,
     })),
     entries,
     serviceNames: [],

@@ -78,7 +78,7 @@ export function verdictOf(instance: Instance, circumstances: Circumstances = {})
     link: 'answered',
     state: serving ? 'ok' : 'broken',
     sinceMs: instance.since,
-    evidence: serving ? 'in the answers' : `not in the answers: its status is ${instance.status}`,
+    evidence: serving ? words('in the answers') : `${words('not in the answers')}: its status is ${instance.status}`,
     advice: '',
   };
   chain.push(answered);

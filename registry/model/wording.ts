@@ -10,6 +10,8 @@ const inManual = {
   ANSWERED: 'AVAILABLE',
   'NOT ANSWERED': 'NOT AVAILABLE',
   'answered from': 'served from',
+  'in the answers': 'clients get it',
+  'not in the answers': 'clients do not get it',
   'silent agents': 'unreachable agents',
   'its agent went silent': 'its agent became unreachable',
   gone: { instance: 'expired', failedNode: 'failed', leftNode: 'left' },

@@ -20,7 +20,7 @@ import { execute, memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
 import { missingTools, testUnless } from '../harness/tools.ts';
 import { base64, Installation, plain } from './installation.ts';
 import { type JoinedExpected, namespaceFlags } from './joined-site.ts';
-import { accessData, agentData, type Expected, history, routingData, storeData } from './stored-data.ts';
+import { accessData, agentData, type Expected, history, loginData, routingData, storeData } from './stored-data.ts';
 
 const fixtures = join(import.meta.dirname, '../../../test/upgrade/fixtures');
 
@@ -67,8 +67,9 @@ for (const name of named('format-')) {
     if (expected.routing !== undefined) t.like(await routingData(at), expected.routing as object);
     await at.start('agent');
     t.deepEqual(await agentData(at), expected.agent);
-    const { access } = expected;
+    const { access, logins } = expected;
     if (access !== undefined) t.like(await accessData(at, access.headers), access.data as object);
+    if (logins !== undefined) t.like(await loginData(at, access!.headers, logins.secret), logins.data as object);
     // The lease of the old agent lasts for an hour.
     const services = async () => (await at.rows('/rollcall/services/')).map(({ key }) => plain(key).split('/')[3]);
     await eventually('each instance is there once', async () => (await services()).join() === 'api,fixed,paused,ttl');

@@ -18,6 +18,7 @@ import {
   clusterRequests,
   commandsWithJson,
   commandsWithTables,
+  dashboardCommands,
   requestsWithToken,
   routingCommands,
   routingRequests,
@@ -182,6 +183,10 @@ export async function offeredInterface(t: Scope, bin: string): Promise<ReadonlyS
   lines.push(...(await versionLines(at)), ...(await agentRoutes(at)));
   if (lines.includes('command datacenter')) lines.push(...(await routing(at)));
   if (lines.includes('command service callers')) lines.push(...(await usage(at)), ...(await aclsAndQueries(at)));
+  if (lines.includes('command dashboard')) {
+    await at.cli('dashboard', 'link');
+    lines.push(...(await commandOutputs(at, dashboardCommands)));
+  }
   for (const port of ['server', 'proxy'] as const) lines.push(...(await clusterRoutes(at, port)));
   for (const port of ['server', 'agent', 'proxy'] as const) lines.push(...(await metrics(at, port)));
   if (hasDnsMetrics) lines.push(...(await metrics(at, 'dnsMetrics')));

@@ -1,6 +1,7 @@
 // The requests and commands whose answers offered-interface.ts looks at. A new route or output gets
 // a row here. The service `web` with the instance `web-1` and the key `/leased` exist.
 
+import { generateKeyPairSync } from 'node:crypto';
 import { base64 } from './installation.ts';
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
@@ -45,7 +46,10 @@ export const agentRequests: readonly (readonly [line: string, body?: unknown])[]
     /v1/catalog/node-services/host-a /v1/catalog/connect/web /v1/catalog/gateway-services/web /v1/health/service/web
     /v1/health/checks/web /v1/health/node/host-a /v1/health/state/any /v1/health/connect/web /v1/health/ingress/web
     /v1/status/leader /v1/status/peers /v1/event/list /v1/query /v1/peerings /v1/coordinate/datacenters
-    /v1/coordinate/nodes /v1/connect/intentions /v1/config/service-defaults`).map((line) => [line] as const),
+    /v1/coordinate/nodes /v1/connect/intentions /v1/config/service-defaults /v1/agent/metrics /v1/agent/version
+    /v1/operator/raft/configuration /v1/operator/autopilot/health /v1/operator/autopilot/state`).map(
+    (line) => [line] as const,
+  ),
   ['PUT /v1/session/create', { Name: 'holder', TTL: '1h' }],
   ['PUT /v1/kv/a?acquire=SESSION', 'value'],
   ['GET /v1/kv/a'],
@@ -69,6 +73,7 @@ export const agentRequests: readonly (readonly [line: string, body?: unknown])[]
   ['PUT /v1/agent/maintenance?enable=false'],
   ['PUT /v1/agent/service/deregister/api'],
   ['PUT /v1/agent/reload'],
+  ['PUT /v1/event/fire/deploy', 'payload'],
 ];
 
 export const commandsWithJson: readonly string[] = [
@@ -112,6 +117,19 @@ export const routingRequests: readonly string[] = gets('/v1/health/service/web?p
 /** After a lookup of `web` and one of `wbe`; each has both JSON and a table. */
 export const usageCommands: readonly string[] = ['service callers web', 'service callers --missing'];
 
+/** After a link was created. */
+export const dashboardCommands: readonly string[] = ['dashboard sessions'];
+
+export const loginKeys = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+const Config = {
+  JWTValidationPubKeys: [loginKeys.publicKey.export({ type: 'spki', format: 'pem' })],
+  JWTSupportedAlgs: ['ES256'],
+};
+export const loginSetup: readonly (readonly [line: string, body: unknown])[] = [
+  ['PUT /v1/acl/auth-method', { Name: 'jobs', Type: 'jwt', Config }],
+  ['PUT /v1/acl/binding-rule', { AuthMethod: 'jobs', BindType: 'service', BindName: 'web' }],
+];
+
 const query = { Name: 'near', Service: { Service: 'web' } };
 const policy = { Name: 'reader', Rules: 'service_prefix "" { policy = "read" }' };
 /** In this order, with a management token, while ACLs are only logged. */
@@ -120,7 +138,8 @@ export const requestsWithToken: readonly (readonly [line: string, body?: unknown
   ['PUT /v1/acl/policy', policy],
   ['PUT /v1/acl/role', { Name: 'readers', Policies: [{ Name: policy.Name }] }],
   ['PUT /v1/acl/token', { Description: 'shop', Roles: [{ Name: 'readers' }] }],
-  ...gets(`/v1/query /v1/query/near/execute /v1/query/near/explain /v1/acl/policies /v1/acl/policy/name/reader
+  ...loginSetup,
+  ...gets(`/v1/acl/auth-methods /v1/acl/auth-method/jobs /v1/acl/binding-rules /v1/query /v1/query/near/execute /v1/query/near/explain /v1/acl/policies /v1/acl/policy/name/reader
     /v1/acl/roles /v1/acl/role/name/readers /v1/acl/tokens /v1/acl/token/self /v1/acl/replication
     /v1/rollcall/callers/web`).map((line) => [line] as const),
 ];

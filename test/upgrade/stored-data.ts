@@ -25,6 +25,8 @@ export interface Expected {
   readonly routing?: unknown;
   /** Absent if the release has no ACLs, prepared queries, named ports and usage reports. */
   readonly access?: { readonly headers: Record<string, string>; readonly data: unknown };
+  /** Absent if the release has no logins and events. `secret` is the token of a login. */
+  readonly logins?: { readonly secret: string; readonly data: unknown };
 }
 
 export interface AgentData {
@@ -78,4 +80,11 @@ export async function routingData(at: Installation): Promise<unknown> {
 export async function accessData(at: Installation, headers: Record<string, string>): Promise<unknown> {
   const paths = ['acl/policy/name/shop', 'acl/roles', 'acl/tokens', 'query', 'agent/service/api-1'];
   return Promise.all(paths.map((path) => at.agent(`GET /v1/${path}`, undefined, headers)));
+}
+
+/** `headers` has a management token. */
+export async function loginData(at: Installation, headers: Record<string, string>, secret: string): Promise<unknown> {
+  const paths = ['acl/auth-method/jobs', 'acl/binding-rules'];
+  const self = at.agent('GET /v1/acl/token/self', undefined, { 'x-consul-token': secret });
+  return Promise.all([...paths.map((path) => at.agent(`GET /v1/${path}`, undefined, headers)), self]);
 }

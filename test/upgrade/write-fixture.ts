@@ -5,6 +5,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
+import { SignJWT } from 'jose';
 import { eventually } from '../harness/eventually.ts';
 import { freePort } from '../harness/free-ports.ts';
 import {
@@ -16,7 +17,17 @@ import {
   temporaryDirectory,
 } from '../harness/rollcall.ts';
 import { base64, Installation, withScope } from './installation.ts';
-import { accessData, agentData, type Expected, history, leaseId, routingData, storeData } from './stored-data.ts';
+import { loginKeys, loginSetup } from './sample-requests.ts';
+import {
+  accessData,
+  agentData,
+  type Expected,
+  history,
+  leaseId,
+  loginData,
+  routingData,
+  storeData,
+} from './stored-data.ts';
 
 const rootPassword = 'fixture';
 
@@ -103,6 +114,24 @@ async function fillAccess(at: Installation): Promise<NonNullable<Expected['acces
   return { headers, data: await accessData(at, headers) };
 }
 
+/** What came with 0.4.0: a login, an event, a retired service, a link to the dashboard and the edit of a key. */
+async function fillLogins(at: Installation, headers: Record<string, string>): Promise<NonNullable<Expected['logins']>> {
+  for (const [line, body] of loginSetup) await at.agent(line, body, headers);
+  const BearerToken = await new SignJWT({})
+    .setProtectedHeader({ alg: 'ES256' })
+    .setExpirationTime('1h')
+    .sign(loginKeys.privateKey);
+  const { SecretID: secret } = await at.agent<{ SecretID: string }>('POST /v1/acl/login', {
+    AuthMethod: 'jobs',
+    BearerToken,
+  });
+  await at.agent('PUT /v1/event/fire/deploy', 'v2', headers);
+  await at.cli('service', 'retire', 'gone');
+  await must(at.cli('dashboard', 'link', '--for=reader'));
+  //EDIT
+  return { secret, data: await loginData(at, headers, secret) };
+}
+
 async function writeFixture(t: Scope, bin: string, file: string): Promise<void> {
   const directory = temporaryDirectory(t);
   const at = await Installation.at(t, { bin, directory });
@@ -125,6 +154,8 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
   if (!isFirstRelease) await fillLater(t, at, bin);
   const proxy = (await at.run('datacenter', '--help')).code === 0 ? await fillRouting(at) : undefined;
   const access = (await at.run('acl', '--help')).code === 0 ? await fillAccess(at) : undefined;
+  const hasLogins = (await at.run('dashboard', '--help')).code === 0;
+  const logins = access !== undefined && hasLogins ? await fillLogins(at, access.headers) : undefined;
   const ofAgent = await agentData(at);
   await agent.end('SIGKILL');
   await dns?.end('SIGTERM');
@@ -134,6 +165,7 @@ async function writeFixture(t: Scope, bin: string, file: string): Promise<void> 
     ...(isFirstRelease ? {} : { rootPassword, history: await history(at) }),
     ...(proxy === undefined ? {} : { routing: await routingData(at) }),
     ...(access === undefined ? {} : { access }),
+    ...(logins === undefined ? {} : { logins }),
     endpoint: at.address('server'),
     revisions,
     store: await storeData(at, revisions),

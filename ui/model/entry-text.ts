@@ -8,6 +8,7 @@ import {
   spanText,
   stateWord,
 } from '../../registry/model/journal-entry.ts';
+import { causeIn, manualWords } from '../../registry/model/wording.ts';
 import type { Mark } from './mark-shapes.ts';
 import { exactText } from './time-text.ts';
 
@@ -29,7 +30,7 @@ export function entryState(entry: JournalEntry): Mark {
 /** `http: 503`, or for an entry that stands for several: `http: 503; 12 changes since 16:46:10` */
 export function entryCause(entry: JournalEntry, nowMs: number): string {
   const span = spanText(entry, (ms) => exactText(ms, nowMs));
-  return [entry.cause, span].filter((text) => text !== '').join('; ');
+  return [causeIn(manualWords, entry), span].filter((text) => text !== '').join('; ');
 }
 
 /** `critical`, `deregistered` */
@@ -50,7 +51,8 @@ export function entrySubject({ kind, service, name }: JournalEntry): string {
 
 /** All words must occur somewhere in the entry, or be the beginning of its time: `19:22`. */
 export function matchesEntry(entry: JournalEntry, words: string): boolean {
-  const { event, service, name, node, cause, actor, after } = entry;
+  const { event, service, name, node, actor, after } = entry;
+  const cause = causeIn(manualWords, entry);
   const text = [event, service, name, node, cause, actor, after?.status ?? ''].join(' ').toLowerCase();
   return words
     .toLowerCase()
