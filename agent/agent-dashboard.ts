@@ -13,13 +13,14 @@ import { productVersion } from '../common/version.ts';
 import { Dashboard, type PageCaller } from '../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../dashboard/dashboard-routes.ts';
 import type { CommandAccess } from '../dashboard/messages.ts';
+import { type AgentKeysOptions, agentKeys } from './agent-keys.ts';
 import type { ApiAccess } from './api/api-access.ts';
 import { coreSource } from './monitoring/core-source.ts';
 import type { RegistryReader } from './registry-reader.ts';
 
 const timeoutMs = 3_000;
 
-export interface AgentDashboardOptions {
+export interface AgentDashboardOptions extends AgentKeysOptions {
   readonly node: string;
   readonly cluster: ClusterClient;
   readonly registry: RegistryReader;
@@ -62,7 +63,7 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
     rights: () => ({ id: '', service: cluster }),
   });
   return {
-    addRoutes: (router) => addDashboardRoutes(router, { ...options, dashboard, callerOf }),
+    addRoutes: (router) => addDashboardRoutes(router, { ...options, dashboard, callerOf, keys: agentKeys(options) }),
     close: () => dashboard.close(),
   };
 }

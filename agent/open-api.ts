@@ -88,7 +88,14 @@ export function openApi(parts: ApiParts): AgentApi {
     checks: () => ownChecks(agent),
   });
   agent.publisher.onChange = () => kv.keeper.checksChanged();
-  const dashboard = agentDashboard({ ...parts, node, cluster: client, access, commandAccess: commandAccess(values) });
+  const dashboard = agentDashboard({
+    ...parts,
+    node,
+    cluster: client,
+    access,
+    bodies,
+    commandAccess: commandAccess(values),
+  });
   const uses = registry.usage && new ReadUses(registry.usage, access);
   const ignored = new IgnoredFields(log);
   const streams: { close(): void }[] = [];

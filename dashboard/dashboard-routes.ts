@@ -15,7 +15,7 @@ import { labelOfService } from '../registry/model/dns-label.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
 import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
-import { addKeyRoutes } from './key-routes.ts';
+import { addKeyRoutes, type KeyPort } from './key-routes.ts';
 import type { ServiceDetails } from './messages.ts';
 import { PageFiles } from './page-files.ts';
 import { rowsAt } from './past.ts';
@@ -24,6 +24,7 @@ import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts'
 export interface DashboardRoutesOptions {
   readonly dashboard: Dashboard;
   readonly callerOf: (request: IncomingMessage) => PageCaller;
+  readonly keys: KeyPort;
   readonly clock: Clock;
   readonly log: Logger;
   readonly dns?: () => DnsNeighbor | undefined;
@@ -184,5 +185,5 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       return (await drainProgressOf(caller, { service: String(service), slot: String(slot) })) ?? null;
     }),
   );
-  addKeyRoutes(router, { dashboard, answer });
+  addKeyRoutes(router, { ...options, answer });
 }

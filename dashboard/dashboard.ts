@@ -15,7 +15,7 @@ import { type ClusterSource, ClusterWatch } from './cluster-watch.ts';
 import { DashboardUsage } from './dashboard-usage.ts';
 import type { ActionAccess } from './instance-actions.ts';
 import { JournalFollower } from './journal-follower.ts';
-import type { KeyAccess } from './key-reader.ts';
+import type { KeyAccess } from './key-scope.ts';
 import type { Hello, SiteFacts, Timeline } from './messages.ts';
 import { type PageSource, PageStreams, pagesMax } from './page-streams.ts';
 import { timelineOf } from './past.ts';

@@ -14,24 +14,74 @@ export interface KeyEntry {
   readonly isFolder: boolean;
 }
 
+/** `entry`: of Consul's KV. `own`: Rollcall's, and read-only. `plain`: any other key of the store. */
+export type KeyScope = 'entry' | 'own' | 'plain';
+
+/** As in Consul. */
+export const entryBytesMax = 512 * 1024;
+/** etcd's default for a request. */
+export const plainBytesMax = 1536 * 1024;
+
+/** A preview: nothing may be saved from it. */
 export interface KeyValueText {
   readonly revision: number;
+  /** A revision at which the store still has this value. */
+  readonly readAt: number;
   /** How often the key has been written since it was created. */
   readonly version: number;
   /** Text, or a hexadecimal dump of a value that is not text. */
   readonly value: string;
   readonly isText: boolean;
-  /** The size of the whole value; `value` may be shorter. */
+  /** `value` is only the beginning. */
+  readonly isCut: boolean;
+  /** The size of the whole value. */
   readonly bytes: number;
 }
 
-export interface KeyDetails extends KeyValueText {
-  readonly name: string;
+export interface CurrentValue extends KeyValueText {
   readonly createRevision: number;
   readonly lease?: LeaseDetails;
+  /** Those of an entry, in decimal; absent if they are 0. */
+  readonly flags?: string;
+  /** What the session that holds an entry does with it when it ends. */
+  readonly lock?: 'release' | 'delete';
+}
+
+export const editVerbs = ['created', 'changed', 'deleted', 'put back'] as const;
+
+/** A change that was made on a dashboard. */
+export interface KeyEdit {
+  /** base64url. */
+  readonly key: string;
+  readonly revision: number;
+  readonly atMs: number;
+  readonly by: string;
+  readonly verb: (typeof editVerbs)[number];
+}
+
+export interface KeyDetails {
+  readonly scope: KeyScope;
+  /** Absent if the key does not exist. */
+  readonly current?: CurrentValue;
   /** Newest first, as far as the history goes back. */
   readonly earlier: readonly KeyValueText[];
+  /** There were older values, which the store has forgotten. */
+  readonly isCompacted: boolean;
+  /** Newest first. */
+  readonly edits: readonly KeyEdit[];
 }
+
+export interface ShownKey extends KeyDetails {
+  /** False if a change is known to be refused. The cluster may refuse one anyway. */
+  readonly mayWrite: boolean;
+}
+
+/**
+ * - `unrecorded`: done, but the client may not write who did it.
+ * - `same`: the key already was as wanted, so nothing was written.
+ * - `conflict`: the key has another revision than the client saw, so nothing was written.
+ */
+export type ChangeOutcome = 'done' | 'unrecorded' | 'same' | 'conflict';
 
 export interface LeaseDetails {
   /** Hexadecimal. */

@@ -1,30 +1,22 @@
 // Reads keys for the page: one level of the tree at a time, and single keys with their earlier
 // values and their lease. Every request has a limited number of calls, whatever the store contains.
 
+import { isUtf8 } from 'node:buffer';
 import { prefixRange } from '../common/client/prefix-range.ts';
-import type { Call } from '../common/wire/api/call.ts';
-import {
-  type KeyValue,
-  LeaseTimeToLiveRequest,
-  RangeRequest,
-  type RangeResponse,
-} from '../common/wire/api/generated/messages.ts';
-import type { Service } from '../common/wire/api/generated/service.ts';
-import type { KeyDetails, KeyEntry, KeyLevel, KeyValueText, LeaseDetails } from './key-messages.ts';
-
-/** The cluster as one client may use it. */
-export interface KeyAccess {
-  readonly service: Pick<Service, 'range' | 'leaseTimeToLive'>;
-  /** A new call with the client's credentials. */
-  call(): Call;
-}
+import { type KeyValue, LeaseTimeToLiveRequest, RangeRequest } from '../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../common/wire/api/status.ts';
+import { editsOfKey } from './key-edits.ts';
+import { earlierValues, storedAt } from './key-history.ts';
+import type { CurrentValue, KeyDetails, KeyEntry, KeyLevel, KeyValueText, LeaseDetails } from './key-messages.ts';
+import { nameText } from './key-name.ts';
+import { contentOf, type KeyAccess, scopeOf } from './key-scope.ts';
 
 /** A level with more entries is read in several parts. */
 const entriesMax = 200;
-/** Each call skips at least one folder. */
+/** Each call skips at least one folder, or keys that the client may not see. */
 const callsMax = 250;
 const keysPerCall = 100;
-const earlierMax = 10;
+const hiddenKeysPerCall = 1_000;
 const valueBytesMax = 64 * 1024;
 const earlierBytesMax = 16 * 1024;
 const dumpBytesMax = 1024;
@@ -33,27 +25,42 @@ const slash = 0x2f;
 /** Stands for the end of all keys. */
 const noEnd: Buffer = Buffer.of(0);
 
-/** `after`: the end of the part that the page already has; empty at the start. */
-export async function readLevel(access: KeyAccess, prefix: Buffer, after: Buffer): Promise<KeyLevel> {
+/**
+ * `after`: the end of the part that the page already has; empty at the start. A folder is listed if
+ * the client `sees` one of its keys.
+ */
+export async function readLevel(
+  access: KeyAccess,
+  prefix: Buffer,
+  after: Buffer,
+  sees: (key: Buffer) => boolean = () => true,
+): Promise<KeyLevel> {
   const { key: first, rangeEnd } = prefixRange(prefix);
   const entries: KeyEntry[] = [];
   // Never before the level: the client may not be allowed to see more.
   let from: Buffer = after.compare(first) < 0 ? first : after;
+  // Unlike `from`, it never follows from the name of a hidden key.
+  let next = from;
   for (let calls = 0; calls < callsMax; calls++) {
-    const request = RangeRequest.create({ key: from, rangeEnd, keysOnly: true, limit: keysPerCall });
+    const limit = from === next ? keysPerCall : hiddenKeysPerCall;
+    const request = RangeRequest.create({ key: from, rangeEnd, keysOnly: true, limit });
     const { kvs, more } = await access.service.range(request, access.call());
     for (const { key } of kvs) {
       // A key in a folder that is listed already.
       if (key.compare(from) < 0) continue;
-      if (entries.length === entriesMax) return { entries, next: from.toString('base64url') };
+      from = Buffer.concat([key, Buffer.of(0)]);
+      if (!sees(key)) continue;
+      if (entries.length === entriesMax) return { entries, next: next.toString('base64url') };
       const entry = entryOf(key, prefix.length);
-      entries.push({ name: entry.own.toString(), key: entry.whole.toString('base64url'), isFolder: entry.isFolder });
-      from = entry.isFolder ? prefixRange(entry.whole).rangeEnd : Buffer.concat([key, Buffer.of(0)]);
+      entries.push({ name: nameText(entry.own), key: entry.whole.toString('base64url'), isFolder: entry.isFolder });
+      if (entry.isFolder) from = prefixRange(entry.whole).rangeEnd;
+      next = from;
     }
     const isLast = !more || (!rangeEnd.equals(noEnd) && from.compare(rangeEnd) >= 0);
     if (isLast) return { entries };
   }
-  return { entries, next: from.toString('base64url') };
+  if (entries.length > 0) return { entries, next: next.toString('base64url') };
+  throw new ApiError(Status.RESOURCE_EXHAUSTED, 'too many keys here are hidden from you: go to a folder by its name');
 }
 
 /** `/rollcall/nodes/host-a` below nothing is in the folder `/rollcall/`. */
@@ -67,38 +74,50 @@ function entryOf(
   return { own: whole.subarray(start), whole, isFolder };
 }
 
-/** Returns undefined if the key does not exist. */
-export async function readKey(access: KeyAccess, key: Buffer): Promise<KeyDetails | undefined> {
-  const [current] = await valueAt(access, key, 0).then(({ kvs }) => kvs);
-  if (current === undefined) return undefined;
-  const earlier: KeyValueText[] = [];
-  for (let kv: KeyValue | undefined = current; kv !== undefined && kv.version > 1 && earlier.length < earlierMax; ) {
-    // History before the last compaction cannot be read.
-    const answer: RangeResponse | undefined = await valueAt(access, key, kv.modRevision - 1).catch(() => undefined);
-    kv = answer?.kvs[0];
-    if (kv !== undefined) earlier.push(textOf(kv, earlierBytesMax));
-  }
+export async function readKey(access: KeyAccess, key: Buffer): Promise<KeyDetails> {
+  const scope = scopeOf(key);
+  const now = await storedAt(access, key, 0);
+  const edits = await editsOfKey(access, key);
+  const { values, isCompacted } = await earlierValues(access, key, now, edits);
   return {
-    name: key.toString(),
-    createRevision: current.createRevision,
-    ...textOf(current, valueBytesMax),
-    ...(current.lease === 0n ? {} : { lease: await leaseOf(access, current.lease) }),
-    earlier,
+    scope,
+    ...(now.kv === undefined ? {} : { current: await currentOf(access, now.kv) }),
+    earlier: values.map(({ kv, readAt }) => textOf(kv, readAt, earlierBytesMax)),
+    isCompacted,
+    edits,
   };
 }
 
-async function valueAt({ service, call }: KeyAccess, key: Buffer, revision: number): Promise<RangeResponse> {
-  return service.range(RangeRequest.create({ key, revision }), call());
+/** That of its last change; 0 if the key does not exist. */
+export async function readRevision({ service, call }: KeyAccess, key: Buffer): Promise<number> {
+  const { kvs } = await service.range(RangeRequest.create({ key, keysOnly: true }), call());
+  return kvs[0]?.modRevision ?? 0;
 }
 
-function textOf({ value, version, modRevision }: KeyValue, bytesMax: number): KeyValueText {
-  const isText = isUtf8Text(value);
-  const shown = isText ? value.subarray(0, bytesMax).toString() : dump(value.subarray(0, dumpBytesMax));
-  return { revision: modRevision, version, value: shown, isText, bytes: value.length };
+async function currentOf(access: KeyAccess, kv: KeyValue): Promise<CurrentValue> {
+  const { flags, holder } = contentOf(kv);
+  return {
+    ...textOf(kv, kv.modRevision, valueBytesMax),
+    createRevision: kv.createRevision,
+    ...(kv.lease === 0n ? {} : { lease: await leaseOf(access, kv.lease) }),
+    ...(flags === 0n ? {} : { flags: String(flags) }),
+    ...(holder === undefined ? {} : { lock: holder.behavior }),
+  };
 }
 
-function isUtf8Text(value: Buffer): boolean {
-  return !value.includes(0) && Buffer.from(value.toString()).equals(value);
+function textOf(kv: KeyValue, readAt: number, bytesMax: number): KeyValueText {
+  const { value } = contentOf(kv);
+  const isText = !value.includes(0) && isUtf8(value);
+  const part = value.subarray(0, isText ? bytesMax : dumpBytesMax);
+  return {
+    revision: kv.modRevision,
+    readAt,
+    version: kv.version,
+    value: isText ? part.toString() : dump(part),
+    isText,
+    isCut: part.length < value.length,
+    bytes: value.length,
+  };
 }
 
 /** Sixteen octets a line. */

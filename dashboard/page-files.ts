@@ -12,6 +12,7 @@ const types = {
   'index.html': 'text/html; charset=utf-8',
   'page.js': 'text/javascript; charset=utf-8',
   'map-layout.js': 'text/javascript; charset=utf-8',
+  'key-editor.js': 'text/javascript; charset=utf-8',
   'page.css': 'text/css; charset=utf-8',
   'icon.svg': 'image/svg+xml',
 } as const;

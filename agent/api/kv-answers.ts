@@ -146,10 +146,14 @@ export function askedKv<T>(node: string, ask: () => Promise<T>): Promise<T> {
   return asked(() =>
     ask().catch((error: unknown) => {
       if (!isApiError(error, 'permissionDenied')) throw error;
-      const advice = `to allow it: rollcall auth setup --agent ${node} --kv`;
-      throw new Refusal(403, `Permission denied: the agent's user may not use the key-value store; ${advice}`);
+      throw new Refusal(403, withoutKvRight(node));
     }),
   );
+}
+
+export function withoutKvRight(node: string): string {
+  const advice = `to allow it: rollcall auth setup --agent ${node} --kv`;
+  return `Permission denied: the agent's user may not use the key-value store; ${advice}`;
 }
 
 function refusalFor(error: unknown): Refusal {

@@ -119,6 +119,12 @@ export const locksPrefix = declare('/rollcall-kv/locks/ID/KEY', 'empty', ['kv'],
 export const delaysPrefix = declare('/rollcall-kv/delays/KEY', 'text', ['kv'], 'lease', {
   content: 'nobody may lock this key yet',
 })();
+export const entryEditsPrefix = declare('/rollcall-kv/edits/HASH/ID', 'JSON', ['kv'], 'state', {
+  content: 'who changed an entry on the dashboard, in the same revision; the latest 1,000 are kept',
+})();
+export const plainEditsPrefix = declare('/rollcall-edits/HASH/ID', 'JSON', ['operator'], 'state', {
+  content: "the same for keys outside Consul's KV",
+})();
 export const eventsPrefix = declare('events/ID', 'JSON', ['kv'], 'state', {
   content: 'one of the latest [events](kv.md#events)',
 })();

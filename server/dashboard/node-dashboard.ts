@@ -5,6 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { prefixRange } from '../../common/client/prefix-range.ts';
 import { isLoopback } from '../../common/config/host-port.ts';
 import { GatewayCall } from '../../common/port/gateway/gateway-call.ts';
+import { BodyReader } from '../../common/port/gateway/request-body.ts';
 import type { Guard, Guards, Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { productVersion } from '../../common/version.ts';
@@ -12,6 +13,7 @@ import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { Dashboard, type PageCaller } from '../../dashboard/dashboard.ts';
 import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
+import { plainBytesMax } from '../../dashboard/key-messages.ts';
 import { defaultPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
 import { OnDemandRegistry } from '../../registry/on-demand-registry.ts';
@@ -87,12 +89,14 @@ export function nodeDashboard(
     check: () => check(request),
     rights: () => rightsOf(new GatewayCall(request), service),
   });
+  const keys = { bodies: new BodyReader(environment.clock, plainBytesMax) };
   return {
     guards: { read, write },
-    addRoutes: (router) => addDashboardRoutes(router, { dashboard, callerOf, ...environment }),
+    addRoutes: (router) => addDashboardRoutes(router, { dashboard, callerOf, keys, ...environment }),
     close() {
       dashboard.close();
       registry.close();
+      keys.bodies.close();
     },
   };
 }

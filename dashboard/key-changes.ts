@@ -1,0 +1,100 @@
+// Writes and deletes one key for the dashboard, if it still has the revision that the person saw. An
+// entry of Consul's KV changes as by `?cas`: its flags and its lock stay. A plain key keeps its lease.
+
+import { posix } from 'node:path';
+import { isApiError } from '../common/wire/api/errors.ts';
+import { type KeyValue, type RequestOp, TxnRequest } from '../common/wire/api/generated/messages.ts';
+import { ApiError, Status } from '../common/wire/api/status.ts';
+import { isUnchanged, put, putWith, remove } from '../common/wire/api/txn.ts';
+import { storedValue } from '../registry/model/kv-entry.ts';
+import { keyBytes, lockKey } from '../registry/model/kv-layout.ts';
+import { recordOperations } from './key-edits.ts';
+import { storedAt, valueAt } from './key-history.ts';
+import { type ChangeOutcome, entryBytesMax, type KeyEdit } from './key-messages.ts';
+import { contentOf, entryName, type KeyAccess, scopeOf } from './key-scope.ts';
+
+const nameBytesMax = 1_024;
+
+export type KeyAction =
+  | { readonly verb: 'save'; readonly value: Buffer }
+  | { readonly verb: 'delete' }
+  | { readonly verb: 'put-back'; readonly readAt: number };
+
+export interface KeyChange {
+  readonly key: Buffer;
+  /** That of the key as the person saw it; 0 if it did not exist. */
+  readonly revision: number;
+  readonly action: KeyAction;
+  /** Who wants it. */
+  readonly by: string;
+  readonly nowMs: number;
+}
+
+interface Wanted {
+  readonly value: Buffer;
+  /** They count only if the key does not exist. */
+  readonly flags: bigint;
+}
+
+/** Rejects with an ApiError. If that is a timeout or a lost connection, the key may have changed. */
+export async function changeKey(access: KeyAccess, change: KeyChange): Promise<ChangeOutcome> {
+  const { action, by, key, nowMs, revision } = change;
+  const scope = scopeOf(key);
+  if (scope === 'own') throw new ApiError(Status.PERMISSION_DENIED, "Rollcall's own keys are read-only");
+  if (action.verb === 'save') refuseUnfit(change, action.value);
+  const wanted = await wantedBy(access, change);
+  const { kv } = await storedAt(access, key, 0);
+  if (kv === undefined ? wanted === undefined : wanted?.value.equals(contentOf(kv).value)) return 'same';
+  if ((kv?.modRevision ?? 0) !== revision) return 'conflict';
+  const operations = wanted === undefined ? deletion(kv!) : [writing(key, kv, wanted)];
+  const commit = async (success: RequestOp[]): Promise<boolean> => {
+    const request = TxnRequest.create({ compare: [isUnchanged(key, revision)], success });
+    return (await access.service.txn(request, access.call())).succeeded;
+  };
+  try {
+    const edit = { key, scope, by, atMs: nowMs, verb: pastOf(change) };
+    return (await commit([...operations, ...(await recordOperations(access, edit))])) ? 'done' : 'conflict';
+  } catch (error) {
+    if (!isApiError(error, 'permissionDenied')) throw error;
+    return (await commit(operations)) ? 'unrecorded' : 'conflict';
+  }
+}
+
+function refuseUnfit({ key, revision }: KeyChange, value: Buffer): void {
+  const name = entryName(key);
+  const refuse = (message: string): never => {
+    throw new ApiError(Status.INVALID_ARGUMENT, message);
+  };
+  if (name !== undefined && value.length > entryBytesMax) {
+    refuse(`a value in Consul's KV has at most ${entryBytesMax} bytes, and this one has ${value.length}`);
+  }
+  if (revision !== 0) return;
+  if ((name ?? key).length > nameBytesMax) refuse(`the name of a new key has at most ${nameBytesMax} bytes`);
+  // Consul redirects such a path to another key.
+  if (name !== undefined && posix.normalize(`/${name}`) !== `/${name}`) {
+    refuse(`Consul's clients cannot read a key that begins with a slash, or has "//", "." or ".." as a part`);
+  }
+}
+
+/** Undefined for a deletion. */
+async function wantedBy(access: KeyAccess, { action, key }: KeyChange): Promise<Wanted | undefined> {
+  if (action.verb === 'delete') return undefined;
+  if (action.verb === 'save') return { value: action.value, flags: 0n };
+  return contentOf(await valueAt(access, key, action.readAt));
+}
+
+function writing(key: Buffer, kv: KeyValue | undefined, { flags, value }: Wanted): RequestOp {
+  const kept = kv === undefined ? { flags, lockIndex: 0, holder: undefined } : contentOf(kv);
+  const stored = scopeOf(key) === 'entry' ? storedValue({ ...kept, value }) : value;
+  return kv === undefined || kv.lease === 0n ? put(key, stored) : putWith({ key, value: stored, ignoreLease: true });
+}
+
+function deletion(kv: KeyValue): RequestOp[] {
+  const { holder } = contentOf(kv);
+  return [remove(kv.key), ...(holder ? [remove(keyBytes(lockKey(holder.session, entryName(kv.key)!)))] : [])];
+}
+
+function pastOf({ action, revision }: KeyChange): KeyEdit['verb'] {
+  if (action.verb === 'save') return revision === 0 ? 'created' : 'changed';
+  return action.verb === 'delete' ? 'deleted' : 'put back';
+}

@@ -1,0 +1,16 @@
+// The name of a key as text, for the server and the page. Keys may have any bytes.
+
+/** Undefined if the bytes are not UTF-8. A byte order mark stays. */
+export function utf8Text(bytes: Uint8Array): string | undefined {
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch {
+    return undefined;
+  }
+}
+
+/** In a name that is not UTF-8, all but ASCII is escaped: `caf\xe9`. */
+export function nameText(name: Uint8Array): string {
+  const shown = (byte: number): string => (byte < 0x80 ? String.fromCharCode(byte) : `\\x${byte.toString(16)}`);
+  return utf8Text(name) ?? Array.from(name, shown).join('');
+}
