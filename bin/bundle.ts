@@ -92,7 +92,9 @@ async function bundleProgram(): Promise<void> {
 
 const pageNotice =
   '/*! The dashboard contains Preact, (c) 2015-present Jason Miller, Preact Signals, (c) 2022-present Preact Team, ' +
-  'and dagre with graphlib, (c) 2012-2014 Chris Pettitt, under the MIT licence: https://opensource.org/license/mit */';
+  'dagre with graphlib, (c) 2012-2014 Chris Pettitt, and CodeMirror with Lezer, (c) 2016-present Marijn Haverbeke ' +
+  'and others, under the MIT licence: https://opensource.org/license/mit, and yaml, (c) Eemeli Aro, under the ISC ' +
+  'licence: https://opensource.org/license/isc-license-txt */';
 
 /** The dashboard's page. dashboard/page-files.ts knows its files. */
 async function bundlePage(): Promise<void> {
@@ -101,7 +103,7 @@ async function bundlePage(): Promise<void> {
     entryPoints: ['main.tsx', 'style/page.css'].map((path) => ({ in: join(sources, path), out: 'page' })),
     outdir: join(program, page),
     bundle: true,
-    // The layout of the map is a file of its own.
+    // The layout of the map and the editor of keys are files of their own.
     splitting: true,
     chunkNames: '[name]',
     minify: true,

@@ -15,12 +15,12 @@ import { freePorts } from '../harness/free-ports.ts';
 import { memoryDirectory, type Running, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
-const scriptBytesMax = 40 * 1024;
+const scriptBytesMax = 46 * 1024;
 const withChromium = withTools('chromium').serial;
 
 test.after.always(closeBrowser);
 
-test('the script of the page has at most 40 KB, compressed', (t) => {
+test('the script of the page has at most 46 KB, compressed', (t) => {
   const script = readFileSync(join(import.meta.dirname, '..', '..', 'program', 'ui', 'page.js'));
   t.true(gzipSync(script).length <= scriptBytesMax, `${gzipSync(script).length} bytes`);
 });

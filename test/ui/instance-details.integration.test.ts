@@ -45,7 +45,6 @@ withTools('chromium')('an instance shows what is known of it, and offers only wh
   t.is(await page.locator('.actions').count(), 0);
 
   await page.goto(`${agent}/ui/#/keys`);
-  await page.getByText("Consul's KV", { exact: true }).click();
   await page.getByRole('link', { name: 'color' }).click();
   await page.getByText('"blue"').waitFor();
   const sessions = await fetch(`${agent}/ui/data/keys?prefix=${btoa('/rollcall-kv/sessions')}`);

@@ -1,13 +1,14 @@
 // The lines that differ between two versions of a value: what is not part of their longest common
-// subsequence. Between two long versions without a common start or end, all lines differ.
+// subsequence (Myers, "An O(ND) Difference Algorithm and Its Variations"). If very many differ, all
+// between the common start and the common end count as different.
 
 export interface DiffLine {
   readonly kind: 'same' | 'added' | 'removed';
   readonly text: string;
 }
 
-/** The table below has this many lines squared. */
-const linesMax = 600;
+/** The search below needs this many numbers squared. */
+const differencesMax = 1_200;
 
 export function lineDiff(before: string, after: string): readonly DiffLine[] {
   const [a, b] = [before.split('\n'), after.split('\n')];
@@ -27,23 +28,53 @@ function as(kind: DiffLine['kind'], lines: readonly string[]): DiffLine[] {
 }
 
 function middle(a: readonly string[], b: readonly string[]): DiffLine[] {
-  if (a.length > linesMax || b.length > linesMax) return [...as('removed', a), ...as('added', b)];
-  // common[i][j]: the length of the longest common part of a from i on and b from j on.
-  const common = Array.from({ length: a.length + 1 }, () => new Uint16Array(b.length + 1));
-  for (let i = a.length - 1; i >= 0; i--) {
-    for (let j = b.length - 1; j >= 0; j--) {
-      common[i]![j] = a[i] === b[j] ? common[i + 1]![j + 1]! + 1 : Math.max(common[i + 1]![j]!, common[i]![j + 1]!);
+  // rounds[d][k + d]: how far into `a` a path with d differences gets, of which k more are removals.
+  const rounds: Int32Array[] = [];
+  const reach = (d: number, k: number): number => rounds[d]?.[k + d] ?? 0;
+  const isAdded = (d: number, k: number): boolean => k === -d || (k < d && reach(d - 1, k - 1) < reach(d - 1, k + 1));
+  const startOf = (d: number, k: number): number => (isAdded(d, k) ? reach(d - 1, k + 1) : reach(d - 1, k - 1) + 1);
+  const pathTo = (d: number, k: number): DiffLine[] => {
+    const start = startOf(d, k);
+    const same = as('same', a.slice(start, reach(d, k)));
+    if (d === 0) return same;
+    return isAdded(d, k)
+      ? pathTo(d - 1, k + 1).concat(as('added', [b[start - k - 1]!]), same)
+      : pathTo(d - 1, k - 1).concat(as('removed', [a[start - 1]!]), same);
+  };
+  for (let d = 0; d <= differencesMax; d++) {
+    const round = new Int32Array(2 * d + 1);
+    rounds.push(round);
+    for (let k = -d; k <= d; k += 2) {
+      let x = startOf(d, k);
+      while (x < a.length && a[x] === b[x - k]) x++;
+      round[k + d] = x;
+      if (x >= a.length && x - k >= b.length) return pathTo(d, k);
     }
   }
-  const lines: DiffLine[] = [];
-  let [i, j] = [0, 0];
-  while (i < a.length || j < b.length) {
-    if (i < a.length && j < b.length && a[i] === b[j]) {
-      lines.push({ kind: 'same', text: a[i++]! });
-      j++;
-    } else if (j === b.length || (i < a.length && common[i + 1]![j]! >= common[i]![j + 1]!)) {
-      lines.push({ kind: 'removed', text: a[i++]! });
-    } else lines.push({ kind: 'added', text: b[j++]! });
+  return [...as('removed', a), ...as('added', b)];
+}
+
+export interface ShownLine {
+  readonly kind: DiffLine['kind'] | 'skipped';
+  /** For `skipped`, how many lines were left out. */
+  readonly text: string;
+}
+
+const contextLines = 2;
+
+/** The lines that differ, with a few around them. */
+export function withContext(diff: readonly DiffLine[]): readonly ShownLine[] {
+  const shown: ShownLine[] = [];
+  let skipped = 0;
+  for (const [index, each] of diff.entries()) {
+    const near = diff.slice(Math.max(0, index - contextLines), index + contextLines + 1);
+    const isShown = near.some(({ kind }) => kind !== 'same');
+    if (!isShown) skipped++;
+    if (skipped > 0 && (isShown || index === diff.length - 1)) {
+      shown.push({ kind: 'skipped', text: `(${skipped} unchanged ${skipped === 1 ? 'line' : 'lines'})` });
+      skipped = 0;
+    }
+    if (isShown) shown.push(each);
   }
-  return lines;
+  return shown;
 }
