@@ -16,13 +16,14 @@ import { DashboardViews } from '../dashboard/dashboard-views.ts';
 import type { CommandAccess } from '../dashboard/messages.ts';
 import { anonymousToken } from '../registry/acl/acl-records.ts';
 import type { Holder } from '../registry/acl/host-acls.ts';
+import { type AgentKeysOptions, agentKeys } from './agent-keys.ts';
 import type { ApiAccess } from './api/api-access.ts';
 import { coreSource } from './monitoring/core-source.ts';
 import type { RegistryReader } from './registry-reader.ts';
 
 const timeoutMs = 3_000;
 
-export interface AgentDashboardOptions {
+export interface AgentDashboardOptions extends AgentKeysOptions {
   readonly node: string;
   readonly cluster: ClusterClient;
   readonly registry: RegistryReader;
@@ -70,7 +71,7 @@ export function agentDashboard(options: AgentDashboardOptions): AgentDashboard {
     rights: () => ({ id: '', service: cluster }),
   });
   return {
-    addRoutes: (router) => addDashboardRoutes(router, { ...options, views, callerOf }),
+    addRoutes: (router) => addDashboardRoutes(router, { ...options, views, callerOf, keys: agentKeys(options) }),
     close: () => views.close(),
   };
 }

@@ -17,7 +17,7 @@ import type { Dashboard, PageCaller } from './dashboard.ts';
 import type { DashboardViews } from './dashboard-views.ts';
 import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
-import { addKeyRoutes } from './key-routes.ts';
+import { addKeyRoutes, type KeyPort } from './key-routes.ts';
 import type { Datacenters, ServiceDetails } from './messages.ts';
 import { addPageRoutes } from './page-routes.ts';
 import { rowsAt } from './past.ts';
@@ -26,6 +26,7 @@ import { leasesOf, serviceDetails, whyUnchangeable } from './service-details.ts'
 export interface DashboardRoutesOptions {
   readonly views: DashboardViews;
   readonly callerOf: (request: IncomingMessage) => PageCaller;
+  readonly keys: KeyPort;
   readonly clock: Clock;
   readonly log: Logger;
   readonly dns?: () => DnsNeighbor | undefined;
@@ -170,7 +171,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       return (await drainProgressOf(readerOf(view, caller), { service: String(service), slot: String(slot) })) ?? null;
     }),
   );
-  addKeyRoutes(router, { dashboard: views.home, answer });
+  addKeyRoutes(router, { ...options, answer });
 }
 
 function refuseRemote({ hello }: Dashboard): void {

@@ -3,6 +3,7 @@
 
 import { outgoingCall } from '../../common/client/outgoing-call.ts';
 import { prefixRange } from '../../common/client/prefix-range.ts';
+import { BodyReader } from '../../common/port/gateway/request-body.ts';
 import { type Guards, Routes } from '../../common/port/routes/routes.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
 import { productVersion } from '../../common/version.ts';
@@ -10,6 +11,7 @@ import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { addDashboardRoutes } from '../../dashboard/dashboard-routes.ts';
 import { DashboardViews } from '../../dashboard/dashboard-views.ts';
+import { plainBytesMax } from '../../dashboard/key-messages.ts';
 import { type DatacenterRecord, parseDatacenter } from '../../registry/model/datacenter-record.ts';
 import { datacentersPrefix } from '../../registry/model/key-kinds.ts';
 import type { KeyLayout } from '../../registry/model/key-layout.ts';
@@ -73,8 +75,9 @@ export function nodeDashboard(
   });
   const sessions = new Sessions({ ...environment, node, lanes, ttlMs: sessionTtlMs });
   const { callerOf, guards } = dashboardGuards(node, sessions, credentials);
+  const keys = { bodies: new BodyReader(environment.clock, plainBytesMax) };
   const addRoutes = (router: Routes): void => {
-    addDashboardRoutes(router, { views, callerOf, ...environment });
+    addDashboardRoutes(router, { views, callerOf, keys, ...environment });
     sessions.addRoutes(router);
   };
   const routes = new Routes(guards);
@@ -87,6 +90,7 @@ export function nodeDashboard(
       views.close();
       registry.close();
       sessions.close();
+      keys.bodies.close();
     },
   };
 }

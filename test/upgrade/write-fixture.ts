@@ -128,7 +128,8 @@ async function fillLogins(at: Installation, headers: Record<string, string>): Pr
   await at.agent('PUT /v1/event/fire/deploy', 'v2', headers);
   await at.cli('service', 'retire', 'gone');
   await must(at.cli('dashboard', 'link', '--for=reader'));
-  //EDIT
+  const key = Buffer.from('/rollcall-kv/data/edited').toString('base64url');
+  await at.agent(`POST /ui/data/key/save?key=${key}&revision=0`, 'typed', headers);
   return { secret, data: await loginData(at, headers, secret) };
 }
 

@@ -44,7 +44,8 @@ export async function ask(path: string, options: RequestInit = {}): Promise<Resp
   const response = await fetch(path + place, { ...options, headers, cache: 'no-store' });
   if (response.ok) return response;
   // The next attempt may need none, as on a cluster without users.
-  if (response.status === 401 && localStorage.getItem(sessionKey) === session) localStorage.removeItem(sessionKey);
+  if (response.status === 401 && token === null && localStorage.getItem(sessionKey) === session)
+    localStorage.removeItem(sessionKey);
   const text = await response.text();
   const isJson = response.headers.get('Content-Type')?.includes('json') === true;
   const message = isJson ? (JSON.parse(text) as { readonly message: string }).message : text;

@@ -68,7 +68,10 @@ export function Account(): JSX.Element | null {
   const leave = (): void => {
     // Nothing that the page has learned may stay.
     signOut().then(
-      () => location.reload(),
+      () => {
+        sessionStorage.clear();
+        location.reload();
+      },
       (error: Error) => (signInProblem.value = `The session has not ended in the cluster: ${error.message}`),
     );
   };
