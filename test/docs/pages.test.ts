@@ -1,8 +1,8 @@
 // What a machine can check of the documentation: links and other references lead somewhere, and
-// the README lists every page.
+// the first page of the manual lists all others.
 
 import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import test from 'ava';
 import { projectFiles, read, root } from './project-files.ts';
 
@@ -35,11 +35,12 @@ test('every link within the project leads to a file and a heading that exist', (
   }
 });
 
-test('the README lists every page of docs/', (t) => {
-  const list = read('README.md').split('\n## Documentation\n')[1]!;
+test('the README leads to the first page of the manual, which lists every other page', (t) => {
+  const first = 'docs/README.md';
+  t.true(read('README.md').includes(`](${first})`));
   t.deepEqual(
-    pages.filter((path) => path.startsWith('docs/') && !list.includes(`](${path})`)),
-    [],
+    pages.filter((path) => path.startsWith('docs/') && !read(first).includes(`](${basename(path)})`)),
+    [first],
   );
 });
 
