@@ -1,14 +1,18 @@
 // Runs the `console` blocks of a page in one bash, and compares what the commands print with what
 // the page shows. `$ ` begins a command and `> ` continues it; `…` in the output stands for any text.
+// A command whose output is shown runs on a terminal, because Rollcall has other words for a pipe.
 
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { stripVTControlCharacters } from 'node:util';
 import type { ExecutionContext } from 'ava';
+import { shellWord } from '../../common/shell-word.ts';
 import { eventually, Hopeless } from '../harness/eventually.ts';
+import type { IsolatedMachine } from '../harness/isolated-machine.ts';
 import { inTime } from '../harness/next-event.ts';
-import { cleanEnvironment, memoryDirectory, rollcallBin } from '../harness/rollcall.ts';
+import { cleanEnvironment, memoryDirectory, rollcallBin, temporaryDirectory } from '../harness/rollcall.ts';
 
 interface Step {
   readonly command: string;
@@ -34,15 +38,28 @@ export function isShownAs(printed: string, shown: string): boolean {
   return new RegExp(`^${pattern}$`, 's').test(squeezed(printed));
 }
 
+/** The arguments of `script` differ between util-linux and BSD. */
+const onTerminal = (command: string): string =>
+  process.platform === 'linux'
+    ? `script -qec ${shellWord(command)} /dev/null`
+    : `script -q /dev/null sh -c ${shellWord(command)}`;
+
+interface Place {
+  readonly env?: Record<string, string>;
+  /** For a page that changes the network or the resolver. */
+  readonly machine?: IsolatedMachine;
+}
+
 /**
  * A command with output is repeated until it prints that, as a reader would repeat it while the
  * processes start. All others run once, and must succeed.
  */
-export async function runSteps(t: ExecutionContext, steps: readonly Step[], env: Record<string, string> = {}) {
-  const directory = memoryDirectory(t);
+export async function runSteps(t: ExecutionContext, steps: readonly Step[], { env = {}, machine }: Place = {}) {
+  // Such a machine has a /dev/shm of its own.
+  const directory = machine === undefined ? memoryDirectory(t) : temporaryDirectory(t);
+  const [program, ...args] = [...(machine?.prefix ?? []), 'bash'];
   const path = [dirname(rollcallBin), dirname(process.execPath), process.env.PATH].join(':');
-  const shell = spawn('bash', {
-    cwd: directory,
+  const shell = spawn(program!, args, {
     detached: true,
     stdio: ['pipe', 'pipe', 'ignore'],
     env: cleanEnvironment({ ...env, PATH: path, no_proxy: '', NO_PROXY: '' }),
@@ -50,6 +67,7 @@ export async function runSteps(t: ExecutionContext, steps: readonly Step[], env:
   const closed = new Promise((resolve) => shell.once('close', resolve));
   // The shell has a process group of its own, and kills it when its input ends, even if we crash.
   shell.stdin.write("trap 'kill -KILL -- -$$' EXIT\n");
+  shell.stdin.write(`cd ${machine === undefined ? shellWord(directory) : '/dev/shm'}\n`);
   t.teardown(async () => {
     shell.stdin.end();
     await inTime('the end of the shell', closed);
@@ -61,10 +79,10 @@ export async function runSteps(t: ExecutionContext, steps: readonly Step[], env:
     const file = join(directory, `step-${index}.out`);
     let printed = '';
     const run = async (): Promise<string> => {
-      shell.stdin.write(`{ ${command}\n} > '${file}' 2>&1 < /dev/null; echo $?\n`);
+      shell.stdin.write(`{ ${output === '' ? command : onTerminal(command)}\n} > '${file}' 2>&1 < /dev/null; echo $?\n`);
       const { done, value } = await exitCodes.next();
       if (done) throw new Hopeless(`the shell ended at: ${command}`);
-      printed = readFileSync(file, 'utf8');
+      printed = stripVTControlCharacters(readFileSync(file, 'utf8')).replaceAll('\r', '');
       return value;
     };
     if (output === '') {

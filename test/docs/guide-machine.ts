@@ -17,7 +17,7 @@ import { read } from './project-files.ts';
 type Variables = Record<string, string>;
 
 /** Programs that run as they are. Any other needs a translation here. */
-const programs = ['rollcall', 'dig', 'echo', 'sed', 'chmod', 'chown', 'mkdir', 'cp', 'mv'];
+const programs = ['rollcall', 'dig', 'echo', 'sed', 'chmod', 'chown', 'mkdir', 'cp', 'mv', 'rm'];
 const packageDirectories = ['/etc/rollcall/services', '/var/lib/rollcall', '/var/backups', '/run/rollcall/server'];
 
 /** Returns a function that creates the machine 10.0.0.N of a network that no other test has. */
@@ -85,12 +85,17 @@ export class GuideMachine {
       const { line, variables } = this.#unit(unit);
       const role = line.split(' ')[1]!;
       if (verb === 'stop' || verb === 'restart') await this.#processes.get(role)?.end('SIGTERM');
-      if (verb === 'stop' || verb === 'enable') continue;
+      if (verb === 'stop' || verb === 'enable' || this.#isRunning(role)) continue;
       // A timer fires once, as soon as the cluster lets it succeed.
       if (unit.endsWith('.timer')) {
         await eventually(unit, () => this.#finish(line, { ...this.#clusterVariables(), ...variables }));
       } else await this.#start(role, line, variables, verb.endsWith('--no-block'));
     }
+  }
+
+  #isRunning(role: string): boolean {
+    const child = this.#processes.get(role)?.child;
+    return child?.exitCode === null && child.signalCode === null;
   }
 
   #unit(name: string): { line: string; variables: Variables } {

@@ -1,4 +1,4 @@
-// Follows the guides on operations, security, backup and recovery with real processes. The commands
+// Follows the guides on operations, security, backup, recovery and etcd's flags with real processes. The commands
 // come from the pages, and each must run in a test or be listed in `notRun`. What a page says in
 // prose is done by the test's own commands. guide-machine.ts translates paths, addresses and systemctl.
 
@@ -12,12 +12,23 @@ import { type GuideMachine, guideNetwork } from './guide-machine.ts';
 import { read } from './project-files.ts';
 
 /** With the reason. */
-const notRun = new Map([['rollcall doctor', "it asks the system's resolver, which does not forward to this test"]]);
+const notRun = new Map([
+  ['rollcall doctor', "it asks the system's resolver, which does not forward to this test"],
+  [
+    'rollcall host --dns-print-forwarding systemd-resolved-link > /etc/systemd/system/rollcall-resolved.service',
+    'it needs systemd-resolved',
+  ],
+  ['systemctl enable --now rollcall-resolved', 'it needs systemd-resolved'],
+]);
+
+/** The page on etcd is a guide only from this heading on. */
+const etcdGuide = "## A cluster with etcd's flags";
+const guideOf = (page: string): string => read(`docs/${page}.md`).replace(new RegExp(`^.*(?=${etcdGuide})`, 's'), '');
 
 /** By `PAGE: HEADING`. */
 const sections = new Map<string, Block[]>(
-  ['operations', 'security', 'backup', 'recovery'].flatMap((page) =>
-    [...blocksByHeading(read(`docs/${page}.md`))].map(([heading, blocks]) => [`${page}: ${heading}`, blocks] as const),
+  ['operations', 'security', 'backup', 'recovery', 'etcd'].flatMap((page) =>
+    [...blocksByHeading(guideOf(page))].map(([heading, blocks]) => [`${page}: ${heading}`, blocks] as const),
   ),
 );
 const claimed: string[] = [];
@@ -103,6 +114,9 @@ const resolves = (client: GuideMachine, service: string, host: GuideMachine): Pr
     new RegExp(`^${host.local(host.address)}\\n$`),
   );
 
+const writesKey = async (host: GuideMachine): Promise<boolean> =>
+  (await fetch(host.local(`http://127.0.0.1:8500/v1/kv/${host.name}`), { method: 'PUT', body: 'a' })).ok;
+
 const onEach = <T>(machines: readonly GuideMachine[], act: (machine: GuideMachine) => Promise<T>): Promise<T[]> =>
   Promise.all(machines.map(act));
 
@@ -125,24 +139,25 @@ guideTest(
     daily: 'backup: Daily backups',
     ca: 'backup: Keep a copy of the CA',
     online: 'backup: Into a running cluster',
-    lost: 'backup: If the cluster was started with `--init`',
+    lost: 'backup: A lost cluster',
   },
   async (t, { start, save, daily, ca, online, lost }) => {
     const machine = await guideNetwork(t);
     const [first, ...others] = [machine('core-1', 1), machine('core-2', 2), machine('core-3', 3)] as const;
     const [host4, host5] = [machine('host-4', 4), machine('host-5', 5)];
 
-    const [found, joinCore, listMembers, joinHost, joinFirst, lookUp, check] = start;
+    const [found, joinCore, joinHost, forward, check] = start;
     const [coreToken, hostToken] = (await follow(first, found)).slice(-2);
     const fill = { 'rollcall1.core.…': coreToken!, 'rollcall1.host.…': hostToken! };
     await onEach(others, (core) => follow(core, joinCore, { fill }));
-    t.is((await follow(others[0], listMembers))[0]!.split('\n').length, 3);
     await onEach([host4, host5], (host) => follow(host, joinHost, { fill }));
-    await follow(first, joinFirst, { fill });
+    await follow(host5, forward);
     define(host4, 'web');
     await onEach([first, ...others, host4, host5], (host) => resolves(host, 'web', host4));
-    t.true((await follow(host5, lookUp))[0]!.includes(host4.local(host4.address)));
-    await follow(first, check);
+    await onEach([first, ...others, host4, host5], (host) => eventually('a key is written', () => writesKey(host)));
+    const [nodes, link] = await follow(first, check);
+    t.is(nodes!.match(/ up /g)?.length, 5);
+    t.true(link!.includes(first.local('https://10.0.0.1:2379/ui/')), link);
     await hasVoters(first, 3);
 
     const keys = ['gone/1', 'gone/2', 'changed', 'same/1', 'same/2', 'same/3'];
@@ -159,10 +174,11 @@ guideTest(
     await follow(first, online[0]);
     t.is(await first.run('rollcall get --prefix /config/ --print-value-only'), 'saved\n'.repeat(keys.length));
 
-    const [stop, restore, rejoin] = lost;
+    const [stop, restore, tidy, rejoin] = lost;
     await first.run('rollcall put /config/changed later');
     await onEach([first, ...others], (core) => follow(core, stop));
-    const newToken = (await follow(first, restore)).at(-1)!;
+    await follow(first, restore);
+    const newToken = (await follow(first, tidy)).at(-1)!;
     await onEach(others, (core) => follow(core, rejoin, { fill: { 'rollcall1.core.…': newToken } }));
     await hasVoters(first, 3);
     t.is(await others[1].run('rollcall get /config/changed --print-value-only'), 'saved\n');
@@ -237,10 +253,10 @@ guideTest(
 guideTest(
   'an open cluster is restored, replaces and moves a member, and recovers from the loss of its majority',
   {
-    start: 'operations: Without joining',
+    start: "etcd: A cluster with etcd's flags",
     status: 'recovery: Outages and lost members',
-    lost: 'backup: In other clusters',
-    replace: 'recovery: By hand',
+    lost: 'etcd: Restore by hand',
+    replace: 'etcd: Replace a member by hand',
     move: 'recovery: Move a member',
     majority: 'recovery: When the majority is lost',
   },
@@ -322,7 +338,6 @@ guideTest('a secure cluster moves a member, and recovers from the loss of its ma
   const third = machine('core-3', 3);
   await onEach([second, third], (core) => follow(core, joinCore, join));
   const members = await hasVoters(first, 3);
-  await first.run(`sed -i s/^ROLLCALL_INIT=true/ROLLCALL_JOIN=${coreToken}/ ${settings}`);
 
   await follow(first, move, { fill: { ID: idOf(members, 'core-2'), 'http:': 'https:' }, retry: true });
   await second.run('systemctl stop rollcall-server');

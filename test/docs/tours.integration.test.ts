@@ -1,9 +1,11 @@
-// Runs the commands of the README's tour and of docs/getting-started.md, on ports that are free.
+// Runs the commands of the README's tour, on ports that are free, and those of docs/getting-started.md, on a
+// machine of their own.
 
 import test from 'ava';
 import { freePorts } from '../harness/free-ports.ts';
+import { IsolatedMachine, missingIsolation } from '../harness/isolated-machine.ts';
 import { memoryDirectory, startRollcall } from '../harness/rollcall.ts';
-import { missingTools, testUnless, withTools } from '../harness/tools.ts';
+import { testUnless, withTools } from '../harness/tools.ts';
 import { isShownAs, runSteps, stepsOf } from './console-session.ts';
 import { read } from './project-files.ts';
 
@@ -23,7 +25,7 @@ test('output counts as shown only if it differs in widths and where the page has
   t.false(isShownAs('127-0-0-1', '127.0.0.1'));
 });
 
-withTools('dig', 'curl')("the README's tour prints what it shows", async (t) => {
+withTools('dig', 'curl', 'script')("the README's tour prints what it shows", async (t) => {
   t.timeout(180_000);
   const { page, port } = await withFreePorts('README.md');
   const flags = /`npm start -- (--services-port \d+)`/.exec(page)![1]!.split(' ');
@@ -32,18 +34,16 @@ withTools('dig', 'curl')("the README's tour prints what it shows", async (t) => 
   await startRollcall(t, ['dev', `--data-dir=${memoryDirectory(t)}`, ...others, ...flags], { readyLines: 4 });
   const steps = stepsOf(page.replaceAll('$ bin/rollcall', '$ rollcall'));
 
-  await runSteps(t, steps, { ROLLCALL_ENDPOINTS: `127.0.0.1:${port(2379)}` });
+  await runSteps(t, steps, { env: { ROLLCALL_ENDPOINTS: `127.0.0.1:${port(2379)}` } });
 
   t.is(steps.at(-1)?.output, 'hello');
 });
 
-const withoutAddresses = process.platform === 'linux' ? undefined : 'only Linux has 127.0.0.2';
-
-testUnless(withoutAddresses ?? missingTools('dig', 'curl'))('getting started prints what it shows', async (t) => {
+testUnless(missingIsolation('curl', 'script'))('getting started prints what it shows', async (t) => {
   t.timeout(180_000);
-  const steps = stepsOf((await withFreePorts('docs/getting-started.md')).page);
+  const steps = stepsOf(read('docs/getting-started.md'));
 
-  await runSteps(t, steps);
+  await runSteps(t, steps, { machine: await IsolatedMachine.create(t), env: { http_proxy: '', SUDO_USER: '' } });
 
-  t.true(steps.some(({ output }) => output === 'hello'));
+  t.deepEqual(steps.at(-1), { command: 'curl http://web.virtual.rollcall.internal/', output: 'hello' });
 });
