@@ -79,7 +79,9 @@ export async function runSteps(t: ExecutionContext, steps: readonly Step[], { en
     const file = join(directory, `step-${index}.out`);
     let printed = '';
     const run = async (): Promise<string> => {
-      shell.stdin.write(`{ ${output === '' ? command : onTerminal(command)}\n} > '${file}' 2>&1 < /dev/null; echo $?\n`);
+      shell.stdin.write(
+        `{ ${output === '' ? command : onTerminal(command)}\n} > '${file}' 2>&1 < /dev/null; echo $?\n`,
+      );
       const { done, value } = await exitCodes.next();
       if (done) throw new Hopeless(`the shell ended at: ${command}`);
       printed = stripVTControlCharacters(readFileSync(file, 'utf8')).replaceAll('\r', '');

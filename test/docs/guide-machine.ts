@@ -6,7 +6,7 @@
 // - systemctl starts and stops processes as the unit files in deploy/systemd describe them.
 // - Variables stand for what a program finds out by itself: the machine's name, address and cluster.
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -44,8 +44,19 @@ export class GuideMachine {
     this.#scope = scope;
     this.#n = n;
     this.#network = network;
+    this.#install();
+  }
+
+  #install(): void {
     for (const path of packageDirectories) mkdirSync(this.local(path), { recursive: true });
     writeFileSync(this.local('/etc/rollcall/rollcall.env'), read('deploy/env/rollcall.env'));
+  }
+
+  /** The machine dies, and a new one with the package gets its name and address. The reader's own files stay. */
+  async reinstall(): Promise<void> {
+    for (const running of this.#processes.values()) await running.end('SIGKILL');
+    for (const path of ['/etc/', '/run/', '/var/lib/']) rmSync(this.local(path), { recursive: true });
+    this.#install();
   }
 
   /** The address as the guides write it. */

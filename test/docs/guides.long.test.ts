@@ -174,16 +174,18 @@ guideTest(
     await follow(first, online[0]);
     t.is(await first.run('rollcall get --prefix /config/ --print-value-only'), 'saved\n'.repeat(keys.length));
 
-    const [stop, restore, tidy, rejoin] = lost;
+    const [stop, restore, forget, tidy, rejoin] = lost;
     await first.run('rollcall put /config/changed later');
-    await onEach([first, ...others], (core) => follow(core, stop));
+    await follow(others[0], stop);
+    await onEach([first, others[1]], (core) => core.reinstall());
     await follow(first, restore);
+    for (const { name } of [first, others[1]]) await follow(first, forget, { fill: { NAME: name } });
     const newToken = (await follow(first, tidy)).at(-1)!;
     await onEach(others, (core) => follow(core, rejoin, { fill: { 'rollcall1.core.…': newToken } }));
     await hasVoters(first, 3);
     t.is(await others[1].run('rollcall get /config/changed --print-value-only'), 'saved\n');
     define(host5, 'api');
-    await resolves(host4, 'api', host5);
+    await onEach([first, ...others, host4], (host) => resolves(host, 'api', host5));
   },
 );
 

@@ -25,7 +25,11 @@ test('output counts as shown only if it differs in widths and where the page has
   t.false(isShownAs('127-0-0-1', '127.0.0.1'));
 });
 
-withTools('dig', 'curl', 'script')("the README's tour prints what it shows", async (t) => {
+withTools(
+  'dig',
+  'curl',
+  'script',
+)("the README's tour prints what it shows", async (t) => {
   t.timeout(180_000);
   const { page, port } = await withFreePorts('README.md');
   const flags = /`npm start -- (--services-port \d+)`/.exec(page)![1]!.split(' ');
@@ -43,7 +47,8 @@ testUnless(missingIsolation('curl', 'script'))('getting started prints what it s
   t.timeout(180_000);
   const steps = stepsOf(read('docs/getting-started.md'));
 
-  await runSteps(t, steps, { machine: await IsolatedMachine.create(t), env: { http_proxy: '', SUDO_USER: '' } });
+  // The reader's shell comes from sudo.
+  await runSteps(t, steps, { machine: await IsolatedMachine.create(t), env: { http_proxy: '', SUDO_USER: 'nobody' } });
 
   t.deepEqual(steps.at(-1), { command: 'curl http://web.virtual.rollcall.internal/', output: 'hello' });
 });
