@@ -9,6 +9,11 @@ import type { InstanceState } from './instance-state.ts';
 /** A page always hears something within this time, if the connection and the server are alive. */
 export const pulseMs = 1_500;
 
+/** The header with the secret of a session. Browsers never add it by themselves, and no other origin may set it. */
+export const sessionHeader = 'x-rollcall-session';
+/** In the address of a link, after `#`, which browsers do not send. The secret follows. */
+export const linkPath = '/sign-in/';
+
 /** The worst instance of a service, for the sentence at the top of the page. */
 export interface RowProblem {
   readonly id: string;
@@ -167,6 +172,18 @@ export interface Hello {
   readonly showsAllKeys: boolean;
   /** The client of this page may change something. */
   readonly mayWrite: boolean;
+  /** Who has signed in; absent without a session. */
+  readonly person?: string | undefined;
+  /** The page shows this other datacenter. */
+  readonly datacenter?: string | undefined;
+  /** ACLs may hide some services or nodes. */
+  readonly isPartial?: boolean;
+}
+
+export interface Datacenters {
+  /** Absent on a core node, which does not know the name. */
+  readonly home?: string | undefined;
+  readonly others: readonly string[];
 }
 
 /** The other events: what has changed since the last one. */
@@ -267,55 +284,12 @@ export interface ServiceDetails {
   readonly instances: readonly InstanceDetails[];
   /** Those that disappeared in the last day, latest first. */
   readonly gone: readonly JournalEntry[];
-  readonly dns: DnsAnswer;
+  /** Absent for another datacenter, and under ACLs that hide something. */
+  readonly dns?: DnsAnswer;
   /** Absent if the host has no virtual addresses. */
   readonly virtual?: VirtualAnswer | undefined;
   /** The command that shows the same. */
   readonly command: string;
-}
-
-/** One level of the tree of keys. Keys are bytes: `key` is base64url, `name` its text. */
-export interface KeyLevel {
-  readonly entries: readonly KeyEntry[];
-  /** Where the next part of this level starts; absent at its end. */
-  readonly next?: string;
-}
-
-export interface KeyEntry {
-  readonly name: string;
-  readonly key: string;
-  /** Other keys start with it. */
-  readonly isFolder: boolean;
-}
-
-export interface KeyValueText {
-  readonly revision: number;
-  /** How often the key has been written since it was created. */
-  readonly version: number;
-  /** Text, or a hexadecimal dump of a value that is not text. */
-  readonly value: string;
-  readonly isText: boolean;
-  /** The size of the whole value; `value` may be shorter. */
-  readonly bytes: number;
-}
-
-export interface KeyDetails extends KeyValueText {
-  readonly name: string;
-  readonly createRevision: number;
-  readonly lease?: LeaseDetails;
-  /** Newest first, as far as the history goes back. */
-  readonly earlier: readonly KeyValueText[];
-}
-
-export interface LeaseDetails {
-  /** Hexadecimal. */
-  readonly id: string;
-  /** Seconds; absent if they could not be read. */
-  readonly ttl?: number;
-  readonly grantedTtl?: number;
-  /** Names of the keys that end with it. */
-  readonly keys: readonly string[];
-  readonly keysTotal: number;
 }
 
 /** The registry as it was at a time that the journal covers. */
