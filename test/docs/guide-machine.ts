@@ -6,7 +6,7 @@
 // - systemctl starts and stops processes as the unit files in deploy/systemd describe them.
 // - Variables stand for what a program finds out by itself: the machine's name, address and cluster.
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readEnvironmentFile } from '../../common/files/environment-file.ts';
 import { eventually } from '../harness/eventually.ts';
@@ -17,7 +17,7 @@ import { read } from './project-files.ts';
 type Variables = Record<string, string>;
 
 /** Programs that run as they are. Any other needs a translation here. */
-const programs = ['rollcall', 'dig', 'echo', 'sed', 'chmod', 'chown', 'mkdir', 'cp', 'mv'];
+const programs = ['rollcall', 'dig', 'echo', 'sed', 'chmod', 'chown', 'mkdir', 'cp', 'mv', 'rm'];
 const packageDirectories = ['/etc/rollcall/services', '/var/lib/rollcall', '/var/backups', '/run/rollcall/server'];
 
 /** Returns a function that creates the machine 10.0.0.N of a network that no other test has. */
@@ -44,8 +44,19 @@ export class GuideMachine {
     this.#scope = scope;
     this.#n = n;
     this.#network = network;
+    this.#install();
+  }
+
+  #install(): void {
     for (const path of packageDirectories) mkdirSync(this.local(path), { recursive: true });
     writeFileSync(this.local('/etc/rollcall/rollcall.env'), read('deploy/env/rollcall.env'));
+  }
+
+  /** The machine dies, and a new one with the package gets its name and address. The reader's own files stay. */
+  async reinstall(): Promise<void> {
+    for (const running of this.#processes.values()) await running.end('SIGKILL');
+    for (const path of ['/etc/', '/run/', '/var/lib/']) rmSync(this.local(path), { recursive: true });
+    this.#install();
   }
 
   /** The address as the guides write it. */
@@ -85,12 +96,17 @@ export class GuideMachine {
       const { line, variables } = this.#unit(unit);
       const role = line.split(' ')[1]!;
       if (verb === 'stop' || verb === 'restart') await this.#processes.get(role)?.end('SIGTERM');
-      if (verb === 'stop' || verb === 'enable') continue;
+      if (verb === 'stop' || verb === 'enable' || this.#isRunning(role)) continue;
       // A timer fires once, as soon as the cluster lets it succeed.
       if (unit.endsWith('.timer')) {
         await eventually(unit, () => this.#finish(line, { ...this.#clusterVariables(), ...variables }));
       } else await this.#start(role, line, variables, verb.endsWith('--no-block'));
     }
+  }
+
+  #isRunning(role: string): boolean {
+    const child = this.#processes.get(role)?.child;
+    return child?.exitCode === null && child.signalCode === null;
   }
 
   #unit(name: string): { line: string; variables: Variables } {
