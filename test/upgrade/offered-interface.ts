@@ -29,12 +29,12 @@ import {
 
 export const recordedPath = join(import.meta.dirname, '../../../test/upgrade/recorded-interface.txt');
 
-/** Maps by id or name have the same keys in every run, because the samples do. */
+/** Maps by id or name have the same keys in every run, because the samples do. Only the id of a member varies. */
 function fieldsOf(value: unknown, path = ''): string[] {
   if (value === undefined || value === null) return [];
   if (typeof value !== 'object') return [`${path || '.'} ${typeof value}`];
   const inner = Object.entries(value).flatMap(([name, each]) =>
-    fieldsOf(each, Array.isArray(value) ? `${path}[]` : `${path}.${name}`),
+    fieldsOf(each, Array.isArray(value) ? `${path}[]` : `${path}.${name.replace(/^[0-9a-f]{12,16}$/, 'MEMBER')}`),
   );
   return path === '' || path.endsWith(']') ? inner : [path, ...inner];
 }

@@ -119,6 +119,7 @@ async function fillLogins(at: Installation, headers: Record<string, string>): Pr
   for (const [line, body] of loginSetup) await at.agent(line, body, headers);
   const BearerToken = await new SignJWT({})
     .setProtectedHeader({ alg: 'ES256' })
+    .setIssuedAt()
     .setExpirationTime('1h')
     .sign(loginKeys.privateKey);
   const { SecretID: secret } = await at.agent<{ SecretID: string }>('POST /v1/acl/login', {
