@@ -123,7 +123,7 @@ export const entryEditsPrefix = declare('/rollcall-kv/edits/HASH/ID', 'JSON', ['
   content: 'who changed an entry on the dashboard, in the same revision; the latest 1,000 are kept',
 })();
 export const plainEditsPrefix = declare('/rollcall-edits/HASH/ID', 'JSON', ['operator'], 'state', {
-  content: "the same for keys outside Consul's KV",
+  content: "who changed a key outside Consul's KV on the dashboard; the latest 1,000 are kept",
 })();
 export const eventsPrefix = declare('events/ID', 'JSON', ['kv'], 'state', {
   content: 'one of the latest [events](kv.md#events)',

@@ -11,7 +11,7 @@ import { type BodyProblem, BodyReader } from '../../common/port/gateway/request-
 import type { Routes } from '../../common/port/routes/routes.ts';
 import { objectIn } from '../../common/runtime/json-in.ts';
 import type { RoleEnvironment } from '../../common/runtime/role.ts';
-import { isApiError } from '../../common/wire/api/errors.ts';
+import { apiError, isApiError } from '../../common/wire/api/errors.ts';
 import { AuthenticateRequest } from '../../common/wire/api/generated/messages.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import { sessionHeader } from '../../dashboard/messages.ts';
@@ -22,6 +22,8 @@ import type { CoreNode } from '../node/core-node.ts';
 import { callAs } from './lent-credentials.ts';
 
 const bodyBytesMax = 4_096;
+/** Anybody can cause such a read, and it counts against the limits of root. */
+const lookupsMax = 64;
 
 const ended = new ApiError(Status.UNAUTHENTICATED, 'your session has ended: sign in again');
 const deadLink = new ApiError(
@@ -42,6 +44,7 @@ export class Sessions {
   readonly #options: SessionsOptions;
   readonly #signIns: SignIns;
   readonly #bodies: BodyReader;
+  #lookups = 0;
 
   constructor(options: SessionsOptions) {
     this.#options = options;
@@ -58,7 +61,7 @@ export class Sessions {
     if (secret === undefined) return undefined;
     const known = isChange ? undefined : await this.#signIns.find(String(secret), { serializable: true });
     // Another member may have made it a moment ago.
-    const session = known ?? (await this.#signIns.find(String(secret)));
+    const session = known ?? (await this.#lookUp(String(secret)));
     if (session?.kind !== 'session') throw ended;
     if (session.user !== undefined && session.user.passwordMark !== this.#passwordMark(session.user.name)) throw ended;
     return session;
@@ -70,7 +73,7 @@ export class Sessions {
       context.body = await this.#signIn(context);
     });
     router.delete('/ui/session', 'public', async (context) => {
-      const session = await this.#signIns.find(context.get(sessionHeader));
+      const session = await this.#lookUp(context.get(sessionHeader));
       if (session !== undefined) await this.#signIns.end(session);
       context.body = {};
     });
@@ -78,6 +81,13 @@ export class Sessions {
 
   close(): void {
     this.#bodies.close();
+  }
+
+  /** Asks the majority. */
+  async #lookUp(secret: string): Promise<SignIn | undefined> {
+    if (this.#lookups >= lookupsMax) throw apiError('tooManyRequests');
+    this.#lookups++;
+    return this.#signIns.find(secret).finally(() => this.#lookups--);
   }
 
   async #signIn({ req }: Context): Promise<Admission> {
@@ -93,7 +103,7 @@ export class Sessions {
   }
 
   async #withLink(secret: string, peer: string): Promise<Admission> {
-    const link = await this.#signIns.find(secret);
+    const link = await this.#lookUp(secret);
     if (link?.kind !== 'link') throw deadLink;
     return this.#begin({ name: link.name, mayWrite: link.mayWrite }, peer, link);
   }
