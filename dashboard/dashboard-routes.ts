@@ -79,7 +79,8 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const review = (): void => void (caller.partialRights?.()?.digest === digest || res.end());
       const check = async (): Promise<void> => {
         await caller.check?.();
-        if ((await viewOf(context, caller).catch(() => undefined)) !== dashboard) res.end();
+        const view = await viewOf(context, caller).catch(() => undefined);
+        if (view !== dashboard || callerOf(context.req).mayWrite !== caller.mayWrite) res.end();
       };
       dashboard.open(res, { ...caller, check });
       if (caller.onRightsChange !== undefined) res.once('close', caller.onRightsChange(review));
@@ -103,6 +104,8 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const entries = dashboard.journal.history.lastEntriesOf(name);
       const troubles = dashboard.troubles.current.get(label)?.bySlot;
       const details = serviceDetails({ catalog, entries, label, leases, troubles, vacantName, nowMs: clock.wallMs() });
+      if (details === undefined && dashboard.hello.isPartial)
+        throw new ApiError(Status.NOT_FOUND, 'this service has no instance that your token may see');
       if (details === undefined)
         throw new ApiError(Status.NOT_FOUND, 'this service is not registered, and was not in the last day');
       // The responder answers for its own datacenter, and with its own token.

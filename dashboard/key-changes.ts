@@ -55,7 +55,8 @@ export async function changeKey(access: KeyAccess, change: KeyChange): Promise<C
     const edit = { key, scope, by, atMs: nowMs, verb: pastOf(change) };
     return (await commit([...operations, ...(await recordOperations(access, edit))])) ? 'done' : 'conflict';
   } catch (error) {
-    if (!isApiError(error, 'permissionDenied')) throw error;
+    // A deletion is how an operator makes space.
+    if (!isApiError(error, 'permissionDenied') && !isApiError(error, 'noSpace')) throw error;
     return (await commit(operations)) ? 'unrecorded' : 'conflict';
   }
 }

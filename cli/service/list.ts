@@ -26,7 +26,7 @@ export const serviceList = defineVerb({
     const list =
       atMs === undefined ? await presentSummaries(session, instances) : await pastSummaries(session, instances, atMs);
     printService(session, {
-      header: ['SERVICE', 'PASSING', 'TOTAL', 'PROBLEM'],
+      header: ['SERVICE', session.words('PASSING'), 'TOTAL', 'PROBLEM'],
       rows: list.map(({ service, passing, total, problem = '-' }) => [
         service,
         String(passing),

@@ -20,7 +20,7 @@ export const nodeList = defineVerb({
     const entries = await readJournalIfPossible(session, session.clock.wallMs() - goneForMs);
     const rows = await readNodes(session, { instances, entries });
     printService(session, {
-      header: ['NODE', 'ADDRESS', 'STATUS', 'SINCE', 'PASSING', 'TOTAL', 'PROBLEM', 'RELEASE'],
+      header: ['NODE', 'ADDRESS', 'STATUS', 'SINCE', session.words('PASSING'), 'TOTAL', 'PROBLEM', 'RELEASE'],
       rows: rows.map(({ node, address, status, end, since, passing, total, cause, release }) => [
         node,
         address || '-',

@@ -44,7 +44,10 @@ export const serviceResolve = defineVerb({
           : isKnown
             ? ''
             : await serviceHint(session, service);
-      throw new ExitError(exitCodes.error, `service "${service}" has no passing instance${having}${end}`);
+      throw new ExitError(
+        exitCodes.error,
+        `service "${service}" has ${session.errorWords('no passing instance')}${having}${end}`,
+      );
     }
     const addresses = tier.selection.serving.map(({ instance }) => placeOf(instance));
     if (session.printer.format === 'json') session.out.write(`${JSON.stringify(addresses)}\n`);

@@ -9,6 +9,8 @@ const inManual = {
   answered: 'available',
   ANSWERED: 'AVAILABLE',
   'NOT ANSWERED': 'NOT AVAILABLE',
+  PASSING: 'AVAILABLE',
+  'no passing instance': 'no available instance',
   'answered from': 'served from',
   'in the answers': 'clients get it',
   'not in the answers': 'clients do not get it',

@@ -14,12 +14,11 @@ import { RangeRequest } from '../../common/wire/api/generated/messages.ts';
 import type { Service } from '../../common/wire/api/generated/service.ts';
 import { ApiError, Status } from '../../common/wire/api/status.ts';
 import type { PageCaller } from '../../dashboard/dashboard.ts';
-import type { SignIn } from '../../dashboard/sign-ins.ts';
 import { defaultPrefix, joinPrefix } from '../../registry/model/key-kinds.ts';
 import { rootName } from '../auth/user-ranges.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { callAs, type LentCredentials, rightsOf } from './lent-credentials.ts';
-import type { Sessions } from './sessions.ts';
+import type { Person, Sessions } from './sessions.ts';
 
 export interface DashboardGuards {
   readonly guards: Guards;
@@ -28,10 +27,10 @@ export interface DashboardGuards {
 }
 
 export function dashboardGuards(node: CoreNode, sessions: Sessions, credentials: LentCredentials): DashboardGuards {
-  const found = new WeakMap<IncomingMessage, SignIn | undefined>();
+  const found = new WeakMap<IncomingMessage, Person | undefined>();
   const callOf = (request: IncomingMessage): Call => {
     const [call, session] = [new GatewayCall(request), found.get(request)];
-    return session === undefined ? call : callAs(session.user?.name ?? rootName, call.peer);
+    return session === undefined ? call : callAs(session.user ?? rootName, call.peer);
   };
   const check = async (request: IncomingMessage, { isChange = false } = {}): Promise<void> => {
     found.set(request, await sessions.of(request, { isChange }));

@@ -18,6 +18,7 @@ import { sessionHeader } from '../../dashboard/messages.ts';
 import { type NewSignIn, type SignIn, SignIns } from '../../dashboard/sign-ins.ts';
 import type { LoginLanes } from '../auth/login-lanes.ts';
 import { rootName } from '../auth/user-ranges.ts';
+import type { Requester } from '../commands/generated/commands.ts';
 import type { CoreNode } from '../node/core-node.ts';
 import { callAs } from './lent-credentials.ts';
 
@@ -32,13 +33,19 @@ const deadLink = new ApiError(
 );
 
 export interface SessionsOptions extends Pick<RoleEnvironment, 'clock' | 'log' | 'random'> {
-  readonly node: Pick<CoreNode, 'hasUsers' | 'requireUser' | 'service' | 'users'>;
+  readonly node: Pick<CoreNode, 'alarms' | 'requireUser' | 'service' | 'users'>;
   readonly lanes: LoginLanes;
   readonly ttlMs: number;
 }
 
-/** `token` is one of etcd's API, for a cluster that has no space for a session. */
-type Admission = { readonly session: string } | { readonly token: string };
+/** Marks the token of etcd's API that stands in for a session while the cluster has no space for one. */
+const withoutSpace = 'full:';
+
+export type Person = Pick<SignIn, 'mayWrite' | 'name'> & { readonly user: string | undefined };
+
+interface Admission {
+  readonly session: string;
+}
 
 export class Sessions {
   readonly #options: SessionsOptions;
@@ -56,15 +63,18 @@ export class Sessions {
    * Undefined if the request names no session; rejects if that has ended. Only a change asks the majority, so an
    * open page outlives it.
    */
-  async of({ headers }: IncomingMessage, { isChange = false } = {}): Promise<SignIn | undefined> {
-    const secret = headers[sessionHeader];
-    if (secret === undefined) return undefined;
-    const known = isChange ? undefined : await this.#signIns.find(String(secret), { serializable: true });
+  async of({ headers }: IncomingMessage, { isChange = false } = {}): Promise<Person | undefined> {
+    const secret = String(headers[sessionHeader] ?? '');
+    if (secret === '') return undefined;
+    if (secret.startsWith(withoutSpace)) return this.#ofToken(secret.slice(withoutSpace.length));
+    const known = isChange ? undefined : await this.#signIns.find(secret, { serializable: true });
     // Another member may have made it a moment ago.
-    const session = known ?? (await this.#lookUp(String(secret)));
+    const session = known ?? (await this.#lookUp(secret));
     if (session?.kind !== 'session') throw ended;
-    if (session.user !== undefined && session.user.passwordMark !== this.#passwordMark(session.user.name)) throw ended;
-    return session;
+    const { mayWrite, name, user } = session;
+    if (user === undefined) return { name, mayWrite, user };
+    if (user.passwordMark !== this.#passwordMark(user.name)) throw ended;
+    return this.#personOf(user.name);
   }
 
   addRoutes(router: Routes): void {
@@ -81,6 +91,27 @@ export class Sessions {
 
   close(): void {
     this.#bodies.close();
+  }
+
+  /** Nobody could revoke it, so it ends when there is space again. */
+  async #ofToken(token: string): Promise<Person> {
+    const { node } = this.#options;
+    if (!node.alarms.noSpace) throw ended;
+    const user = await this.#userWith(token).catch(() => undefined);
+    if (user === undefined) throw ended;
+    return this.#personOf(user);
+  }
+
+  /** Rejects if the token is not valid. */
+  async #userWith(token: string): Promise<string | undefined> {
+    const call = outgoingCall({ metadata: new Map([['token', token]]) });
+    return ((await this.#options.node.requireUser(call)) as Requester | undefined)?.user;
+  }
+
+  /** With the rights of this moment. */
+  #personOf(user: string): Person {
+    const ranges = this.#options.node.users.rangesOf(user);
+    return { name: user, user, mayWrite: ranges !== undefined && (ranges.isRoot || !ranges.write.isEmpty) };
   }
 
   /** Asks the majority. */
@@ -117,11 +148,10 @@ export class Sessions {
     );
     const user = { name, passwordMark: this.#passwordMark(name) };
     // A new password ends the token, so the mark is that of the password that was shown.
-    await node.requireUser(outgoingCall({ metadata: new Map([['token', token]]), peer }));
-    const ranges = node.users.rangesOf(name);
-    const mayWrite = ranges !== undefined && (ranges.isRoot || !ranges.write.isEmpty);
+    await this.#userWith(token);
+    const { mayWrite } = this.#personOf(name);
     return this.#begin({ name, mayWrite, user }, peer).catch((error: unknown) =>
-      isApiError(error, 'noSpace') ? { token } : Promise.reject(error),
+      isApiError(error, 'noSpace') ? { session: withoutSpace + token } : Promise.reject(error),
     );
   }
 

@@ -15,7 +15,7 @@ export class GuestAccess implements Guests {
   readonly service: Service;
   readonly #node: Pick<CoreNode, 'hasUsers' | 'requireUser'>;
   readonly #acceptsPasswords: () => boolean;
-  #onClosed = (): void => {};
+  #onChange = (): void => {};
 
   constructor(
     node: Pick<CoreNode, 'hasUsers' | 'onUsersChange' | 'requireUser' | 'service'>,
@@ -51,12 +51,12 @@ export class GuestAccess implements Guests {
     await this.#node.requireUser(call);
   }
 
-  onClosed(listener: () => void): void {
-    this.#onClosed = listener;
+  onChange(listener: () => void): void {
+    this.#onChange = listener;
   }
 
   changed(): void {
-    if (!this.isOpen) this.#onClosed();
+    this.#onChange();
   }
 
   #hasToken(call: Call): boolean {

@@ -81,11 +81,9 @@ export function openJoinedNode(options: JoinedNodeOptions): JoinedNode {
   void node.joined.then(
     () => place === undefined && node.membership.learners.includes(node.identity.memberId) && onReady(),
   );
-  const guests = new GuestAccess(
-    node,
-    options.lanes,
-    () => !given.clientCertAuth && duties.view.records.has(passwordsKey),
-  );
+  // From the store, which has it also while there is no majority.
+  const acceptsPasswords = (): boolean => !given.clientCertAuth && node.store.keys.get(passwordsKey)?.live === true;
+  const guests = new GuestAccess(node, options.lanes, acceptsPasswords);
   const bodies = new BodyReader(clock, smallBodyBytesMax);
   return {
     routes: joinRoutes(duties.entrance, bodies),

@@ -69,12 +69,16 @@ withTools('openssl').serial('a session works on every core node, with its own ri
   await core.run('user', 'grant-role', 'cleo', 'rollcall-reader');
   await eventually('the role counts', async () => (await two.status(session)) === 200);
   t.is(await two.status(session, keyPath('app/secret')), 403);
+  t.is(await one.status(session, drain, 'POST'), 403);
+  await core.run('user', 'grant-role', 'cleo', 'root');
+  t.is(await one.status(session, drain, 'POST'), 200, 'new rights need no new session');
   await core.run('user', 'delete', 'cleo');
   await core.run('user', 'add', 'cleo:secret');
   t.is(await one.status(session), 401);
 
   await core.run('auth', 'passwords', 'off');
   await t.throwsAsync(core.run('dashboard', 'link'), { message: /auth passwords on/ });
+  await core.run('auth', 'passwords', 'on');
   await other.process.end('SIGTERM');
   await core.process.end('SIGTERM');
   const publicCa = await certificates(t);
@@ -85,6 +89,7 @@ withTools('openssl').serial('a session works on every core node, with its own ri
   );
   const trusting = browserOf(core, `127.0.0.1:${port}`, readFileSync(publicCa.cert, 'utf8'));
   await eventually('a session needs no majority', async () => (await trusting.status(reader).catch(() => 0)) === 200);
+  await eventually('nor does the client port', async () => (await one.status(reader).catch(() => 0)) === 200);
   t.is((await trusting.send('POST', '/v3/auth/authenticate', {}, {})).status, 404);
   await other.start();
   const last = await trusting.signIn({ link: secretOf(await core.run('dashboard', 'link', '--url=https://a.test')) });
@@ -92,6 +97,24 @@ withTools('openssl').serial('a session works on every core node, with its own ri
   await eventually('it expires', async () => (await trusting.status(last.session)) === 401);
   t.is(await trusting.status(reader, '/ui/session', 'DELETE'), 200);
   t.is(await trusting.status(reader), 401);
+});
+
+test.serial('a full cluster lets a user in to delete keys, until it has space again', async (t) => {
+  t.timeout(240_000);
+  const [core] = await foundCluster(t, 1, '--quota-backend-bytes=1MiB');
+  const { send, signIn, status } = browserOf(core);
+  await core.run('user', 'add', 'cleo:secret');
+  await core.run('user', 'grant-role', 'cleo', 'root');
+  await core.run('put', 'big', 'x'.repeat(700_000));
+  await t.throwsAsync(core.run('put', 'more', 'x'.repeat(700_000)), { message: /space exceeded/ });
+  const { session } = await signIn({ name: 'cleo', password: 'secret' });
+  const headers = { [sessionHeader]: session, origin: 'http://proxy.test', 'x-rollcall-page': '1' };
+  const { revision } = JSON.parse((await send('GET', keyPath('big'), headers)).text).current;
+  const deletion = `${keyPath('big').replace('?', '/delete?')}&revision=${revision}`;
+  t.is((await send('POST', deletion, { ...headers, 'sec-fetch-site': 'cross-site' })).status, 403);
+  t.is((await send('POST', deletion, headers)).text, '"unrecorded"');
+  await core.run('compaction', String(JSON.parse(await core.run('get', 'big', '-w', 'json')).header.revision));
+  await eventually('it ends', async () => (await status(session)) === 401);
 });
 
 /** Like nginx with its defaults: it serves the core node below a path, and replaces `Host`. */
@@ -158,4 +181,7 @@ withTools('chromium').serial('a link, a reverse proxy, another datacenter and AC
   await says(team, '1 service available');
   await core.run('put', ...policyRow('team', 'read service web', 'read service mail', 'read node *'));
   await says(team, '2 services available');
+  await far.process.end('SIGKILL');
+  await says(team, 'has been unavailable');
+  await team.getByRole('link', { name: 'mail' }).waitFor();
 });

@@ -2,13 +2,15 @@
 // the answer to the next question has arrived, so that nothing flickers.
 
 import { type Signal, signal } from '@preact/signals';
-import { askJson } from './server.ts';
+import { askJson, Refused } from './server.ts';
 
 export interface Loaded<T> {
   /** The question to which `data` belongs. */
   readonly path: string;
   readonly data: T | undefined;
   readonly problem: string;
+  /** The person may not see it, so there is no `data`. */
+  readonly isRefused?: boolean;
 }
 
 export class Loader<T> {
@@ -44,7 +46,8 @@ export class Loader<T> {
     try {
       next = { path, data: await askJson<T>(path, own.signal), problem: '' };
     } catch (error) {
-      next = { path, data: before, problem: error instanceof Error ? error.message : String(error) };
+      const [isRefused, problem] = [error instanceof Refused, error instanceof Error ? error.message : String(error)];
+      next = { path, data: isRefused ? undefined : before, problem, isRefused };
     }
     if (own.signal.aborted) return;
     this.#request = undefined;

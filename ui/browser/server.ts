@@ -19,7 +19,7 @@ export function hasToken(): boolean {
   return sessionStorage.getItem(tokenKey) !== null;
 }
 
-/** The server has said why it cannot answer. */
+/** The server has said why it does not carry the request out. */
 export class Declined extends Error {}
 
 export class Refused extends Error {
@@ -32,26 +32,37 @@ export class Refused extends Error {
   }
 }
 
+/** Shows the server that no other origin has made the request. */
+const ownPage = { 'X-Rollcall-Page': '1' };
+
 /**
  * `path` is relative to the page. Rejects with `Refused` if the token is missing or not sufficient.
  */
 export async function ask(path: string, options: RequestInit = {}): Promise<Response> {
   const token = sessionStorage.getItem(tokenKey);
   const session = localStorage.getItem(sessionKey);
-  const headers =
-    token !== null ? { Authorization: `Bearer ${token}` } : session !== null ? { [sessionHeader]: session } : {};
+  const proof = token !== null ? { Authorization: `Bearer ${token}` } : { [sessionHeader]: session ?? '' };
   const place = datacenter === '' ? '' : `${path.includes('?') ? '&' : '?'}site=${encodeURIComponent(datacenter)}`;
-  const response = await fetch(path + place, { ...options, headers, cache: 'no-store' });
+  const response = await fetch(path + place, { ...options, headers: { ...ownPage, ...proof }, cache: 'no-store' });
   if (response.ok) return response;
+  const error = await errorOf(response);
   // The next attempt may need none, as on a cluster without users.
-  if (response.status === 401 && token === null && localStorage.getItem(sessionKey) === session)
+  if (/session has ended/.test(error.message) && localStorage.getItem(sessionKey) === session)
     localStorage.removeItem(sessionKey);
-  const text = await response.text();
-  const isJson = response.headers.get('Content-Type')?.includes('json') === true;
-  const message = isJson ? (JSON.parse(text) as { readonly message: string }).message : text;
-  // etcd reports a missing token as a wrong argument.
-  const isRefused = response.status === 401 || response.status === 403 || /user name is empty/.test(message);
-  throw isRefused ? new Refused(message, isJson) : isJson ? new Declined(message) : new Error(message);
+  throw error;
+}
+
+async function errorOf(response: Response): Promise<Error> {
+  const { headers, status } = response;
+  const [type, text] = [headers.get('Content-Type') ?? '', await response.text()];
+  if (type.includes('html')) return new Error(`a proxy has answered with status ${status} ${response.statusText}`);
+  const isJson = type.includes('json');
+  const said = isJson ? (JSON.parse(text) as { readonly message: string }).message : text;
+  const message = said.replace(/^(?:etcdserver|rollcall): /, '');
+  // A core node that is still joining says this too, so the page tries again.
+  if (/^a valid client certificate is required;/.test(message)) return new Declined(message);
+  if (status === 401 || status === 403) return new Refused(message, isJson);
+  return isJson && status < 500 ? new Declined(message) : new Error(message);
 }
 
 export async function askJson<T>(path: string, signal?: AbortSignal): Promise<T> {
@@ -60,11 +71,13 @@ export async function askJson<T>(path: string, signal?: AbortSignal): Promise<T>
 
 /** Exchanges a link's secret, or a name and a password, for a session. Rejects if they are wrong. */
 export async function signIn(proof: Readonly<Record<string, string>>): Promise<void> {
-  const response = await fetch('session', { method: 'POST', body: JSON.stringify(proof) });
-  const answer = (await response.json().catch(() => ({}))) as Partial<Record<'session' | 'token' | 'message', string>>;
-  if (!response.ok) throw new Error(answer.message ?? `this server cannot sign you in (status ${response.status})`);
-  storeToken(answer.token ?? '');
-  if (answer.session !== undefined) localStorage.setItem(sessionKey, answer.session);
+  const response = await fetch('session', { method: 'POST', headers: ownPage, body: JSON.stringify(proof) });
+  if (!response.ok) {
+    const { message } = await errorOf(response);
+    throw new Error(response.status < 500 ? message : `${message}; signing in needs a majority of the core nodes`);
+  }
+  storeToken('');
+  localStorage.setItem(sessionKey, ((await response.json()) as { readonly session: string }).session);
 }
 
 /** Rejects if the cluster cannot end the session. The browser has then forgotten it nevertheless. */

@@ -66,7 +66,7 @@ export function limitsText({ knownSince, notReporting, scanners }: UsageLimits, 
 /** What the figures cover, or why there are none. */
 export function trafficNote({ instances, proxyingHosts, reportingHosts, spanMs }: ServiceTraffic): string {
   if (proxyingHosts === 0) return 'No host sends requests to it through its proxy, so no traffic is known.';
-  if (reportingHosts === 0) return `Waiting for the reports of ${counted(proxyingHosts, 'host')}…`;
+  if (reportingHosts === 0) return `Waiting for a request through the proxy of ${counted(proxyingHosts, 'host')}…`;
   const hosts = `${reportingHosts < proxyingHosts ? `${reportingHosts} of ` : ''}${counted(Math.max(reportingHosts, proxyingHosts), 'host')}`;
   const span = `the last ${Math.round(spanMs / 1000)} s, as seen by the proxy on ${hosts}`;
   if (instances.total === 0) return `No requests in ${span}.`;

@@ -6,6 +6,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { KeyDetails } from '../../dashboard/key-messages.ts';
 import { type Draft, drafts, isWork, setDraft } from '../browser/drafts.ts';
 import { problemText, sendDraft } from '../browser/key-requests.ts';
+import { Declined } from '../browser/server.ts';
 import { isSame } from '../model/key-content.ts';
 import { keyName } from '../model/key-ids.ts';
 import { line } from '../model/shown-text.ts';
@@ -59,11 +60,14 @@ export function KeyChange({ details, draft, end, id, read }: KeyChangeProps) {
       // The person may have left, come back and typed on.
       if (outcome !== 'conflict' && drafts.peek().get(id)?.after === after) {
         const unrecorded =
-          outcome === 'unrecorded' ? ' The history lacks your name, because you may not write it.' : '';
+          outcome === 'unrecorded'
+            ? ' The history lacks this change, because you may not write it or the cluster is full.'
+            : '';
         end(outcome === 'same' ? 'The key has your change.' : words[kind].done + unrecorded);
       }
     } catch (error) {
-      setProblem(`${problemText(error)}. Your change is kept here, and trying again cannot write it twice.`);
+      const advice = error instanceof Declined ? '' : ', and trying again cannot write it twice';
+      setProblem(`${problemText(error)}. Your change is kept here${advice}.`);
     }
     setBusy(false);
   };

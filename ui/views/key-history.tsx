@@ -60,7 +60,7 @@ export function KeyHistory({ details, putBack }: KeyHistoryProps) {
       {isCompacted ? (
         <p class="note">
           Older values are gone. By default, the store keeps a value for one to two hours after it was replaced (
-          <code>--auto-compaction-retention</code>).
+          <code>--auto-compaction-retention</code>). A backup has no older values.
         </p>
       ) : null}
     </>

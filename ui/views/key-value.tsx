@@ -31,7 +31,15 @@ export const newKey = signal('');
 const periodMs = 2_000;
 const scopeNames = { entry: "Consul's KV", own: "Rollcall's own, read-only", plain: 'plain key' } as const;
 
-function useKey(id: string): readonly [details: ShownKey | undefined, problem: string, read: () => Promise<void>] {
+interface ReadKey {
+  readonly details: ShownKey | undefined;
+  readonly unread: string;
+  /** A draft has the value, and may be that of the person who was signed in before. */
+  readonly mayShowDraft: boolean;
+  readonly read: () => Promise<void>;
+}
+
+function useKey(id: string): ReadKey {
   const [details, setDetails] = useState<ShownKey | undefined>(undefined);
   const [problem, setProblem] = useState('');
   const turns = useRef({ asked: 0, shown: 0 }).current;
@@ -58,11 +66,12 @@ function useKey(id: string): readonly [details: ShownKey | undefined, problem: s
     if (existed.current !== undefined) changedKey.value = { id };
     existed.current = exists;
   }, [exists]);
-  return [details, polled.problem || problem, read];
+  const mayShowDraft = polled.path !== '' && !polled.isRefused;
+  return { details: polled.isRefused ? undefined : details, unread: polled.problem || problem, mayShowDraft, read };
 }
 
 export function ChosenKey({ id }: { readonly id: string }) {
-  const [details, unread, read] = useKey(id);
+  const { details, mayShowDraft, read, unread } = useKey(id);
   const [notice, setNotice] = useState({ text: '', isWrong: false });
   const title = useRef<HTMLHeadingElement>(null);
   const draft = drafts.value.get(id);
@@ -114,7 +123,7 @@ export function ChosenKey({ id }: { readonly id: string }) {
       <p class={notice.isWrong ? 'notice wrong' : 'notice'} role="status">
         {line(notice.text)}
       </p>
-      {draft !== undefined ? (
+      {draft !== undefined && mayShowDraft ? (
         <KeyChange id={id} draft={draft} details={details} read={read} end={end} />
       ) : details === undefined ? null : (
         <>

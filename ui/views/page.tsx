@@ -76,7 +76,7 @@ export function Page() {
           <div hidden={isRefused}>
             <Facts />
             {hello.value?.isPartial ? (
-              <p class="note">ACLs apply: this page shows only what your token may see.</p>
+              <p class="note">ACLs apply: you see an instance only if your token may read its service and its node.</p>
             ) : null}
             <SiteNotes />
             {showsPast.has(place.value.view) || past.value !== undefined ? <TimeSlider /> : null}

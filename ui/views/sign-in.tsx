@@ -72,7 +72,10 @@ export function Account(): JSX.Element | null {
         sessionStorage.clear();
         location.reload();
       },
-      (error: Error) => (signInProblem.value = `The session has not ended in the cluster: ${error.message}`),
+      (error: Error) => {
+        signInProblem.value = `This browser is signed out, but the cluster still has the session: ${error.message}`;
+        connectAgain();
+      },
     );
   };
   if (known.person === undefined && !hasToken()) {

@@ -3,7 +3,7 @@
 
 import type { ComponentChildren } from 'preact';
 import type { DatacenterFacts, SiteFacts } from '../../dashboard/messages.ts';
-import { nowMs, past, sites } from '../browser/state.ts';
+import { hello, nowMs, past, sites } from '../browser/state.ts';
 import { hashOf } from '../model/place.ts';
 import { line } from '../model/shown-text.ts';
 import { clockText, spanText } from '../model/time-text.ts';
@@ -61,6 +61,7 @@ export function Sites() {
 }
 
 function whereText({ home }: SiteFacts): string {
+  if (home === undefined && hello.value?.isPartial) return 'Links and failovers need a token that may read everything.';
   if (home === undefined) return 'The page of a host also shows its links to other datacenters, and failovers.';
   return `This host is in ${home.zone === '' ? '' : `zone ${home.zone} of `}${home.datacenter}.`;
 }

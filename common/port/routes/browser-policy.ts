@@ -42,6 +42,8 @@ interface BrowserHeaders {
   'sec-fetch-dest'?: string | string[] | undefined;
 }
 
+/** The dashboard sends it with each of its requests. */
+const pageHeader = 'x-rollcall-page';
 /** How many characters of a client's header a refusal quotes. */
 const quotedMax = 200;
 const probePath = /^\/(health|proxy\/health|(livez|readyz)(\/[a-z_]+)?)$/;
@@ -77,7 +79,7 @@ export class BrowserPolicy {
 
   /** The refusal of a WebSocket handshake, to which CORS does not apply. */
   refusal(request: IncomingMessage): ErrorAnswer | undefined {
-    const problem = this.#originProblem(request.headers, request.method);
+    const problem = isOfOwnPage(request) ? undefined : this.#originProblem(request.headers, request.method);
     if (problem !== undefined) return answer(Status.PERMISSION_DENIED, problem);
     return this.#hostRefusal(request);
   }
@@ -147,6 +149,15 @@ function isMonitoring({ headers, method, url = '' }: IncomingMessage): boolean {
   const [path = ''] = url.split('?', 1);
   if (path !== '/metrics') return probePath.test(path);
   return headers['accept-language'] === undefined && !headers['user-agent']?.startsWith('Mozilla/');
+}
+
+/**
+ * Without TLS, browsers send no `Sec-Fetch-Site`, and a reverse proxy may have replaced `Host`. Another origin
+ * cannot set this header, because no preflight allows it. The scripts of the dashboard contain no data.
+ */
+function isOfOwnPage({ headers, method, url = '' }: IncomingMessage): boolean {
+  if (headers.origin === undefined || headers['sec-fetch-site'] !== undefined) return false;
+  return headers[pageHeader] !== undefined || (method === 'GET' && /^\/ui\/[a-z-]+\.js$/.test(url));
 }
 
 /** The user followed a link to this server; the page with the link cannot read the response. */

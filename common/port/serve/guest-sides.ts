@@ -19,7 +19,8 @@ export interface Guests {
   readonly service: Service;
   /** Rejects unless the guest has logged in. */
   requireLogin(call: Call): Promise<void>;
-  onClosed(listener: () => void): void;
+  /** Calls the listener whenever `isOpen` may have changed. */
+  onChange(listener: () => void): void;
 }
 
 export interface GuestOptions {
@@ -30,6 +31,9 @@ export interface GuestOptions {
   readonly routes: (router: Routes) => void;
 }
 
+/** A machine that is asking the entrance gets its answer first. */
+const entranceGraceMs = 1_000;
+
 export const needsLogin = new ApiError(
   Status.UNAUTHENTICATED,
   'rollcall: a valid client certificate is required, or a user with a password; on a core node, admin.env in its data directory names a certificate',
@@ -37,8 +41,8 @@ export const needsLogin = new ApiError(
 
 export function guestSides(
   options: GuestOptions & Omit<ServiceSidesOptions, 'service' | 'health'>,
-): ServiceSides & { readonly accepting: Sides } {
-  const { guards = {}, guests } = options;
+): ServiceSides & { sidesFor(entrance: Sides): Sides } {
+  const { clock, guards = {}, guests } = options;
   const afterLogin =
     (guard: Guard | undefined): Guard =>
     async (context, proceed, needs) => {
@@ -52,16 +56,27 @@ export function guestSides(
     health: undefined,
     guards: Object.fromEntries(rights.map((right) => [right, afterLogin(guards[right])])),
   });
-  const sockets = new Set<Duplex>();
-  guests.onClosed(() => {
-    for (const socket of sockets) socket.destroy();
+  // A connection keeps its sides, so it ends when it would get the others. Its client then connects again.
+  const [admitted, waiting] = [new Set<Duplex>(), new Set<Duplex>()];
+  guests.onChange(() => {
+    if (!guests.isOpen) for (const socket of admitted) socket.destroy();
+    if (!guests.isOpen || waiting.size === 0) return;
+    const early = [...waiting];
+    waiting.clear();
+    clock.after(entranceGraceMs, () => {
+      for (const socket of early) socket.destroy();
+    });
   });
-  const tracked = (side: HttpAcceptor): HttpAcceptor & Http2Acceptor => ({
+  const tracked = (side: HttpAcceptor | Http2Acceptor, sockets: Set<Duplex>): HttpAcceptor & Http2Acceptor => ({
     accept(socket) {
       sockets.add(socket.once('close', () => sockets.delete(socket)));
       return side.accept(socket);
     },
     close: (graceMs = 0) => side.close(graceMs),
   });
-  return { ...sides, accepting: { http: tracked(sides.http), http2: tracked(sides.http2) } };
+  const sidesFor = (entrance: Sides): Sides => {
+    const [{ http, http2 }, sockets] = guests.isOpen ? [sides, admitted] : [entrance, waiting];
+    return { http: tracked(http, sockets), http2: tracked(http2, sockets) };
+  };
+  return { ...sides, sidesFor };
 }

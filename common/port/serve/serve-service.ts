@@ -123,7 +123,7 @@ export async function serveService(options: ServeServiceOptions): Promise<Served
     });
   const sides = guest === undefined ? [main] : [main, guest];
   const unverified =
-    entrance && ((hasShown: boolean): Sides => (!hasShown && forGuests?.guests.isOpen ? guest!.accepting : entrance));
+    entrance && ((hasShown: boolean): Sides => (hasShown || guest === undefined ? entrance : guest.sidesFor(entrance)));
   const ports: ClientPort[] = [];
   let operationsPort: OperationsPort | undefined;
   const close = async (graceMs: number, options = { farewell: false }): Promise<void> => {

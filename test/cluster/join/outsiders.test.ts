@@ -1,5 +1,6 @@
 // Clients with a password and other datacenters get in without a certificate that nobody renews.
 
+import { connect } from 'node:http2';
 import test from 'ava';
 import { outgoingCall } from '../../../common/client/outgoing-call.ts';
 import { fetchText } from '../../../common/http/send-request.ts';
@@ -17,6 +18,7 @@ import { runToEnd } from '../../cli/verb-run.ts';
 import { eventually } from '../../harness/eventually.ts';
 import type { Machine } from '../../harness/joined-cluster.ts';
 import { call, foundCluster, hostNode } from '../../harness/joined-cluster.ts';
+import { nextEvent } from '../../harness/next-event.ts';
 import { SimulatedClock } from '../../harness/simulated-clock.ts';
 
 function guestOf(core: Machine) {
@@ -72,7 +74,11 @@ test.serial('before its login, a client without a certificate gets only the page
   await core.run('auth', 'enable');
   t.regex(await core.run('auth', 'passwords', 'off'), /^off/);
   await eventually('it is strict', async () => (await request('/ui/')).status === 401);
+  const early = connect(`https://${core.endpoint}`, { ca: core.file('tls/ca.pem') }).on('error', () => {});
+  t.like((await nextEvent(early.request({ ':path': '/ui/' }).resume(), 'response'))[0], { ':status': 401 });
+  const closed = nextEvent(early, 'close');
   t.regex(await core.run('auth', 'passwords', 'on'), /^on/);
+  await closed;
   await eventually('it is open', async () => (await request('/ui/')).status === 200);
   await core.process.end('SIGTERM');
   await core.start('--client-cert-auth');
