@@ -159,6 +159,22 @@ withTools('chromium').serial('a link, a reverse proxy, another datacenter and AC
   await page.goto(link);
   await page.getByRole('alert').filter({ hasText: 'this link was used' }).waitFor();
 
+  await core.run('put', '/rollcall-kv/data/pw', 'hidden value');
+  await core.run('user', 'add', 'cleo:secret');
+  await core.run('user', 'grant-role', 'cleo', 'rollcall-reader');
+  await page.goto(`${link.split('#')[0]}#/sign-in/${secretOf(await core.run('dashboard', 'link', '--write'))}`);
+  await says(page, '2 services available');
+  await page.getByRole('link', { name: 'Keys' }).click();
+  await page.getByRole('link', { name: 'pw' }).click();
+  await page.getByRole('button', { name: 'Edit' }).click();
+  await page.getByRole('textbox').pressSequentially('typed ');
+  await core.run('dashboard', 'revoke', '--all');
+  await page.getByLabel('User').fill('cleo');
+  await page.getByLabel('Password').fill('secret');
+  await page.getByLabel('Password').press('Enter');
+  await page.getByText('This key cannot be read: permission denied').waitFor();
+  t.is(await page.getByText('hidden value').count(), 0, 'the draft of the person before');
+
   const rows = [...holderRows('team', 'read service web', 'read node *'), modeRow('enforce')];
   for (const row of rows) await core.run('put', ...row);
   const host = await (await hostNode(t, 'host-4')).start(await core.token());

@@ -7,7 +7,7 @@ import { entryState, entrySubject, entryWord } from '../../ui/model/entry-text.t
 import { parseFilter } from '../../ui/model/filter.ts';
 import { headlineAt } from '../../ui/model/headline.ts';
 import { type Box, layOut } from '../../ui/model/map-layout.ts';
-import { faceOf, sizeOf, tilesOf } from '../../ui/model/map-nodes.ts';
+import { faceOf, sizeOf, tilesOf, worstOf } from '../../ui/model/map-nodes.ts';
 import { markLetters } from '../../ui/model/mark-shapes.ts';
 import { worstFirst } from '../../ui/model/steady-order.ts';
 import { stripParts } from '../../ui/model/strip.ts';
@@ -77,6 +77,11 @@ test('tiles offer what is not drawn, or what the search finds, problems first', 
   t.deepEqual(ids({ map }), ['wiki']);
   t.deepEqual(ids({ map: { ...map, drawing: undefined } }), ['cart', 'search', 'paymnets', 'db', 'wiki']);
   t.deepEqual(ids({ map, search: { text: 'A', filter: parseFilter('A') } }), ['cart', 'search', 'paymnets']);
+});
+
+test('the map opens on the worst problem, and else on a missing name', async (t) => {
+  const { nodes } = (await viewOf(shop)).map('').drawing!;
+  t.deepEqual([worstOf(nodes, services)?.id, worstOf(nodes, new Map())?.id], ['cart', 'paymnets']);
 });
 
 test('the layout is the same each time, lets no nodes overlap, and goes downwards on a phone', async (t) => {
