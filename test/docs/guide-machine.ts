@@ -97,8 +97,8 @@ export class GuideMachine {
       const role = line.split(' ')[1]!;
       if (verb === 'stop' || verb === 'restart') await this.#processes.get(role)?.end('SIGTERM');
       if (verb === 'stop' || verb === 'enable' || this.#isRunning(role)) continue;
-      // A timer fires once, as soon as the cluster lets it succeed.
-      if (unit.endsWith('.timer')) {
+      // A backup runs once, as soon as the cluster lets it succeed.
+      if (unit.startsWith('rollcall-backup')) {
         await eventually(unit, () => this.#finish(line, { ...this.#clusterVariables(), ...variables }));
       } else await this.#start(role, line, variables, verb.endsWith('--no-block'));
     }

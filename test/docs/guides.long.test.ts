@@ -155,7 +155,7 @@ guideTest(
     define(host4, 'web');
     await onEach([first, ...others, host4, host5], (host) => resolves(host, 'web', host4));
     await onEach([first, ...others, host4, host5], (host) => eventually('a key is written', () => writesKey(host)));
-    const [nodes, link] = await follow(first, check);
+    const [, nodes, link] = await follow(first, check);
     t.is(nodes!.match(/ up /g)?.length, 5);
     t.true(link!.includes(first.local('https://10.0.0.1:2379/ui/')), link);
     await hasVoters(first, 3);

@@ -76,6 +76,7 @@ test('the defaults are etcd’s, except for the directory’s name and an hour o
     },
     listenMetrics: [],
     callTimes: true,
+    dashboard: { listen: [], tls: undefined, sessionTtlMs: 43_200_000 },
     concurrentStreamsMax: undefined,
     connectionsMax: 30_000,
     advertisePeerUrls: ['http://localhost:2380'],
