@@ -14,7 +14,7 @@ import { toRead, toWrite } from '../registry/acl/rights.ts';
 import { reads, writes } from '../registry/acl/route-needs.ts';
 import { labelOfService } from '../registry/model/dns-label.ts';
 import type { Dashboard, PageCaller } from './dashboard.ts';
-import type { DashboardViews } from './dashboard-views.ts';
+import type { DashboardViews, WantedView } from './dashboard-views.ts';
 import { dnsAnswer, virtualAnswer } from './dns-answer.ts';
 import { changeInstance, drainProgressOf, instanceVerbs } from './instance-actions.ts';
 import { addKeyRoutes, type KeyPort } from './key-routes.ts';
@@ -59,10 +59,12 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
     }
   };
   // `dc` and `datacenter` are Consul's, and the agent's guard judges them.
-  const viewOf = ({ query }: Context, caller: PageCaller): Promise<Dashboard> =>
-    views.of({ datacenter: String(query.site ?? ''), rights: caller.partialRights?.() });
+  const wantedBy = ({ query }: Context, caller: PageCaller): WantedView => ({
+    datacenter: String(query.site ?? ''),
+    rights: caller.partialRights?.(),
+  });
   const show = (context: Context, read: (view: Dashboard, caller: PageCaller) => Promise<unknown>): Promise<void> =>
-    answer(context, async (caller) => read(await viewOf(context, caller), caller));
+    answer(context, async (caller) => read(await views.loaded(wantedBy(context, caller)), caller));
   /** Other views know only what their own service shows them. */
   const readerOf = (view: Dashboard, caller: PageCaller): PageCaller =>
     view === views.home ? caller : { ...caller, service: view.service, call: () => outgoingCall({ timeoutMs }) };
@@ -70,7 +72,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
     answer(context, async (caller) => {
       const { res } = context;
       const digest = caller.partialRights?.()?.digest;
-      const dashboard = await viewOf(context, caller);
+      const dashboard = await views.of(wantedBy(context, caller));
       if (!dashboard.hasRoom)
         throw new ApiError(Status.RESOURCE_EXHAUSTED, 'too many dashboards are open on this node');
       context.respond = false;
@@ -79,7 +81,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const review = (): void => void (caller.partialRights?.()?.digest === digest || res.end());
       const check = async (): Promise<void> => {
         await caller.check?.();
-        const view = await viewOf(context, caller).catch(() => undefined);
+        const view = await views.of(wantedBy(context, caller)).catch(() => undefined);
         if (view !== dashboard || callerOf(context.req).mayWrite !== caller.mayWrite) res.end();
       };
       dashboard.open(res, { ...caller, check });

@@ -18,6 +18,7 @@ import { Dashboard, type DashboardOptions } from './dashboard.ts';
 export const viewsMax = 16;
 /** An open page asks for its view every few seconds. */
 export const viewIdleMs = 30_000;
+const loadingMaxMs = 10_000;
 
 export interface DashboardViewsOptions extends DashboardOptions {
   readonly foreignLayouts: readonly KeyLayout[];
@@ -71,6 +72,25 @@ export class DashboardViews {
     return view.dashboard;
   }
 
+  /** Like `of`, for a single answer, which must not take a view that is still empty for an empty registry. */
+  async loaded(wanted: WantedView): Promise<Dashboard> {
+    const dashboard = await this.of(wanted);
+    const { registry } = dashboard;
+    const isLoading = (): boolean => registry.freshness === 'loading';
+    if (dashboard === this.home || !isLoading()) return dashboard;
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        unfollow();
+        resolve();
+      };
+      const timer = this.#options.clock.after(loadingMaxMs, end);
+      const unfollow = registry.follow(() => isLoading() || end());
+    });
+    if (!isLoading()) return dashboard;
+    throw new ApiError(Status.UNAVAILABLE, registry.problem ?? 'the registry has not been read yet');
+  }
+
   close(): void {
     this.#isClosed = true;
     this.home.close();
@@ -106,7 +126,10 @@ export class DashboardViews {
       // The members of another datacenter may be out of reach from here, and would look as if they had failed.
       cluster: record === undefined ? options.cluster : undefined,
     });
+    // Otherwise, a view without an open page would grow old unnoticed.
+    const unfollow = registry.follow(() => {});
     const close = (): void => {
+      unfollow();
       dashboard.close();
       registry.close();
       void client?.close();

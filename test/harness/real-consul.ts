@@ -85,22 +85,30 @@ export async function startRealConsul(t: Scope, { acls = false }: { acls?: boole
       writeFileSync(path, `${secret}\n`, { mode: 0o600 });
       return path;
     },
-    async joinAgent(nodeName) {
-      const agent = await spawnAgent(t, [`-data-dir=${temporaryDirectory(t)}`], offPorts, {
-        node_name: nodeName,
-        acl: aclWith(agentToken),
-        retry_join: [`127.0.0.1:${server.serfPort}`],
-        retry_interval: '1s',
-        performance: { leave_drain_time: '1ms' },
-      });
-      // Consul 1.7 starts in a mode for older ACLs, and refuses this path until it has seen the server.
-      const path = acls ? 'acl/token/self' : 'status/leader';
-      const answers = async (): Promise<boolean> =>
-        (await send(`${agent.url}/v1/${path}`, { method: 'GET', token: rootToken })).status === 200;
-      await agent.until(async () => (await isAlive(nodeName)) && (await answers()));
-      return { url: agent.url, stop: () => agent.end('SIGTERM') };
-    },
+    joinAgent: (nodeName) =>
+      againAfterPanic(async () => {
+        const agent = await spawnAgent(t, [`-data-dir=${temporaryDirectory(t)}`], offPorts, {
+          node_name: nodeName,
+          acl: aclWith(agentToken),
+          retry_join: [`127.0.0.1:${server.serfPort}`],
+          retry_interval: '1s',
+          performance: { leave_drain_time: '1ms' },
+        });
+        // Consul 1.7 starts in a mode for older ACLs, and refuses this path until it has seen the server.
+        const path = acls ? 'acl/token/self' : 'status/leader';
+        const answers = async (): Promise<boolean> =>
+          (await send(`${agent.url}/v1/${path}`, { method: 'GET', token: rootToken })).status === 200;
+        await agent.until(async () => (await isAlive(nodeName)) && (await answers()));
+        return { url: agent.url, stop: () => agent.end('SIGTERM') };
+      }),
   };
+}
+
+/** A client agent of Consul 1.7 may ask for its servers before it has a list of them, and then panics. */
+function againAfterPanic(start: () => Promise<RealConsulAgent>): Promise<RealConsulAgent> {
+  return start().catch((error: Error) =>
+    /panic: .*getServerList/s.test(error.message) ? start() : Promise.reject(error),
+  );
 }
 
 async function installedVersion(): Promise<[major: number, minor: number]> {
