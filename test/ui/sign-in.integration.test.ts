@@ -105,7 +105,8 @@ test.serial('a full cluster lets a user in to delete keys, until it has space ag
   const { send, signIn, status } = browserOf(core);
   await core.run('user', 'add', 'cleo:secret');
   await core.run('user', 'grant-role', 'cleo', 'root');
-  await core.run('put', 'big', 'x'.repeat(700_000));
+  // Below 90 % of the quota, the alarm would end by itself.
+  await core.run('put', 'big', 'x'.repeat(970_000));
   await t.throwsAsync(core.run('put', 'more', 'x'.repeat(700_000)), { message: /space exceeded/ });
   const { session } = await signIn({ name: 'cleo', password: 'secret' });
   const headers = { [sessionHeader]: session, origin: 'http://proxy.test', 'x-rollcall-page': '1' };
