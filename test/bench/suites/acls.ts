@@ -37,7 +37,10 @@ export const acls: Suite = {
     const policies = Array.from({ length: healthServices }, (_, index) =>
       policyRow(`web${index}`, `read service web${index}`, 'read node *', `write key web${index}/*`),
     );
-    const agents = [await startAgent(run, []), await startAgent(run, [...policies, ...rows, modeRow('enforce')])];
+    const agents = [
+      await startAgent(run, [modeRow('off')]),
+      await startAgent(run, [...policies, ...rows, modeRow('enforce')]),
+    ];
     const costs: number[][] = [[], []];
     for (let turn = 0; turn < (run.quick ? 1 : 5); turn++) {
       for (const [at, { api, pid }] of agents.entries()) {
@@ -68,7 +71,7 @@ async function startAgent(run: Run, rows: readonly Row[]): Promise<{ api: string
   await registerAll(run, api, writer);
   const rights = [policyRow('writer', 'write service *', 'write node *'), tokenRow(writer, { policies: ['writer'] })];
   await putRows(endpoints.replace('--endpoints=', ''), [...rights, ...rows]);
-  const status = rows.length === 0 ? 200 : 403;
+  const status = rows.length === 1 ? 200 : 403;
   await eventually('the ACLs', async () => (await fetch(`http://${api}/v1/agent/self`)).status === status);
   return { api, pid };
 }
