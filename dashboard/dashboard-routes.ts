@@ -81,6 +81,7 @@ function addDataRoutes(router: Routes, options: DashboardRoutesOptions): void {
       const review = (): void => void (caller.partialRights?.()?.digest === digest || res.end());
       const check = async (): Promise<void> => {
         await caller.check?.();
+        // The page learns why its view is gone when it connects again.
         const view = await views.of(wantedBy(context, caller)).catch(() => undefined);
         if (view !== dashboard || callerOf(context.req).mayWrite !== caller.mayWrite) res.end();
       };

@@ -46,6 +46,7 @@ export class LoginLanes {
         await new Promise<void>((resolve) => this.#clock.after(wrongPasswordMs, resolve));
         throw error;
       });
+    // The caller gets the error; the lane only needs to know when the attempt is over.
     lane.last = answer.catch(() => {}).then(() => --lane.waiting === 0 && this.#lanes.delete(name));
     return answer;
   }

@@ -97,6 +97,7 @@ export class Sessions {
   async #ofToken(token: string): Promise<Person> {
     const { node } = this.#options;
     if (!node.alarms.noSpace) throw ended;
+    // Whatever is wrong with the token, the person must sign in again.
     const user = await this.#userWith(token).catch(() => undefined);
     if (user === undefined) throw ended;
     return this.#personOf(user);
