@@ -1,6 +1,6 @@
 // Adapter: the files that keep passwords and tokens.
 
-import { appendFile } from 'node:fs/promises';
+import { appendFile, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { readUserBytesLater, readUserTextLater } from '../common/files/user-file.ts';
 import { encodedLike } from '../common/files/user-text.ts';
@@ -12,6 +12,13 @@ export async function textOfFile(path: string): Promise<string | undefined> {
   return readUserTextLater(path).catch((error: NodeJS.ErrnoException) =>
     error.code === 'ENOENT' ? undefined : failed(error),
   );
+}
+
+/** Whether the mode or the owner lets another user than root read the file. Windows has neither. */
+export async function othersCanRead(path: string): Promise<boolean> {
+  if (process.getuid === undefined) return false;
+  const { mode, uid } = await stat(path).catch(failed);
+  return (mode & 0o044) !== 0 || (uid !== process.getuid() && uid !== 0);
 }
 
 /** Creates the file with mode 0600, and its directory with 0700. */

@@ -32,8 +32,9 @@ import { nodeNameProblem } from '../../registry/model/node-name.ts';
 import { isSyncNode } from '../../registry/model/sync-records.ts';
 import { badArgs, ExitError, exitCodes, orExit } from '../exit-error.ts';
 import { joinStore } from '../join/cluster-records.ts';
+import { exposedUsers, reusablePassword, warnIfPublished } from '../password-files.ts';
 import { pagesOf } from '../reads/registry-read.ts';
-import { textOfFile, writeSecretFile } from '../secret-files.ts';
+import { writeSecretFile } from '../secret-files.ts';
 import type { Session } from '../session.ts';
 import { defineVerb, flag, textFlag } from '../verb.ts';
 
@@ -68,6 +69,10 @@ export const authSetup = defineVerb({
   async run({ args, values, session }) {
     if (args.length > 0) throw badArgs('auth setup takes no arguments');
     const { steps, lacksKeeper } = await planFor(session, values);
+    for (const user of exposedUsers) {
+      const isNew = steps.some((step) => step.kind === 'add user' && step.user === user);
+      if (values.agent.length === 0 && !isNew) await warnIfPublished(passwordFile(values.dir, user), session.out);
+    }
     // The agents of --external-nodes get no right to these services on their own hosts.
     const services = values.externalNodes.length > 0 ? [] : values.services.map((name) => name.replaceAll('/', '-'));
     for (const node of values.dryRun ? [] : values.agent)
@@ -75,7 +80,7 @@ export const authSetup = defineVerb({
     if (steps.length === 0) session.out.write('Nothing to do: all users and roles exist.\n');
     else if (values.dryRun) session.out.write('This would be done:\n');
     for (const step of steps) {
-      if (!values.dryRun) await carryOut(session, step, values.dir);
+      await carryOut(session, step, values);
       // Anybody may have registered a service with control characters in its name.
       session.out.write(`${printableLine(describe(step, values.dir))}\n`);
     }
@@ -192,18 +197,15 @@ function passwordFile(directory: string, user: string): string {
 }
 
 /** A password is on disk before its user exists, so an interrupted command can be repeated. */
-async function carryOut(session: Session, step: AccessStep, directory: string): Promise<void> {
-  const password = step.kind === 'add user' ? await passwordIn(passwordFile(directory, step.user), session) : undefined;
+async function carryOut(session: Session, step: AccessStep, how: { dir: string; dryRun: boolean }): Promise<void> {
+  const path = step.kind === 'add user' ? passwordFile(how.dir, step.user) : undefined;
+  let password = path === undefined ? undefined : await reusablePassword(path, session.out);
+  if (how.dryRun) return;
+  if (path !== undefined && password === undefined) {
+    password = newSecret(session.random);
+    await writeSecretFile(path, `${password}\n`);
+  }
   await orExit(takeStep(session.client, step, session.call(), password));
-}
-
-/** The first line of the file, which is created if necessary. */
-async function passwordIn(path: string, session: Session): Promise<string> {
-  const [kept = ''] = ((await textOfFile(path)) ?? '').split(/\r?\n/, 1);
-  if (kept !== '') return kept;
-  const password = newSecret(session.random);
-  await writeSecretFile(path, `${password}\n`);
-  return password;
 }
 
 const pageKeys = 10_000;
