@@ -3,8 +3,7 @@
 // routes whose ports check a right themselves.
 
 import { readFileSync } from 'node:fs';
-import test, { type ExecutionContext } from 'ava';
-import { loadRole, roleNames } from '../../bin/roles.ts';
+import type { ExecutionContext } from 'ava';
 import { healthMethods } from '../../common/port/operations/grpc-health.ts';
 import { reflectionMethods } from '../../common/port/operations/grpc-reflection.ts';
 import { methods } from '../../common/wire/api/generated/service.ts';
@@ -16,50 +15,12 @@ import { serializableRange } from './harmless-requests.ts';
 import { peerAnswers } from './peer-access.ts';
 import { type CallerTokens, callers, type SecuredCluster, startSecuredCluster } from './secured-cluster.ts';
 import { startServicePorts } from './service-ports.ts';
-import { checkPage, MarkdownTable, page } from './table.ts';
-
-/** By role and option: the table of docs/access.md with the requests to this port. */
-const listeners: Readonly<Record<string, string>> = {
-  'server --listen-client-urls': 'calls',
-  'server --listen-client-http-urls': 'calls',
-  'server --listen-metrics-urls': 'routes',
-  'server --listen-dashboard-urls': 'routes',
-  'server --listen-peer-urls': 'peers',
-  'agent --http-addr': 'routes',
-  'agent --https-addr': 'routes',
-  'dns --listen': 'services',
-  'dns --tls-listen': 'services',
-  'dns --listen-metrics-urls': 'services',
-  'proxy --listen-addr': 'calls',
-  'proxy --http-listen': 'services',
-  'proxy --route': 'services',
-  'proxy --routes-file': 'services',
-  'host --http-addr': 'routes',
-  'host --https-addr': 'routes',
-  'host --dns-listen': 'services',
-  'host --dns-tls-listen': 'services',
-  'host --dns-listen-metrics-urls': 'services',
-  'host --proxy-listen-addr': 'calls',
-  'host --proxy-http-listen': 'services',
-  'host --proxy-route': 'services',
-  'host --proxy-routes-file': 'services',
-};
+import { checkPage, MarkdownTable } from './table.ts';
 
 const v2Requests = [
   ...['GET /v2/members', 'POST /v2/members', 'GET /v2/members/leader', 'PUT /v2/members/1', 'DELETE /v2/members/1'],
   ...['GET /v2/machines', 'GET /v2/keys/a', 'GET /v2/keys/a?wait=true', 'PUT /v2/keys/a?value=1', 'DELETE /v2/keys/a'],
 ];
-
-test('every option that opens a port has a table', async (t) => {
-  const found: string[] = [];
-  for (const role of roleNames) {
-    const names = Object.keys((await loadRole(role)).options);
-    found.push(...names.filter((name) => /listen|route|-addr$/.test(name)).map((name) => `${role} --${name}`));
-  }
-  t.deepEqual(found.sort(), Object.keys(listeners).sort());
-  const text = readFileSync(page, 'utf8');
-  for (const table of Object.values(listeners)) t.true(text.includes(`<!-- ${table} -->`), table);
-});
 
 withOpenssl('docs/access.md says who may make which call', async (t) => {
   t.timeout(240_000);

@@ -1,12 +1,10 @@
-// The promises of SECURITY.md that need whole processes or the lock file. That page names the tests
-// of the others.
+// The promises of SECURITY.md that need whole processes. That page names the tests of the others.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import test from 'ava';
-import { loadRole, roleNames } from '../../bin/roles.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { Lan, withLan } from '../harness/lan.ts';
@@ -101,17 +99,6 @@ test('secured roles accept only TLS with a certificate, and show no secret', asy
   t.true(/\$2[ab]\$04\$/.test(stored));
 });
 
-test('by default, every role listens on loopback only', async (t) => {
-  for (const name of roleNames) {
-    const addresses = Object.entries((await loadRole(name)).options)
-      .filter(([flag]) => /listen|-addr$/.test(flag))
-      .flatMap(([, option]) => String(option.default ?? option.defaultText ?? '').split(','))
-      .filter((address) => address !== '');
-    t.true(addresses.length > 0, name);
-    for (const address of addresses) t.regex(address, /^(http:\/\/)?(localhost|127\.0\.0\.1):\d+$/, name);
-  }
-});
-
 withLan('a core node and a proxy that are open to the network say so', async (t) => {
   const machine = new Lan(t).machine('172.16.1.1');
   const start = (...args: string[]) => machine.start([process.execPath, rollcallBin, ...args]);
@@ -130,22 +117,4 @@ withLan('a core node and a proxy that are open to the network say so', async (t)
     const warning = await eventually('the warning', () => /UNPROTECTED.*/.exec(role.output())?.[0]);
     t.regex(warning, /172\.16\.1\.1:2379/);
   }
-});
-
-test('every dependency is locked by its hash, and no further one has an install script', (t) => {
-  const lock = readFileSync(join(import.meta.dirname, '..', '..', '..', 'package-lock.json'), 'utf8');
-  const { packages } = JSON.parse(lock) as {
-    packages: Record<string, { integrity?: string; hasInstallScript?: true }>;
-  };
-  const entries = Object.entries(packages).filter(([path]) => path !== '');
-
-  t.deepEqual(
-    entries.filter(([, { integrity }]) => !integrity?.startsWith('sha512-')),
-    [],
-  );
-  // These only check or speed up what they install.
-  t.deepEqual(
-    entries.filter(([, { hasInstallScript }]) => hasInstallScript).map(([path]) => path.replace('node_modules/', '')),
-    ['esbuild', 'koffi', 'protobufjs'],
-  );
 });

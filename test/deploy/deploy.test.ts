@@ -3,13 +3,14 @@
 // every command line and setting in them, and the Dockerfile copies files that exist and does not
 // run as root.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { parse, parseAllDocuments } from 'yaml';
 import { loadRole, type RoleName, roleNames, roles, roleTable } from '../../bin/roles.ts';
 import { loadOptions } from '../../common/config/load-options.ts';
 import { deployFiles } from '../../deploy/generate.ts';
+import { beforeRemoval } from '../../deploy/package/installation.ts';
 import { proxyModeConfig } from '../../server/options/proxy-mode-config.ts';
 import { serverConfig } from '../../server/options/server-config.ts';
 import { type ServerValues, options as serverOptions } from '../../server/options/server-options.ts';
@@ -96,6 +97,13 @@ test('a unit starts its role with flags that the role accepts', async (t) => {
     t.is(command, role);
     t.deepEqual(await accept(role, args!.split(' ').filter(Boolean)), []);
   }
+});
+
+test('the removal of a package stops every unit that can be enabled', (t) => {
+  const units = readdirSync(join(root, 'deploy/systemd')).filter((name) =>
+    read(`deploy/systemd/${name}`).includes('\n[Install]\n'),
+  );
+  t.deepEqual(/disable --now (.+) \|\|/.exec(beforeRemoval('true'))![1]!.split(' ').sort(), units.sort());
 });
 
 test('core node and backup have another user than the host, and all units start after the clock is set', (t) => {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { roleNames } from '../../bin/roles.ts';
 import { FileTree, sha256 } from '../../deploy/package/file-tree.ts';
+import { beforeRemoval } from '../../deploy/package/installation.ts';
 import { type RpmPackageOptions, rpmFileName, rpmPackage } from '../../deploy/package/rpm-package.ts';
 import { execute, type Scope, temporaryDirectory } from '../harness/rollcall.ts';
 import { testUnless, withTools } from '../harness/tools.ts';
@@ -65,7 +66,8 @@ testUnless(missingRpm)('an RPM makes its users, keeps changed settings, restarts
   t.deepEqual([root.read('usr/bin/rollcall'), ...settings()], ['1.0.0', 'changed', '1.0.0']);
   t.is(await root.rpm('--verify', '--nodeps', 'rollcall'), '');
 
-  const stop = `--no-reload disable --now ${units.join(' ')} rollcall-backup.timer rollcall-virtual.service`;
+  // deploy.test.ts checks the list of units.
+  const stop = /--no-reload disable --now [^|]+(?= \|)/.exec(beforeRemoval('true'))![0];
   t.deepEqual(await callsOf('-e', 'rollcall'), [stop, 'daemon-reload']);
   t.false(existsSync(root.at('usr/lib/rollcall')));
   t.deepEqual([root.read('var/lib/rollcall/server/data'), ...settings()], ['data', 'changed', '1.0.0']);

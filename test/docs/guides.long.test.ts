@@ -3,35 +3,14 @@
 // prose is done by the test's own commands. guide-machine.ts translates paths, addresses and systemctl.
 
 import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
-import test, { type ExecutionContext } from 'ava';
+import type { ExecutionContext } from 'ava';
 import { eventually } from '../harness/eventually.ts';
 import { missingTools, testUnless } from '../harness/tools.ts';
 import { isShownAs } from './console-session.ts';
-import { type Block, blocksByHeading, type Command } from './guide-blocks.ts';
+import type { Block, Command } from './guide-blocks.ts';
 import { type GuideMachine, guideNetwork } from './guide-machine.ts';
-import { read } from './project-files.ts';
+import { notRun, sections } from './guide-sections.ts';
 
-/** With the reason. */
-const notRun = new Map([
-  ['rollcall doctor', "it asks the system's resolver, which does not forward to this test"],
-  [
-    'rollcall host --dns-print-forwarding systemd-resolved-link > /etc/systemd/system/rollcall-resolved.service',
-    'it needs systemd-resolved',
-  ],
-  ['systemctl enable --now rollcall-resolved', 'it needs systemd-resolved'],
-]);
-
-/** The page on etcd is a guide only from this heading on. */
-const etcdGuide = "## A cluster with etcd's flags";
-const guideOf = (page: string): string => read(`docs/${page}.md`).replace(new RegExp(`^.*(?=${etcdGuide})`, 's'), '');
-
-/** By `PAGE: HEADING`. */
-const sections = new Map<string, Block[]>(
-  ['operations', 'security', 'backup', 'recovery', 'etcd'].flatMap((page) =>
-    [...blocksByHeading(guideOf(page))].map(([heading, blocks]) => [`${page}: ${heading}`, blocks] as const),
-  ),
-);
-const claimed: string[] = [];
 const done = new Set<Command>();
 const settings = '/etc/rollcall/rollcall.env';
 
@@ -42,7 +21,6 @@ function guideTest<Name extends string>(
   body: (t: ExecutionContext, blocks: Record<Name, Block[]>) => Promise<void>,
 ): void {
   const entries = Object.entries<string>(headings);
-  claimed.push(...entries.map(([, heading]) => heading));
   const obstacle = process.platform === 'linux' ? missingTools('dig') : 'only Linux has 127.0.0.2';
   testUnless(obstacle)(title, async (t) => {
     t.timeout(300_000);
@@ -119,17 +97,6 @@ const writesKey = async (host: GuideMachine): Promise<boolean> =>
 
 const onEach = <T>(machines: readonly GuideMachine[], act: (machine: GuideMachine) => Promise<T>): Promise<T[]> =>
   Promise.all(machines.map(act));
-
-test('every section with commands belongs to one test, and every exception is still in a guide', (t) => {
-  const commands = [...sections.values()].flat(2).map(({ text }) => text);
-  t.deepEqual([...claimed].sort(), [...sections.keys()].sort());
-  for (const text of notRun.keys()) t.true(commands.includes(text), text);
-});
-
-test('code that the test would overlook is an error', (t) => {
-  t.throws(() => blocksByHeading('# Title\n\n    rollcall get foo\n'), { message: /fenced block/ });
-  t.throws(() => blocksByHeading('# Title\n\n```bash\nrollcall get foo\n```\n'), { message: /not "bash"/ });
-});
 
 guideTest(
   'five hosts form a secure cluster, which gets deleted keys back and survives the loss of all core nodes',

@@ -18,6 +18,7 @@ import { parseDefinitions } from '../../agent/definitions/parse-definitions.ts';
 import { referencePages } from '../../deploy/reference.ts';
 import { formatInstance } from '../../registry/model/instance.ts';
 import { parseInstance } from '../../registry/model/key-layout.ts';
+import { projectFiles } from './project-files.ts';
 
 const root = join(import.meta.dirname, '..', '..', '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -106,4 +107,22 @@ test("the page lists the agent's routes, all of them and no others", (t) => {
     documented.filter(({ pattern }) => !routes.some((route) => pattern.test(route))).map(({ route }) => route),
     [],
   );
+});
+
+test('every metric that the source, a page or an alert names is in the tables', (t) => {
+  const page = read('docs/metrics.md');
+  const named = projectFiles
+    .filter((path) => !path.startsWith('test/'))
+    // Comments may have made-up examples.
+    .flatMap(
+      (path) =>
+        read(path)
+          .replace(/^ *(\/\/|\/?\*).*/gm, '')
+          .match(/\brollcall_[a-z][a-z_]+/g) ?? [],
+    );
+  // A name may be only the beginning of one, or that of a histogram's series.
+  const missing = named.filter((name) => !page.includes(`| \`${name.replace(/_(bucket|sum|count)$/, '')}`));
+
+  t.true(named.length > 0);
+  t.deepEqual(missing, [], 'a setting that adds metrics must be turned on in deploy/metrics-reference.ts');
 });

@@ -1,37 +1,19 @@
 // The dashboard as its users meet it: real Chromium, a real core node and real agents, with things
 // that go wrong while the page is open.
 
-import { readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { gzipSync } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
-import { PageFiles } from '../../dashboard/page-files.ts';
 import { axeViolations, closeBrowser, openPage } from '../harness/browser.ts';
 import { eventually } from '../harness/eventually.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { memoryDirectory, type Running, serverArgs, startRollcall } from '../harness/rollcall.ts';
 import { withTools } from '../harness/tools.ts';
 
-const scriptBytesMax = 46 * 1024;
 const withChromium = withTools('chromium').serial;
 
 test.after.always(closeBrowser);
-
-test('the script of the page has at most 46 KB, compressed', (t) => {
-  const script = readFileSync(join(import.meta.dirname, '..', '..', 'program', 'ui', 'page.js'));
-  t.true(gzipSync(script).length <= scriptBytesMax, `${gzipSync(script).length} bytes`);
-});
-
-test('every file that the build makes for the page is served', (t) => {
-  const names = readdirSync(join(import.meta.dirname, '..', '..', 'program', 'ui'));
-  t.deepEqual(
-    names.filter((name) => !PageFiles.has(name)),
-    [],
-  );
-});
 
 test('pages of other origins are refused, and the page itself may load nothing from elsewhere', async (t) => {
   const cluster = await startCluster(t);

@@ -1,0 +1,22 @@
+// The files that the build makes for the dashboard's page.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import test from 'ava';
+import { PageFiles } from '../../dashboard/page-files.ts';
+
+const scriptBytesMax = 46 * 1024;
+
+test('the script of the page has at most 46 KB, compressed', (t) => {
+  const script = readFileSync(join(import.meta.dirname, '..', '..', 'program', 'ui', 'page.js'));
+  t.true(gzipSync(script).length <= scriptBytesMax, `${gzipSync(script).length} bytes`);
+});
+
+test('every file that the build makes for the page is served', (t) => {
+  const names = readdirSync(join(import.meta.dirname, '..', '..', 'program', 'ui'));
+  t.deepEqual(
+    names.filter((name) => !PageFiles.has(name)),
+    [],
+  );
+});
