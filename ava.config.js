@@ -1,21 +1,20 @@
 // Tests run compiled: `npm run build` first (npm ci does it by itself).
-import { relative, resolve } from 'node:path';
-import { fileResults } from './test/file-results.mjs';
-import { startsBefore } from './test/groups.mjs';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 
 const tests = `${process.env.ROLLCALL_DIST ?? 'dist'}/test`;
+const { runnerSettings } = await import(pathToFileURL(resolve(tests, 'runner/ava-events.js')));
 
 export default {
   // Groups are several files in one process; only test/run.mjs runs them.
   files: [`${tests}/**/*.test.js`, ...(process.env.ROLLCALL_TEST_GROUPS ? [] : [`!${tests}/groups/**`])],
-  require: process.env.ROLLCALL_TEST_TIMES ? [`./${tests}/harness/file-time.js`] : [],
+  require: [`./${tests}/runner/file-process.js`],
   workerThreads: false,
   // Node.js 20 warns of its mock timers.
   nodeArguments: ['--disable-warning=ExperimentalWarning'],
-  sortTestFiles: (...files) => startsBefore(...files.map((file) => relative(resolve(tests), file))),
   // More than the cores of CI: many files wait. The full run has more processes in each file.
   concurrency: process.env.ROLLCALL_TEST_QUICK ? 6 : 4,
   // Without the end of any test. Conditions have a limit of their own, far below (harness/eventually.ts).
   timeout: '4m',
-  ...fileResults,
+  ...runnerSettings,
 };

@@ -9,13 +9,14 @@ import { promisify } from 'node:util';
 import type { ExecutionContext } from 'ava';
 import { parseInstance } from '../../registry/model/key-layout.ts';
 import { eventually } from '../harness/eventually.ts';
+import { nextName } from '../harness/lan.ts';
 import { rollcallBin } from '../harness/rollcall.ts';
 import { testUnless } from '../harness/tools.ts';
 
 const ip = (...args: readonly string[]): Buffer => execFileSync('ip', args, { stdio: 'pipe' });
 
 const missing = ((): string | undefined => {
-  const name = `rollcall-try-${process.pid}`;
+  const name = nextName();
   try {
     ip('netns', 'add', name);
     ip('netns', 'del', name);
@@ -32,7 +33,7 @@ class Network {
   readonly #processes: ChildProcess[] = [];
 
   constructor(t: ExecutionContext) {
-    this.#names = { core: `rollcall-core-${process.pid}`, host: `rollcall-host-${process.pid}` };
+    this.#names = { core: nextName(), host: nextName() };
     const { core, host } = this.#names;
     t.teardown(async () => {
       await Promise.all(this.#processes.map(stopped));

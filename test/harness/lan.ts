@@ -7,9 +7,9 @@ import { isQuick, testUnless } from './tools.ts';
 
 const ip = (...args: readonly string[]): Buffer => execFileSync('ip', args, { stdio: 'pipe' });
 
-/** Names of interfaces have at most 15 characters. */
 let made = 0;
-const nextName = (): string => `rc${process.pid}-${made++}`;
+/** By this prefix, the runner removes the namespaces of an interrupted run. */
+export const nextName = (): string => `rollcall-test-${process.env.TEST_RUN ?? 0}-${process.pid}-${made++}`;
 
 function missing(): string | undefined {
   if (isQuick) return 'only in the full run';

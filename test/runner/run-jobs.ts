@@ -1,0 +1,130 @@
+// Runs test files, and decides which of them count as failed. It repeats a failed file of the long
+// suites where that is asked for, and tells results.ts about each file as soon as it has ended.
+
+import { readFileSync } from 'node:fs';
+import type { Job } from './groups.ts';
+import { notePassed, noteResult } from './results.ts';
+import { type AvaOptions, type FileOutcome, runAva } from './run-ava.ts';
+
+export interface RunOptions extends Pick<AvaOptions, 'withinMs' | 'failsFast'> {
+  /** Short loops, and no other products. */
+  readonly isQuick?: boolean;
+  /** Further arguments of ava. With any, a file may run only in part. */
+  readonly avaArgs?: readonly string[];
+}
+
+export interface Verdict {
+  readonly passed: number;
+  readonly skips: readonly string[];
+  readonly failures: readonly string[];
+  readonly notes: readonly string[];
+  /** The outcome of each job that has begun, by its path. */
+  readonly files: ReadonlyMap<string, FileOutcome>;
+}
+
+/** More failed files than these are no chance. */
+const repeatsMax = 3;
+
+/** Takes a variable out of the environment, because some tests start the runner themselves. */
+function take(name: string): string | undefined {
+  const value = process.env[`ROLLCALL_TEST_${name}`];
+  delete process.env[`ROLLCALL_TEST_${name}`];
+  return value || undefined;
+}
+
+/** run.ts describes these variables. */
+export const settings = { countsFile: take('COUNTS'), stage: take('STAGE'), shard: take('SHARD') };
+const [skipsFile, repeatSeconds] = [take('SKIPS'), take('REPEAT_SECONDS')];
+/** Where the tests are compiled to. */
+export const tests = `${process.env.ROLLCALL_DIST ?? 'dist'}/test`;
+
+const expectedSkips = skipsFile
+  ? readFileSync(skipsFile, 'utf8')
+      .match(/^[^#\n].*/gm)!
+      .map((it) => new RegExp(it))
+  : [/./];
+const isExpected = (skip: string): boolean => expectedSkips.some((pattern) => pattern.test(skip));
+
+function failuresOf({ problems, skips }: FileOutcome): string[] {
+  return [...problems, ...skips.filter((title) => !isExpected(title)).map((title) => `unexpected skip: ${title}`)];
+}
+
+/** Starts the jobs in this order. */
+export async function runJobs(jobs: readonly Job[], options: RunOptions = {}): Promise<Verdict> {
+  const { avaArgs = [], isQuick = false } = options;
+  const env: NodeJS.ProcessEnv = { ...process.env, ROLLCALL_TEST_GROUPS: avaArgs.length === 0 ? '1' : '' };
+  if (isQuick) {
+    env.ROLLCALL_TEST_QUICK = '1';
+    // These tests download nothing, and Node 20 would read the file at each of their many starts.
+    delete env.NODE_EXTRA_CA_CERTS;
+  }
+  const onOutcome = (path: string, outcome: FileOutcome): void => {
+    const hasFailed = failuresOf(outcome).length > 0;
+    if (!hasFailed && avaArgs.length > 0) return;
+    for (const { file, suites } of jobs.find((job) => job.path === path)?.rows ?? []) {
+      // A quick run leaves out some tests of these files.
+      if (hasFailed || !(isQuick && suites.includes('rest'))) noteResult(file, hasFailed);
+      if (!hasFailed && settings.stage) notePassed(settings.stage, file);
+    }
+  };
+  const paths = jobs.map(({ path }) => path);
+  const fileCount = avaArgs.length === 0 ? jobs.length : undefined;
+  const { files, problems, notes } = await runAva([...avaArgs, ...paths], { ...options, env, fileCount, onOutcome });
+  if (repeatSeconds && problems.length === 0) notes.push(...(await repeatFailed(jobs, files, { env, onOutcome })));
+  const outcomes = [...files.values()];
+  return {
+    passed: outcomes.reduce((sum, { passed }) => sum + passed, 0),
+    skips: outcomes.flatMap(({ skips }) => skips.filter(isExpected)),
+    failures: [...[...files].flatMap(([path, it]) => failuresOf(it).map((text) => `${path}: ${text}`)), ...problems],
+    notes,
+    files,
+  };
+}
+
+/**
+ * Runs each failed file once more, alone, unless the run fails in any case. An outcome without a failure
+ * replaces the first one. Returns the lines for the summary.
+ */
+async function repeatFailed(
+  jobs: readonly Job[],
+  files: Map<string, FileOutcome>,
+  options: AvaOptions,
+): Promise<string[]> {
+  const failing = [...files].filter(([, outcome]) => failuresOf(outcome).length > 0);
+  const mayRepeat = ([path, { skips }]: [string, FileOutcome]): boolean =>
+    skips.every(isExpected) && jobs.some((job) => job.path === path && job.rows[0]?.suites[0] !== 'main');
+  const inShort = (texts: readonly string[]): string => texts.join('; ').slice(0, 300);
+  const notes: string[] = [];
+  let refusal: string | undefined;
+  if (failing.length > repeatsMax) refusal = `more than ${repeatsMax} files have failed`;
+  else if (!failing.every(mayRepeat)) refusal = 'the run fails in any case';
+  for (const [path, first] of failing.filter(mayRepeat)) {
+    const withinMs = (Number(repeatSeconds) - process.uptime()) * 1000;
+    if (!(withinMs > 0)) refusal ??= 'no time is left';
+    if (refusal !== undefined) {
+      notes.push(`not repeated, because ${refusal}: ${path}`);
+      continue;
+    }
+    console.log(`running ${path} once more, alone`);
+    const run = await runAva([path], { ...options, withinMs });
+    const second = run.files.get(path);
+    const again = [...run.problems, ...(second?.hasEnded ? failuresOf(second) : ['it did not end in time'])];
+    if (again.length === 0) {
+      files.set(path, second!);
+      notes.push(`flaky: ${path} (${inShort(first.problems)})`);
+    } else {
+      notes.push(`failed again: ${path} (${inShort(again)})`);
+      refusal = 'the run fails in any case';
+    }
+  }
+  return notes;
+}
+
+/** The failures and notes again, because what CI keeps of a long output may begin after them. */
+export function summaryOf({ failures, notes }: Pick<Verdict, 'failures' | 'notes'>): string[] {
+  return [...failures.map((failure) => `failed: ${failure}`), ...notes];
+}
+
+export function countsOf({ passed, failures, skips }: Pick<Verdict, 'passed' | 'failures' | 'skips'>): string {
+  return `${passed} passed, ${failures.length} failed${skips.length > 0 ? `, ${skips.length} skipped` : ''}`;
+}

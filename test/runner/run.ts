@@ -1,0 +1,93 @@
+// Chooses the test files of a run, prints the ten slowest, and ends with the line `N passed, N failed`.
+//
+//     run.mjs                    the main suite, with short loops and without other products
+//     run.mjs --full[=SUITE,…]   all suites of test/files.tsv, or these, with nothing left out
+//     run.mjs FILE… [OPTION…]    these files, as source or compiled, with ava's options (--match)
+//     run.mjs --record …         the same, and writes the durations and new files into the table
+//
+// CI sets these variables:
+//
+//     ROLLCALL_TEST_COUNTS           a file to which the counts and the failures are appended
+//     ROLLCALL_TEST_SKIPS            a file of patterns: a skipped test that matches none fails
+//     ROLLCALL_TEST_REPEAT_SECONDS   failed long files run once more, until this time after the start
+//     ROLLCALL_TEST_STAGE            files that have passed under this name are left out
+//     ROLLCALL_TEST_SHARD            only this part of the files runs, such as 2/4
+
+import { appendFileSync, existsSync } from 'node:fs';
+import { relative } from 'node:path';
+import { type Job, jobOf, jobsOf } from './groups.ts';
+import { newRow, withDurations } from './record.ts';
+import { hasPassedIn } from './results.ts';
+import { countsOf, runJobs, settings, summaryOf, tests, type Verdict } from './run-jobs.ts';
+import {
+  checkRows,
+  longestFirst,
+  type Row,
+  readTable,
+  rowsOf,
+  shardOf,
+  suites,
+  testFiles,
+  writeTable,
+} from './table.ts';
+
+// When `| head` has seen enough, the tests go on: they end the processes that they have started.
+process.stdout.on('error', () => {});
+
+const records = process.argv[2] === '--record';
+const args = process.argv.slice(records ? 3 : 2);
+const full = /^--full(?:=(.+))?$/.exec(args[0] ?? '');
+const isQuick = args.length === 0;
+
+/** The name in the table of a test file, which may be given as source or compiled. */
+function fileOf(argument: string): string | undefined {
+  const [, name] = /^(?:test|dist[^/]*\/test)\/(.+)\.test\.[jt]s$/.exec(relative('.', argument)) ?? [];
+  return name !== undefined && existsSync(`test/${name}.test.ts`) ? name : undefined;
+}
+
+function suiteJobs(table: readonly Row[]): Job[] {
+  checkRows(table, testFiles());
+  const all = rowsOf(table, isQuick ? ['main'] : (full![1]?.split(',') ?? suites));
+  const own = settings.shard ? shardOf(all, settings.shard) : all;
+  const hasPassed = settings.stage ? hasPassedIn(settings.stage) : () => false;
+  const open = all.filter((row) => own.includes(row) && !hasPassed(row.file));
+  if (open.length < own.length) console.log(`${own.length - open.length} files have passed before, and are left out`);
+  return jobsOf(tests, open);
+}
+
+function printSlowest({ files }: Verdict): void {
+  const durations = [...files].flatMap(([path, { duration }]) => (duration ? [{ path, ...duration }] : []));
+  if (durations.length < 2) return;
+  console.log('slowest files, with their elapsed and processor time in seconds:');
+  for (const { seconds, busySeconds, path } of longestFirst(durations).slice(0, 10))
+    console.log(`${seconds.toFixed(1).padStart(6)} ${busySeconds.toFixed(1).padStart(6)} ${path}`);
+}
+
+async function run(): Promise<Verdict> {
+  const isSuite = isQuick || full !== null;
+  const files = isSuite ? [] : [...new Set(args.flatMap((argument) => fileOf(argument) ?? []))];
+  const avaArgs = isSuite ? args.slice(1) : args.filter((argument) => fileOf(argument) === undefined);
+  if (records && avaArgs.length > 0) throw new Error(`--record takes only test files, not ${avaArgs[0]}`);
+  const table = isSuite || files.length > 0 ? readTable() : [];
+  const named = files.map((file) => table.find((row) => row.file === file) ?? newRow(tests, file));
+  const jobs = longestFirst(
+    isSuite ? suiteJobs(table) : named.map((row) => jobOf(`${tests}/${row.file}.test.js`, [row])),
+  );
+  if (isSuite && jobs.length === 0 && (settings.stage || settings.shard)) {
+    return { passed: 0, skips: [], failures: [], notes: [], files: new Map() };
+  }
+  const verdict = await runJobs(jobs, { isQuick, avaArgs });
+  printSlowest(verdict);
+  if (records) writeTable(withDurations([...new Set([...table, ...named])], jobs, { ...verdict, isQuick }));
+  const isEmpty = verdict.passed + verdict.skips.length + verdict.failures.length === 0;
+  return isEmpty ? { ...verdict, failures: ['no test has run'] } : verdict;
+}
+
+const verdict = await run().catch((error: Error) => ({ passed: 0, skips: [], failures: [error.message], notes: [] }));
+const summary = summaryOf(verdict).flatMap((text) => text.split('\n'));
+if (settings.countsFile) {
+  const lines = [`${verdict.passed} ${verdict.failures.length}`, ...summary.map((line) => `0 0 ${line}`)];
+  appendFileSync(settings.countsFile, `${lines.join('\n')}\n`);
+}
+console.log([...summary, countsOf(verdict)].join('\n'));
+process.exitCode = verdict.failures.length > 0 ? 1 : 0;

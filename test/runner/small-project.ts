@@ -1,0 +1,74 @@
+// A small project with real ava files, our runner and `.ci/run`, for the tests of those.
+
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { root } from '../docs/project-files.ts';
+import { execute, type Scope, temporaryDirectory } from '../harness/rollcall.ts';
+
+export const fails = 't.fail();';
+export const hangs = 'setInterval(() => {}, 1_000); await new Promise(() => {});';
+
+/** The code that a file's second test runs the first time, and later. */
+export type Attempts = readonly [first: string, later?: string];
+
+/** Files below `cluster` are in the suite `long` and have the area `server`; the others are in `main`. */
+export function smallProject(t: Scope, files: Readonly<Record<string, Attempts>>, timeout = '2m') {
+  const directory = temporaryDirectory(t);
+  const write = (path: string, text: string): void => {
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), text, { mode: 0o755 });
+  };
+  const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  write('package.json', JSON.stringify({ type: 'module', engines, scripts: { build: 'true', verify: 'true' } }));
+  write('.gitignore', 'node_modules\ndist\n.test-results\n');
+  symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
+  write(
+    'ava.config.mjs',
+    `import { runnerSettings } from '${pathToFileURL(join(import.meta.dirname, 'ava-events.js'))}';
+    const require = [${JSON.stringify(join(import.meta.dirname, 'file-process.js'))}];
+    export default { files: ['dist/**/*.test.js'], workerThreads: false, require, timeout: '${timeout}', ...runnerSettings };`,
+  );
+  const rows = Object.keys(files).map(
+    (name) => `${name}\t${name.startsWith('cluster/') ? 'long' : 'main'}\t1\t1\tserver`,
+  );
+  write('test/files.tsv', ['file', ...rows].join('\n'));
+  for (const [name, [first, later = '']] of Object.entries(files)) {
+    write(`test/${name}.test.ts`, '');
+    write(
+      `dist/test/${name}.test.js`,
+      `import { spawn } from 'node:child_process';
+      import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+      import test from 'ava';
+      const runs = new URL(import.meta.url + '.runs');
+      appendFileSync(runs, 'x');
+      test.serial('steady', (t) => t.pass());
+      test.serial('unsteady', async (t) => {
+        t.pass();
+        if (readFileSync(runs).length === 1) { ${first} } else { ${later} }
+      });`,
+    );
+  }
+  for (const path of ['.ci', 'deploy/package/parts.json'])
+    cpSync(join(root, path), join(directory, path), { recursive: true });
+  symlinkSync(join(root, 'test/run.mjs'), join(directory, 'test/run.mjs'));
+  // A stage of CI asks npx for its version of Node.js.
+  write('programs/npx', `#!/bin/sh\necho '${process.execPath}'\n`);
+  const inside = (command: readonly string[], env: Record<string, string> = {}) =>
+    execute('sh', ['-c', 'cd "$0" && exec "$@"', directory, ...command], { env, timeoutMs: 200_000 });
+  return {
+    directory,
+    write,
+    inside,
+    run: (env: Record<string, string> = {}) => inside([process.execPath, 'test/run.mjs', '--full'], env),
+    check: (...args: string[]) => inside([process.execPath, join(import.meta.dirname, 'check.js'), ...args]),
+    ci: (...args: string[]) =>
+      inside(['.ci/run', ...args, 'packaged_node'], { PATH: `${join(directory, 'programs')}:${process.env.PATH}` }),
+    runsOf(name: string): number {
+      const runs = join(directory, `dist/test/${name}.test.js.runs`);
+      return existsSync(runs) ? readFileSync(runs).length : 0;
+    },
+  };
+}
+
+export const lastLines = (text: string, count: number): string[] => text.trimEnd().split('\n').slice(-count);
